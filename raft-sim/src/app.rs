@@ -1,6 +1,6 @@
 //! The application's driver loop for one node: take a Ready, send, write, sync, send the messages
-//! that waited for the sync, apply, advance. Between any two of these steps a crash, a pause or
-//! another message can come.
+//! that waited for the sync, apply, advance. A crash, a pause or another message can occur between
+//! any two of these steps.
 
 use raftcore::{Entries, Entry, Message, Ready, Snapshot};
 
@@ -65,7 +65,8 @@ impl World {
                     failed = result.is_err();
                 }
                 if failed {
-                    // The disk cannot be read: the node returns the same Ready again.
+                    // `advance` failed on a read error, so the node will return the same Ready
+                    // again.
                     return self.take_back(slot);
                 }
             }
@@ -73,7 +74,7 @@ impl World {
         Next::Go
     }
 
-    /// An `advance` failed. The node returns the same Ready again.
+    /// Takes the same Ready from the node again, after a failed `advance`.
     fn take_back(&mut self, slot: usize) -> Next {
         self.summary.count("advance_repeated");
         let Some(Ok(ready)) = self.call(slot, Input::ReadyAgain, |node| node.ready()) else {
@@ -130,7 +131,7 @@ impl World {
         }
     }
 
-    /// A message leaves the node.
+    /// Checks an outgoing message and hands it to the network.
     pub(crate) fn release(&mut self, slot: usize, message: &Message) {
         if self.plan.is_checked {
             let digest = |data: &[u8]| Machine::decode(data).digest();
@@ -156,7 +157,7 @@ impl World {
         Next::Go
     }
 
-    /// Writes to the disk. If it is full, the error is how long to wait.
+    /// Writes to the disk. If the disk is full, `Err` holds the delay before the next attempt.
     pub(crate) fn write(&mut self, slot: usize, batch: Batch, now: u64) -> Result<(), u64> {
         let id = self.hosts[slot].id;
         let Some(disk) = self.hosts[slot].disk_mut() else { return Ok(()) };
@@ -183,7 +184,7 @@ impl World {
         Next::Go
     }
 
-    /// Syncs the disk. If it is stalled, the error is how long to wait.
+    /// Syncs the disk. If the disk is stalled, `Err` holds the delay before the next attempt.
     pub(crate) fn sync(&mut self, slot: usize) -> Result<(), u64> {
         let now = self.now;
         let never = self.plan.sabotage == Sabotage::NeverSync;
@@ -220,7 +221,7 @@ impl World {
         true
     }
 
-    /// The application continues from a snapshot.
+    /// Restores the application's state from a snapshot.
     pub(crate) fn restore(&mut self, slot: usize, snapshot: &Snapshot) {
         let host = &mut self.hosts[slot];
         let index = snapshot.index().0;
@@ -269,7 +270,7 @@ impl World {
         let is_checked = self.plan.is_checked;
         let host = &mut self.hosts[slot];
         if index <= host.applied && self.plan.sabotage != Sabotage::ApplyTwice {
-            // A snapshot already contains it.
+            // Skip the entry: a restored snapshot already includes it.
             return;
         }
         let command = host.machine.apply(&entry.data);
@@ -290,8 +291,8 @@ impl World {
             let input = Input::ApplyConfChange(entry);
             let applied = self.call(slot, input, |node| node.apply_conf_change_entry(entry));
             if overtaken {
-                // The node has received a snapshot, and returns the membership of that snapshot,
-                // not the one at this index.
+                // The node has received a later snapshot, so it returns that snapshot's membership
+                // instead of the membership at this index.
                 self.hosts[slot].overtaken = true;
                 self.summary.count("conf_change_overtaken");
             } else if let Some(Ok(applied)) = applied {
@@ -309,7 +310,7 @@ impl World {
         }
     }
 
-    /// Sometimes stores the state of an application that keeps it on disk.
+    /// Randomly saves the application's state, if the application keeps its state on disk.
     fn save(&mut self, slot: usize) {
         let keeps = self.plan.keeps_state;
         let host = &mut self.hosts[slot];
@@ -335,7 +336,7 @@ impl World {
         }
     }
 
-    /// Makes a snapshot of the application and compacts the log, except for `keep` entries.
+    /// Takes a snapshot of the application and compacts the log, except for `keep` entries.
     pub(crate) fn compact(&mut self, slot: usize, keep: u64) {
         let host = &mut self.hosts[slot];
         let (index, machine, conf_state) = (host.applied, host.machine, host.conf_state.clone());
@@ -345,7 +346,7 @@ impl World {
         }
         let stored = host.disk().map_or(0, Disk::snapshot_index);
         if stored >= index || host.overtaken {
-            // A received snapshot will replace all of this.
+            // A received snapshot is about to replace the state and the log.
             return;
         }
         let host = &mut self.hosts[slot];
@@ -356,7 +357,7 @@ impl World {
             .sync()
             .and_then(|()| disk.snapshot_and_compact(index, &conf_state, &machine, compact_to));
         self.recorder.on_compact(slot, index, &conf_state, &machine.encode(), compact_to);
-        self.trace(slot, || format!("makes a snapshot at {index}, compacts to {compact_to}"));
+        self.trace(slot, || format!("takes a snapshot at {index}, compacts to {compact_to}"));
         self.note(contract::on_stored(self.hosts[slot].id, &made));
         self.summary.count("snapshots_made");
     }
@@ -383,7 +384,7 @@ impl World {
 enum Next {
     /// There is nothing to do.
     Rest,
-    /// The same step again, after this delay.
+    /// Retry the same step after this delay.
     At(u64),
     Go,
 }

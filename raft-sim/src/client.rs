@@ -1,4 +1,4 @@
-//! The replicated application, some registers and an append-only list, and its clients.
+//! The replicated application (some registers and an append-only list) and its clients.
 //!
 //! A client does one operation at a time, at one node. `check::history` checks the results;
 //! `workload` decides when a client acts and at which node.
@@ -12,7 +12,7 @@ pub(crate) const CLIENTS: usize = 6;
 const COMMAND_BYTES: usize = 12;
 const MACHINE_BYTES: usize = 4 * REGISTERS + 12 + 4 * CLIENTS;
 
-/// A change that a client asks for.
+/// A write that a client requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Change {
     /// Writes a value to a register. No value is written twice.
@@ -21,8 +21,8 @@ pub(crate) enum Change {
     Append { value: u32 },
 }
 
-/// A change with its client and number: the state machine applies each once, even if it is in the
-/// log twice.
+/// A write with its client and sequence number. The state machine applies each command once, even
+/// if the log contains it twice.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Command {
     pub(crate) client: u8,
@@ -45,7 +45,7 @@ impl Command {
         bytes.into()
     }
 
-    /// `None` if the payload is not of a client.
+    /// Returns `None` if the payload is not a client's command.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let (&[client, kind, register, _], rest) = bytes.split_first_chunk::<4>()?;
         let (number, rest) = rest.split_first_chunk::<4>()?;
@@ -67,12 +67,12 @@ pub(crate) struct Machine {
     pub(crate) list_len: u32,
     /// The hash of the list's content.
     pub(crate) list_hash: u64,
-    /// The number of the last change of each client.
+    /// The sequence number of each client's last applied command.
     done: [u32; CLIENTS],
 }
 
 impl Machine {
-    /// Applies an entry's payload. Returns whether it was a new change.
+    /// Applies an entry's payload. Returns the command unless it is a duplicate or not a client's.
     pub(crate) fn apply(&mut self, payload: &[u8]) -> Option<Command> {
         let command = Command::decode(payload)?;
         let done = &mut self.done[usize::from(command.client)];
@@ -103,7 +103,7 @@ impl Machine {
         bytes.into()
     }
 
-    /// The state in a snapshot; the initial state if there is none.
+    /// Decodes the state from a snapshot. Empty data gives the initial state.
     pub(crate) fn decode(bytes: &[u8]) -> Self {
         let mut machine = Self::default();
         if bytes.len() != MACHINE_BYTES {
@@ -136,13 +136,14 @@ impl Machine {
     }
 }
 
-/// What a client is doing.
+/// A client's current operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Doing {
     Nothing,
-    /// Waits until its node has applied this.
+    /// The client waits until its node has applied this write.
     Changing(Change),
-    /// Waits until its node may answer a read of this register, or of the list.
+    /// The client waits until its node may serve a read of this register, or of the list for
+    /// `None`.
     Reading(Option<u8>),
 }
 
@@ -152,10 +153,10 @@ pub(crate) struct Client {
     pub(crate) doing: Doing,
     /// The number of the current operation.
     pub(crate) number: u32,
-    /// The node that does it: its slot and life.
+    /// The node that serves the operation: its slot and incarnation.
     pub(crate) at: (usize, u32),
     pub(crate) since: u64,
-    /// How often the read was requested.
+    /// How many times the read was requested.
     pub(crate) attempts: u32,
     /// The length of the list that was known when the operation began.
     pub(crate) list_seen: u32,
@@ -166,7 +167,7 @@ impl Client {
         Self { doing: Doing::Nothing, number: 0, at: (0, 0), since: 0, attempts: 0, list_seen: 0 }
     }
 
-    /// The context of a read: the same for each repetition.
+    /// The context of a read, which stays the same when the request is repeated.
     pub(crate) fn context(client: usize, number: u32) -> Bytes {
         let mut bytes = vec![client as u8];
         bytes.extend_from_slice(&number.to_le_bytes());
@@ -191,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_that_comes_twice_is_done_once() {
+    fn duplicate_command_is_applied_once() {
         let append = Command { client: 1, number: 7, change: Change::Append { value: 9 } };
         let payload = append.encode(5);
         assert_eq!((Command::decode(&payload), payload.len()), (Some(append), 17));
@@ -203,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_gives_the_state_back() {
+    fn state_round_trips_through_a_snapshot() {
         let mut machine = Machine::default();
         let write = Change::Write { register: 2, value: 0x0102_0304 };
         machine.apply(&Command { client: 5, number: 1, change: write }.encode(0));
@@ -214,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_context_names_the_read() {
+    fn read_context_identifies_client_and_operation() {
         assert_eq!(Client::of_context(&Client::context(4, 77)), Some((4, 77)));
         assert_eq!(Client::of_context(b"x"), None);
     }

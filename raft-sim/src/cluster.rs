@@ -62,7 +62,7 @@ pub(crate) enum Event {
     },
 }
 
-/// A message on its way.
+/// A message in flight.
 #[derive(Clone, Debug)]
 pub(crate) struct Packet {
     pub(crate) from: usize,
@@ -73,10 +73,10 @@ pub(crate) struct Packet {
     pub(crate) salt: u64,
 }
 
-/// With more events than this in the queue, messages are lost.
+/// New messages are dropped while the queue holds this many events.
 const MAX_QUEUED: usize = 4_000;
 
-/// An event with its time. Events of one time happen in the order in which they were queued.
+/// An event with its time. Events with equal times run in the order in which they were queued.
 struct Queued {
     at: u64,
     number: u64,
@@ -293,7 +293,7 @@ impl World {
         self.wake(slot);
     }
 
-    /// Whether this node leads although its append thread has entries to write and does nothing.
+    /// Checks that this node does not stay leader while its append thread is stuck.
     fn check_storage(&mut self, slot: usize) -> Verdict {
         let host = &self.hosts[slot];
         let waits = host.append_work.iter().any(|work| !work.entries.is_empty());
@@ -325,14 +325,15 @@ impl World {
             self.deliver_corrupted(to, &bytes, salt);
         } else if let Ok(message) = wire::decode(bytes) {
             self.make_noise(to, &message, salt);
-            // Copying it only counts references.
+            // Cloning a message is cheap: it only increments reference counts.
             let copy = message.clone();
             self.call(to, Input::Step(&message), |node| node.step(copy));
         }
         self.wake(to);
     }
 
-    /// Every call on a node.
+    /// Performs a call on a node. Every call passes through here to be traced, recorded and
+    /// checked.
     pub(crate) fn call<T>(
         &mut self,
         slot: usize,
@@ -366,8 +367,7 @@ impl World {
     }
 
     pub(crate) fn note(&mut self, verdict: Verdict) {
-        // With hostile peers or unchecked membership changes, only the node's own health is
-        // checked.
+        // With hostile peers or unchecked membership changes, only these robustness checks apply.
         let robust = [
             "no_node_faults",
             "storage_takes_what_ready_says",
@@ -393,7 +393,8 @@ impl World {
         let bytes = wire::encode(message);
         self.hash = mix_bytes(mix(self.hash, to as u64), &bytes);
         let mut fate = self.network.send(slot, to);
-        // The network has a limited capacity, or repeated windows would fill the queue without end.
+        // Limit the network's capacity, or retransmitted windows would grow the queue without
+        // bound.
         if self.queue.len() >= MAX_QUEUED {
             fate = Fate { dropped: true, salt: fate.salt, ..Fate::default() };
             self.summary.count("drowned");

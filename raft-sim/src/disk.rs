@@ -1,7 +1,8 @@
-//! One node's simulated disk: what the application wrote, and what survives a crash.
+//! One node's simulated disk: the data that the application wrote, and the part that survives a
+//! crash.
 //!
-//! Each write is a batch, as if it had a checksum: after a crash a batch is there completely or not
-//! at all, and never without the batches before it. Synced batches are always there.
+//! Each write is an atomic batch, as if it had a checksum: it survives a crash completely or not at
+//! all, and never without the batches before it. Synced batches always survive.
 
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -16,7 +17,7 @@ use crate::client::Machine;
 use crate::durable_log::DurableLog;
 use crate::random::Random;
 
-/// One write.
+/// One atomic write to the disk.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Batch {
     pub(crate) hard_state: Option<HardState>,
@@ -32,39 +33,39 @@ pub(crate) struct Saved {
     pub(crate) conf_state: ConfState,
 }
 
-/// A disk.
+/// A node's simulated disk.
 #[derive(Clone, Default)]
 pub(crate) struct Disk {
-    /// Everything that was written, synced or not: this is what the node reads.
+    /// All written data, synced or not. The node reads from it.
     view: MemoryStorage,
-    /// What survives a crash.
+    /// The synced data, which survives a crash.
     durable: MemoryStorage,
-    /// What is written and not synced, oldest first.
+    /// The batches that are written but not synced, oldest first.
     unsynced: VecDeque<Batch>,
     pub(crate) saved: Option<Saved>,
-    /// The membership with which a node starts, if it is not that of the snapshot.
+    /// The membership that a node starts with, if it differs from the snapshot's.
     conf_state: Option<ConfState>,
     /// Whether reads fail now.
     pub(crate) reads_fail: Cell<bool>,
-    /// Whether a snapshot is being made, so that none can be sent.
+    /// Whether a snapshot is being created, so that none is available for sending.
     pub(crate) snapshot_busy: Cell<bool>,
     pub(crate) full_until: u64,
     pub(crate) stalled_until: u64,
-    /// A planted mistake: entries that were overwritten by fewer entries are there again after a
-    /// crash.
+    /// An injected bug: when fewer entries overwrite the log's tail, a crash brings the old tail
+    /// back.
     pub(crate) keeps_tails: bool,
     tail: Vec<Entry>,
-    /// The library's durable log with the same contents, if the node reads from it.
+    /// A real `raftcore-log` with the same contents, if the node reads from one.
     pub(crate) log: Option<DurableLog>,
 }
 
-/// What a crash has lost.
+/// The data that a crash has lost.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Lost {
     pub(crate) batches: usize,
 }
 
-/// Without the content, so that a node is printed fast: it never writes to its storage.
+/// Omits the contents to keep printing a node fast. A node never changes them anyway.
 impl std::fmt::Debug for Disk {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Disk").finish_non_exhaustive()
@@ -81,7 +82,7 @@ impl Disk {
     /// The disk of a member of a group that begins with this snapshot.
     pub(crate) fn with_snapshot(snapshot: &Snapshot) -> Self {
         let mut disk = Self::default();
-        // An empty disk takes any snapshot.
+        // An empty disk accepts any snapshot, so this cannot fail.
         let _ = disk.view.apply_snapshot(snapshot.clone());
         let _ = disk.durable.apply_snapshot(snapshot.clone());
         disk
@@ -93,7 +94,7 @@ impl Disk {
         Self { view: log.clone(), durable: log, ..Self::default() }
     }
 
-    /// A disk with this log, synced.
+    /// A disk that contains this log, fully synced.
     pub(crate) fn with_log(log: &MemoryStorage) -> Self {
         Self { view: log.clone(), durable: log.clone(), ..Self::default() }
     }
@@ -108,7 +109,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Makes everything durable that was written.
+    /// Makes all written batches durable.
     pub(crate) fn sync(&mut self) -> Result<(), StorageError> {
         if let Some(log) = &self.log {
             log.sync()?;
@@ -119,16 +120,15 @@ impl Disk {
         Ok(())
     }
 
-    /// The machine loses power. Of the batches that are not synced, a random number of the oldest
-    /// survive.
+    /// Simulates a power loss. A random prefix of the unsynced batches survives.
     pub(crate) fn crash(&mut self, random: &mut Random) -> Result<Lost, StorageError> {
         let kept = random.below(self.unsynced.len() as u64 + 1) as usize;
         let kept = self.crash_log(kept)?;
         self.crash_keeping(kept)
     }
 
-    /// Lets the log crash, too. Returns how many of the batches that were not synced it kept: all
-    /// or none, because one sync writes them together.
+    /// Crashes the real log too. Returns how many unsynced batches it kept: all or none, because
+    /// one sync writes them together.
     fn crash_log(&mut self, kept: usize) -> Result<usize, StorageError> {
         let Some(log) = &mut self.log else { return Ok(kept) };
         log.crash(kept > 0);
@@ -137,16 +137,16 @@ impl Disk {
         }
         let mut everything = self.durable.clone();
         self.unsynced.iter().try_for_each(|batch| put(&mut everything, batch))?;
-        assert!(log.equals(&everything)?, "the log has neither what was synced nor all of it");
+        assert!(log.equals(&everything)?, "the log matches neither synced nor written data");
         Ok(self.unsynced.len())
     }
 
-    /// Whether a crash could lose something.
+    /// Whether the disk has unsynced batches that a crash could lose.
     pub(crate) fn has_unsynced(&self) -> bool {
         !self.unsynced.is_empty()
     }
 
-    /// The machine loses power. Of the batches that are not synced, the `kept` oldest survive.
+    /// Simulates a power loss. The `kept` oldest unsynced batches survive.
     pub(crate) fn crash_keeping(&mut self, kept: usize) -> Result<Lost, StorageError> {
         let written = self.unsynced.len();
         for batch in std::mem::take(&mut self.unsynced).into_iter().take(kept) {
@@ -175,7 +175,7 @@ impl Disk {
         put(&mut self.durable, batch)
     }
 
-    /// Returns the application's state for a start: its own, or that of the snapshot.
+    /// Returns the state that the application restarts with: its saved state, or the snapshot's.
     pub(crate) fn recover(&mut self, keeps_state: bool) -> (u64, Machine, ConfState) {
         let snapshot = self.durable_snapshot();
         let (mut index, mut machine, mut conf_state) =
@@ -221,7 +221,7 @@ impl Disk {
         self.durable.last_index().map_or(0, |index| index.0)
     }
 
-    /// The term at this index; `None` if the log has no entry there.
+    /// The durable state of this index: an entry's term, compacted, or absent.
     pub(crate) fn durable_term(&self, index: u64) -> Durable {
         match self.durable.term(Index(index)) {
             Ok(term) => Durable::Entry(term.0),
@@ -249,7 +249,7 @@ impl Disk {
         self.durable.entries(first, last.next(), u64::MAX).unwrap_or_default()
     }
 
-    /// Forgets the vote: a planted mistake.
+    /// Erases the stored vote, as an injected bug.
     pub(crate) fn forget_vote(&mut self) {
         let mut hard_state = self.durable.hard_state();
         hard_state.vote = None;
@@ -266,15 +266,15 @@ impl Disk {
         }
     }
 
-    /// Lets the node read from the library's durable log.
+    /// Makes the node read from a real `raftcore-log`.
     pub(crate) fn use_log(&mut self, seed: u64) {
         if self.log.is_none() {
             self.log = DurableLog::of(&self.durable, seed).ok();
-            assert!(self.log.is_some(), "a new log takes what is stored");
+            assert!(self.log.is_some(), "a new log accepts the model");
         }
     }
 
-    /// What the node reads.
+    /// The storage that the node reads from.
     fn stored(&self) -> &dyn Storage {
         match &self.log {
             Some(log) => log.storage(),
@@ -290,12 +290,12 @@ impl Disk {
     }
 }
 
-/// What a disk has at an index.
+/// The durable contents of the log at one index.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Durable {
     /// An entry of this term.
     Entry(u64),
-    /// It was compacted.
+    /// The entry was compacted.
     Compacted,
     Nothing,
 }
@@ -365,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_synced_is_lost_from_the_end_and_what_was_synced_is_not() {
+    fn crash_loses_only_a_suffix_of_the_unsynced_batches() {
         let mut seen = [0; 4];
         for seed in 0..200 {
             let mut disk = Disk::default();
@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_cannot_be_read_says_so() {
+    fn unreadable_disk_returns_an_error() {
         let disk = Disk::default();
         disk.reads_fail.set(true);
         assert!(disk.last_index().is_err() && disk.initial_state().is_err());

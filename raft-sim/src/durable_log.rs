@@ -1,6 +1,7 @@
-//! The library's durable log under a simulated node, on a disk that loses power.
+//! Runs a simulated node on the real `raftcore-log`, over a simulated disk that loses power.
 //!
-//! The model in `disk.rs` says what must be stored. The node reads from the log.
+//! The reference model in `disk.rs` defines the expected contents. The node reads from the real
+//! log.
 
 use std::sync::Arc;
 
@@ -67,7 +68,7 @@ impl DurableLog {
         }
     }
 
-    /// Loses power, sometimes in the middle of a sync, and opens the log again.
+    /// Simulates a power loss, optionally during a sync, and reopens the log.
     pub(crate) fn crash(&mut self, in_sync: bool) {
         if in_sync {
             self.disk.fail_power_at(self.disk.operations() + 1);

@@ -1,5 +1,5 @@
-//! Carries out the actions of a plan: faults of machines, disks and the network, and the requests
-//! of an operator.
+//! Executes the actions of a plan: faults of machines, disks and the network, and an operator's
+//! requests.
 
 use raftcore::{Error, Node, NodeId};
 
@@ -9,7 +9,7 @@ use crate::network::SLOTS;
 use crate::swarm::{Action, Who};
 
 impl World {
-    /// Carries out the action at this place of the list, unless the faults have ended.
+    /// Executes the action with this index in the plan, unless the fault phase has ended.
     pub(crate) fn act(&mut self, at: usize) {
         if self.settle.has_begun() {
             return;
@@ -138,7 +138,7 @@ impl World {
         }
     }
 
-    /// The id of some member.
+    /// Maps an arbitrary number to the id of a member.
     fn member(&self, number: u64) -> NodeId {
         let members: Vec<NodeId> = self.invariants.membership.newest().members().collect();
         let at = number as usize % members.len().max(1);
@@ -151,7 +151,7 @@ impl World {
         }
     }
 
-    /// The slot that an action is about.
+    /// The slot of the node that an action targets.
     pub(crate) fn find(&self, who: Who) -> Option<usize> {
         let number = match who {
             Who::Leader => match self.leader() {

@@ -1,4 +1,5 @@
-//! Messages that no node sends: invalid ones, and forged ones that may look valid.
+//! Generates messages that no correct node sends: invalid ones, and forged ones that may look
+//! valid.
 
 use bytes::Bytes;
 use raftcore::wire::{self, schema};
@@ -8,14 +9,14 @@ use crate::network::SLOTS;
 use crate::random::Random;
 use crate::workload::draw_change;
 
-/// This message with a kind, a sender, a receiver or a term that every node must refuse.
+/// Encodes this message with a kind, sender, receiver or term that every node must reject.
 pub(crate) fn invalid(message: &Message, random: &mut Random) -> Vec<u8> {
     let mut flat = schema::Message::from(message);
     let has_no_term = matches!(message.body, Body::Propose(_) | Body::ReadIndex { .. });
-    // These may be forwarded, so their sender can be the receiver.
+    // These messages may be forwarded, so their sender can equal their receiver.
     let is_forwarded = has_no_term || matches!(message.body, Body::TransferLeader);
     match random.below(6) {
-        // Unknown kinds, and those that never leave a node.
+        // Unknown message kinds, and local kinds that are never sent over the network.
         0 => flat.kind = random.pick(&[-1, 24, 0, 1, 10, 11, 12, 19, 20, 21, 22, 23]),
         1 => flat.to += 1,
         2 => flat.from = random.pick(&[0, u64::MAX, u64::MAX - 1]),
@@ -27,7 +28,7 @@ pub(crate) fn invalid(message: &Message, random: &mut Random) -> Vec<u8> {
     encode(&flat)
 }
 
-/// This message with up to three other fields, and sometimes with damaged bytes.
+/// Encodes this message with up to three changed fields, and sometimes with corrupted bytes.
 pub(crate) fn forged(message: &Message, random: &mut Random) -> Vec<u8> {
     let mut flat = schema::Message::from(message);
     for _ in 0..=random.below(3) {
@@ -44,7 +45,7 @@ pub(crate) fn forged(message: &Message, random: &mut Random) -> Vec<u8> {
     bytes
 }
 
-/// A neighbour of this number, a small number, or a limit.
+/// Returns a value next to `number`, a small value, or an extreme value.
 fn near(number: u64, random: &mut Random) -> u64 {
     match random.below(6) {
         0 => number.wrapping_add(1),
@@ -83,7 +84,7 @@ fn alter(flat: &mut schema::Message, random: &mut Random) {
     }
 }
 
-/// An entry that follows those of the message. Its kind need not fit its data.
+/// An entry that follows the message's entries. Its kind need not match its data.
 fn next_entry(flat: &schema::Message, random: &mut Random) -> schema::Entry {
     let data = match random.below(3) {
         0 => wire::encode_conf_change(&draw_change(random, &Membership::default())).1,
@@ -95,7 +96,7 @@ fn next_entry(flat: &schema::Message, random: &mut Random) -> schema::Entry {
     schema::Entry { kind: kind as i32, term: flat.term, index, data }
 }
 
-/// A snapshot with any members, whether they make a configuration or not.
+/// A snapshot with random members, which need not form a valid configuration.
 fn snapshot(flat: &schema::Message, random: &mut Random) -> schema::Snapshot {
     let mut ids = || (0..random.below(4)).map(|_| random.between(0, SLOTS as u64)).collect();
     let members = schema::ConfState {
@@ -110,7 +111,7 @@ fn snapshot(flat: &schema::Message, random: &mut Random) -> schema::Snapshot {
     schema::Snapshot { data: Bytes::new(), metadata: Some(metadata) }
 }
 
-/// Writes protobuf fields. The core encodes only messages that make sense.
+/// A raw protobuf writer, needed because the core encodes only valid messages.
 #[derive(Default)]
 struct Fields(Vec<u8>);
 
@@ -175,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unchanged_message_is_encoded_as_it_was() {
+    fn unchanged_message_is_encoded_as_the_core_encodes_it() {
         let position = Position { term: Term(2), index: Index(300) };
         let entry =
             Entry { term: Term(3), index: Index(301), data: "x".into(), ..Entry::default() };

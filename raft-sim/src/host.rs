@@ -1,4 +1,4 @@
-//! One node with its application: what a crash loses, and how the node restarts.
+//! One node with its application: the state that a crash loses, and how the node restarts.
 
 use std::collections::VecDeque;
 
@@ -29,7 +29,7 @@ pub(crate) enum Stage {
     Advance,
 }
 
-/// The next step of the append thread with its oldest work.
+/// The append thread's next step on its oldest pending write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum AppendStage {
     #[default]
@@ -38,37 +38,37 @@ pub(crate) enum AppendStage {
     Reply(usize),
 }
 
-/// A member's place in the simulation: a node, running or not, and its disk.
+/// A member's slot in the simulation: its node, running or not, and its disk.
 pub(crate) struct Host {
     pub(crate) slot: usize,
     pub(crate) id: NodeId,
     pub(crate) config: Config,
     pub(crate) period: u64,
     pub(crate) random: Random,
-    /// How often it started.
+    /// The incarnation: how many times the node has started.
     pub(crate) life: u32,
     pub(crate) node: Option<Node<Disk>>,
-    /// While the node is down. `None` before its first start.
+    /// The disk while the node is down. `None` before its first start.
     pub(crate) disk: Option<Disk>,
-    /// Whether it is a founder of the group.
+    /// Whether the node is a founding member of the group.
     pub(crate) founds: bool,
     pub(crate) paused_until: u64,
-    /// When it was last started as a member that had left before.
+    /// The time at which the node was last restarted to rejoin after its removal.
     pub(crate) back_since: u64,
-    /// Ticks in this life.
+    /// The number of ticks since the node's last start.
     pub(crate) ticks: u64,
-    /// Its status after its last step.
+    /// The node's status after its last step.
     pub(crate) status: Option<Status>,
     pub(crate) machine: Machine,
     pub(crate) applied: u64,
     pub(crate) conf_state: ConfState,
     pub(crate) last_snapshot: u64,
-    /// Whether a membership change was not applied because a later snapshot is on its way: the
-    /// state is incomplete until that snapshot is restored.
+    /// Whether a membership change was skipped because a later snapshot is pending. The state is
+    /// incomplete until that snapshot is restored.
     pub(crate) overtaken: bool,
     pub(crate) stage: Stage,
     pub(crate) ready: Option<Ready>,
-    /// How many entries of the current work are applied.
+    /// How many entries of the current batch are applied.
     pub(crate) apply_at: usize,
     pub(crate) loop_queued: bool,
     pub(crate) append_work: VecDeque<StorageAppend>,
@@ -115,7 +115,7 @@ impl Host {
         }
     }
 
-    /// The disk, of a running node or not.
+    /// The node's disk, whether the node is running or not.
     pub(crate) fn disk(&self) -> Option<&Disk> {
         self.node.as_ref().map(Node::storage).or(self.disk.as_ref())
     }
@@ -135,7 +135,7 @@ impl Host {
         self.status.as_ref().is_some_and(|s| s.soft_state.role == raftcore::RoleKind::Leader)
     }
 
-    /// At which steps a crash interrupts it now, for the summary.
+    /// The names of the steps that a crash would interrupt now, for the coverage counters.
     fn interrupted(&self) -> impl Iterator<Item = &'static str> + use<> {
         let in_loop = match self.stage {
             Stage::Idle => None,
@@ -157,7 +157,7 @@ impl Host {
         in_loop.into_iter().chain(in_thread).chain(applies)
     }
 
-    /// Loses everything that was in memory.
+    /// Discards all in-memory state, as a crash does.
     fn forget(&mut self) {
         self.status = None;
         self.overtaken = false;
@@ -173,13 +173,13 @@ impl Host {
     }
 }
 
-/// There is always a first id.
+/// Returns node id 1.
 fn raftcore_first_id() -> NodeId {
-    NodeId::new(1).unwrap_or_else(|| unreachable!("one is an id"))
+    NodeId::new(1).unwrap_or_else(|| unreachable!("1 is a valid node id"))
 }
 
 impl World {
-    /// The node stops at once, and its disk loses what a crash can lose.
+    /// Crashes the node. Its disk may lose unsynced data.
     pub(crate) fn crash(&mut self, slot: usize) {
         let sabotage = self.plan.sabotage;
         let host = &mut self.hosts[slot];
@@ -203,7 +203,7 @@ impl World {
         self.summary.count("crashes");
     }
 
-    /// Starts the node from what its disk has.
+    /// Starts the node from its disk.
     pub(crate) fn boot(&mut self, slot: usize) {
         if self.hosts[slot].is_up() {
             return;
@@ -231,8 +231,8 @@ impl World {
         }
         host.config.applied = Index(applied);
         host.config.seed = host.random.next();
-        // Without its index, the node compares the stored membership with the changes in the log.
-        // This needs a log in which all changes took effect.
+        // If the stored membership has no index, the node compares it with the changes in the log.
+        // That works only if all changes in the log took effect.
         let all_took_effect = self.plan.changes == Changes::ByCore && !self.plan.hostile;
         let names_index = !all_took_effect || host.config.seed.is_multiple_of(2);
         host.config.membership_index = names_index.then_some(Index(applied));
@@ -240,8 +240,8 @@ impl World {
         let (first, entries) = (disk.first_index().unwrap_or_default(), disk.durable_entries());
         let snapshot = disk.durable_snapshot().position;
         if host.random.chance(100) {
-            // The disk cannot be read at the start: the node returns an error, and the program
-            // tries again.
+            // Simulate a read error at startup: creating the node fails, and the program tries
+            // again.
             let broken = disk.clone();
             broken.reads_fail.set(true);
             contract::on_start_unread(host.id, &Node::new(&host.config, broken))?;
@@ -318,7 +318,7 @@ pub(crate) fn founders(count: usize) -> Vec<Peer> {
     (0..count).filter_map(id).map(|id| Peer { id, context: bytes::Bytes::new() }).collect()
 }
 
-/// The entries' range, for a trace.
+/// Formats the index range of the entries, for a trace.
 pub(crate) fn range_of(entries: &Entries) -> String {
     match (entries.first(), entries.last()) {
         (Some(first), Some(last)) => format!("{}..{}", first.position(), last.position()),

@@ -3,38 +3,38 @@
 use bytes::Bytes;
 use raftcore::{AnyConfChange, Entry, Message, NodeId, describe};
 
-/// A call on a node, for the trace, the record and the invariant checks.
+/// A call on a node, for the trace, the recorded schedule and the invariant checks.
 #[derive(Clone, Copy, Debug)]
 pub enum Input<'a> {
-    /// `tick`.
+    /// A call of `tick`.
     Tick,
     /// `step` with a message.
     Step(&'a Message),
     /// `step_encoded` with bytes that may not be a message.
     Bytes(&'a [u8]),
-    /// `propose`.
+    /// A call of `propose`.
     Propose(&'a Bytes),
-    /// `propose_conf_change`.
+    /// A call of `propose_conf_change`.
     ProposeConfChange(&'a AnyConfChange),
-    /// `read_index`.
+    /// A call of `read_index`.
     ReadIndex(&'a [u8]),
-    /// `transfer_leader`.
+    /// A call of `transfer_leader`.
     Transfer(NodeId),
-    /// `forget_leader`.
+    /// A call of `forget_leader`.
     ForgetLeader,
-    /// `report_unreachable`.
+    /// A call of `report_unreachable`.
     Unreachable(NodeId),
-    /// `report_snapshot`, and whether it arrived.
+    /// A call of `report_snapshot`, with whether the snapshot arrived.
     SnapshotStatus(NodeId, bool),
-    /// `campaign`.
+    /// A call of `campaign`.
     Campaign,
-    /// `ready`.
+    /// A call of `ready`.
     Ready,
     /// `ready` after an `advance` that failed.
     ReadyAgain,
-    /// `apply_conf_change_entry`.
+    /// A call of `apply_conf_change_entry`.
     ApplyConfChange(&'a Entry),
-    /// `advance`.
+    /// A call of `advance`.
     Advance,
     /// `storage_response` with a response of the append thread.
     Appended,
@@ -42,7 +42,7 @@ pub enum Input<'a> {
     Applied,
 }
 
-/// An input in the words of the scenarios.
+/// Formats an input in the notation of the scenario files.
 pub(crate) fn show(input: &Input<'_>) -> String {
     match input {
         Input::Tick => "tick".into(),

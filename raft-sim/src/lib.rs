@@ -4,10 +4,10 @@
 //! show that the core decides as etcd's raft does. The crate uses only raft-core's public API.
 //!
 //! [`run`] runs a seed: a group in virtual time, under faults of machines, disks and the network,
-//! with every rule of the protocol checked after every step (`check`). `swarm` draws the
-//! configuration and the faults of a seed, `cluster` has the clock and the event queue, `host` and
-//! `app` are a node with its application, `faults`, `noise` and `workload` carry out what happens
-//! to it, and `settle` is the phase without faults in which the group must recover. [`Referee`] has
+//! with every invariant checked after every step (`check`). `swarm` generates a seed's
+//! configuration and faults, and `cluster` has the clock and the event queue. `host` and `app` are
+//! a node with its application. `faults`, `noise` and `workload` inject faults, invalid input and
+//! load, and `settle` is the fault-free phase in which the group must recover. [`Referee`] offers
 //! only the invariant checks, for nodes that another program drives.
 
 mod app;

@@ -1,33 +1,33 @@
 //! The simulated network: what happens to a message between two nodes.
 //!
-//! It only decides; `cluster` queues the events. What it draws for a message depends only on the
-//! seed and on the number of earlier messages on the same link. So leaving out a fault changes
-//! little elsewhere, which the minimiser needs.
+//! This module only decides; `cluster` queues the events. The random choices for a message depend
+//! only on the seed and on the number of earlier messages on the same link. So omitting a fault
+//! changes little elsewhere, which the minimiser relies on.
 
 use crate::random::{Random, mix};
 
-/// The greatest number of nodes.
+/// The maximum number of nodes.
 pub(crate) const SLOTS: usize = 7;
 
-/// The quality of the network. Chances are per mille, times are in units (see `swarm`).
+/// The quality of the network. Probabilities are per mille, times in virtual units (see `swarm`).
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Conditions {
     pub(crate) delay: u64,
     pub(crate) jitter: u64,
     pub(crate) drops: u64,
     pub(crate) duplicates: u64,
-    /// A delay of several ticks, so that messages overtake each other.
+    /// The probability of a delay of several ticks, which reorders messages.
     pub(crate) spikes: u64,
-    /// Delivered after many election timeouts.
+    /// The probability that a message is delayed by many election timeouts.
     pub(crate) very_late: u64,
     pub(crate) late_by: u64,
     pub(crate) corrupts: u64,
 }
 
-/// What happens to one message.
+/// The network's decision about one message: lost, delivered or duplicated.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Fate {
-    /// The delays of up to two copies.
+    /// The delays of up to two delivered copies.
     pub(crate) copies: [Option<u64>; 2],
     pub(crate) corrupted: bool,
     pub(crate) dropped: bool,
@@ -52,7 +52,7 @@ impl Network {
         Self { seed, cut: Default::default(), sent: Default::default(), conditions }
     }
 
-    /// Decides about the next message on this link.
+    /// Decides the loss, delay and duplication of the next message on this link.
     pub(crate) fn send(&mut self, from: usize, to: usize) -> Fate {
         let count = &mut self.sent[from][to];
         *count += 1;
@@ -81,7 +81,7 @@ impl Network {
         fate
     }
 
-    /// Whether this link is cut: this also stops messages that are on their way.
+    /// Whether this link is cut. A cut also drops the messages that are in flight.
     pub(crate) const fn is_cut(&self, from: usize, to: usize) -> bool {
         self.cut[from][to]
     }
@@ -95,17 +95,17 @@ impl Network {
         self.cut[from][to] = true;
     }
 
-    /// Splits the group into two sides: one is the nodes in `mask`.
+    /// Partitions the group into the nodes in `mask` and all other nodes.
     pub(crate) fn split(&mut self, mask: u64) {
         self.cut_where(|a, b| (mask >> a & 1) != (mask >> b & 1));
     }
 
-    /// Splits the group into two sides. The node at `bridge` reaches both.
+    /// Partitions the group into two sides, except that the node at `bridge` reaches both.
     pub(crate) fn bridge(&mut self, mask: u64, bridge: usize) {
         self.cut_where(|a, b| a != bridge && b != bridge && (mask >> a & 1) != (mask >> b & 1));
     }
 
-    /// Each of the first `size` nodes reaches only its two neighbours.
+    /// Cuts links so that each of the first `size` nodes reaches only its two neighbours.
     pub(crate) fn ring(&mut self, size: usize) {
         self.cut_where(|a, b| {
             let distance = a.abs_diff(b);
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quiet_network_delivers_each_message_once() {
+    fn fault_free_network_delivers_each_message_once() {
         let mut network = quiet();
         for _ in 0..100 {
             let fate = network.send(0, 1);

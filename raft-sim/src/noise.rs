@@ -1,5 +1,5 @@
-//! What reaches a node besides the messages of its peers: damaged bytes, invalid and forged
-//! messages, and calls about members for which there is no reason.
+//! Injects noise between a node's real messages: corrupted bytes, invalid and forged messages, and
+//! spurious calls about members.
 
 use bytes::Bytes;
 use raftcore::{Error, Message, Node, SnapshotStatus, wire};
@@ -11,18 +11,18 @@ use crate::input::Input;
 use crate::network::SLOTS;
 use crate::random::Random;
 
-/// The chances, per mille, of what comes before a message.
+/// The probabilities, per mille, of each kind of noise before a message.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Noise {
     pub(crate) invalid: u64,
-    /// Only from hostile peers: the protocol's rules cannot hold with a false leader.
+    /// Used only with hostile peers, because Raft's invariants cannot hold with a fake leader.
     pub(crate) forged: u64,
     pub(crate) stray_calls: u64,
 }
 
 impl World {
-    /// Delivers bytes that were changed on the way. A transport with checksums drops them if they
-    /// are still a valid message, except from hostile peers.
+    /// Delivers a corrupted message. If it still decodes, it is dropped, as a transport with
+    /// checksums would do, unless the peers are hostile.
     pub(crate) fn deliver_corrupted(&mut self, to: usize, bytes: &Bytes, salt: u64) {
         let mut random = Random::new(salt);
         let mut changed = bytes.to_vec();
@@ -42,7 +42,7 @@ impl World {
         self.deliver_bytes(to, &changed);
     }
 
-    /// Makes the noise that comes before this message, unless the faults have ended.
+    /// Injects noise before this message, unless the fault phase has ended.
     pub(crate) fn make_noise(&mut self, to: usize, message: &Message, salt: u64) {
         if self.settle.has_begun() {
             return;
@@ -72,13 +72,14 @@ impl World {
         self.note(contract::on_invalid_message(self.hosts[to].id, &result, states));
     }
 
-    /// Everything that a node shows of itself, with what its status leaves out.
+    /// The node's whole observable state as text, including the parts that its status omits.
     fn whole_state(&self, slot: usize) -> String {
         let show = |node: &Node<_>| format!("{:?} {node:?} {}", node.status(), node.has_ready());
         self.hosts[slot].node.as_ref().map(show).unwrap_or_default()
     }
 
-    /// Makes a call about any node: a member, a stranger, or the called node itself.
+    /// Performs a spurious call that names a random node: a member, a non-member, or the node
+    /// itself.
     fn call_astray(&mut self, slot: usize, random: &mut Random) {
         self.summary.count("stray_calls");
         let other = self.hosts[random.below(SLOTS as u64) as usize].id;

@@ -2,7 +2,7 @@
 //! not cryptographic.
 //!
 //! Other tests use the crate `fastrand`. The simulator keeps this generator because the seeds in
-//! `regressions` reach their situations only with it.
+//! `regressions` reproduce their bugs only with it.
 
 /// A small generator (SplitMix64). [`Random::fork`] makes independent streams, so that one part of
 /// the simulation does not change the numbers of another.
@@ -14,7 +14,7 @@ impl Random {
         Self(seed)
     }
 
-    /// An independent stream for the purpose with this number.
+    /// Creates an independent random stream for this seed and purpose.
     pub(crate) fn fork(seed: u64, purpose: u64) -> Self {
         Self(mix(mix(0x5eed, seed), purpose))
     }
@@ -27,7 +27,7 @@ impl Random {
         z ^ (z >> 31)
     }
 
-    /// A number in `[0, bound)`; zero when the bound is.
+    /// A random number in `[0, bound)`, or zero if `bound` is zero.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
         ((u128::from(self.next()) * u128::from(bound)) >> 64) as u64
     }
@@ -37,12 +37,12 @@ impl Random {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
-    /// True with this chance, per mille.
+    /// Returns true with this probability, per mille.
     pub(crate) fn chance(&mut self, per_mille: u64) -> bool {
         per_mille > 0 && self.below(1000) < per_mille
     }
 
-    /// One of these values.
+    /// Picks one of these values at random.
     pub(crate) fn pick<T: Copy>(&mut self, from: &[T]) -> T {
         from[self.below(from.len() as u64) as usize]
     }
@@ -70,7 +70,7 @@ pub(crate) fn mix_bytes(hash: u64, bytes: &[u8]) -> u64 {
     mix(hash, u64::from_le_bytes(word))
 }
 
-/// The same hash for the standard library's maps.
+/// A `Hasher` based on `mix`, for the standard library's maps.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Mixer(u64);
 
@@ -96,7 +96,7 @@ impl std::hash::Hasher for Mixer {
     }
 }
 
-/// Makes maps that use [`Mixer`].
+/// The `BuildHasher` for maps that use [`Mixer`].
 pub(crate) type Mixed = std::hash::BuildHasherDefault<Mixer>;
 
 #[cfg(test)]
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hash_tells_lengths_and_orders_apart() {
+    fn hash_depends_on_length_and_order() {
         assert_ne!(mix_bytes(0, b"ab"), mix_bytes(0, b"ab\0"));
         assert_ne!(mix(mix(0, 1), 2), mix(mix(0, 2), 1));
     }

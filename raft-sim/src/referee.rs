@@ -1,8 +1,8 @@
 //! The invariant checks for a group that another program drives: the same rules as in the
 //! simulator, for the clusters of the Python package's `raftcore.testing`.
 //!
-//! The program reports each call on a node, each Ready and each message that leaves, and shows what
-//! is on a node's disk after each change.
+//! The program reports each call on a node, each Ready and each outgoing message, and passes a
+//! node's disk contents after each change.
 
 use raftcore::{
     ConfState, Config, Entry, Error, Index, Membership, MemoryStorage, Message, Node, NodeId,
@@ -29,10 +29,11 @@ impl Referee {
     /// The highest id that a member can have.
     pub const MEMBERS: u64 = SLOTS as u64;
 
-    /// A group that begins with these members, an empty log, and this state of its state machine.
+    /// Creates the checks for a group with these initial members, an empty log, and this initial
+    /// state.
     ///
     /// # Errors
-    /// There are no members, or too many.
+    /// Fails if there are no members, or too many.
     pub fn new(members: &ConfState, state: &[u8]) -> Result<Self, Violation> {
         let refused = |detail: String| Violation { check: "members_can_be_checked", detail };
         let first = Membership::from_conf_state(members).map_err(|e| refused(e.to_string()))?;
@@ -40,16 +41,16 @@ impl Referee {
         let mut invariants = Invariants::default();
         invariants.log.found(Position::default(), digest(state));
         invariants.membership.found(0, first, 0);
-        // The random numbers of a host are for simulated faults, which do not exist here.
+        // The seeds are irrelevant: they only drive simulated faults, and there are none here.
         let config = |slot: usize| Config::new(slot as u64 + 1, 0);
         let host = |slot: usize| Host::new(slot, config(slot), 0, Random::new(0));
         Ok(Self { invariants, hosts: (0..SLOTS).map(host).collect(), steps: 0 })
     }
 
-    /// A node was made from this disk, with the application's state up to `applied`.
+    /// Checks a node that was created from this disk, with the log applied up to `applied`.
     ///
     /// # Errors
-    /// The rule that was violated.
+    /// Returns the invariant that was violated.
     pub fn on_start<S: Storage>(
         &mut self,
         config: &Config,
@@ -61,7 +62,7 @@ impl Referee {
         let (id, status) = (node.id(), node.status());
         check_members(&status.membership)?;
         let host = &mut self.hosts[slot];
-        // The comparison is with the last disk that was seen: it must not have lost anything since.
+        // Compare with the last reported disk: nothing may have been lost since then.
         let known = host.disk.replace(Disk::with_log(disk));
         host.config = config.clone();
         host.ticks = 0;
@@ -77,20 +78,20 @@ impl Referee {
             durability::on_restart(id, &known.durable_hard_state(), &node.hard_state())?;
             let (had, has) = (known.durable_last(), node.last_position().index.0);
             ensure(has >= had, "restart_keeps_the_log", || {
-                format!("node {id} had stored up to {had} and began with {has}")
+                format!("node {id} had stored up to {had} but started with {has}")
             })?;
         }
-        // A new member knows of no members yet.
+        // A joining member has no configuration yet.
         if membership == Membership::default() && applied == 0 {
             return Ok(());
         }
         self.invariants.membership.on_state(id, applied, &membership)
     }
 
-    /// A call was made on a node.
+    /// Checks a call on a node.
     ///
     /// # Errors
-    /// The rule that was violated.
+    /// Returns the invariant that was violated.
     pub fn on_call<S: Storage>(
         &mut self,
         node: &Node<S>,
@@ -116,10 +117,10 @@ impl Referee {
         check_invariants(&mut self.invariants, &self.hosts, &step)
     }
 
-    /// A node returned a Ready.
+    /// Checks a Ready that a node returned.
     ///
     /// # Errors
-    /// The rule that was violated.
+    /// Returns the invariant that was violated.
     pub fn on_ready(&mut self, id: NodeId, ready: &Ready) -> Result<(), Violation> {
         let Some(slot) = self.slot(id) else { return Ok(()) };
         let host = &self.hosts[slot];
@@ -131,10 +132,10 @@ impl Referee {
         Ok(())
     }
 
-    /// A node's disk has this content now, synced.
+    /// Checks and records the synced contents of a node's disk.
     ///
     /// # Errors
-    /// The rule that was violated.
+    /// Returns the invariant that was violated.
     pub fn on_stored(&mut self, id: NodeId, disk: &MemoryStorage) -> Result<(), Violation> {
         let Some(slot) = self.slot(id) else { return Ok(()) };
         let before = self.hosts[slot].disk.replace(Disk::with_log(disk));
@@ -142,19 +143,19 @@ impl Referee {
         durability::on_write(id, &before, &disk.hard_state())
     }
 
-    /// A message leaves this node.
+    /// Checks a message that this node sends.
     ///
     /// # Errors
-    /// The rule that was violated.
+    /// Returns the invariant that was violated.
     pub fn on_release(&mut self, id: NodeId, message: &Message) -> Result<(), Violation> {
         let Some(slot) = self.slot(id) else { return Ok(()) };
         check_release(&mut self.invariants, &self.hosts[slot], message, digest)
     }
 
-    /// A node applied an entry; this is the state of its state machine after it.
+    /// Checks an applied entry. `state` is the state machine's state afterwards.
     ///
     /// # Errors
-    /// The rule that was violated.
+    /// Returns the invariant that was violated.
     pub fn on_applied(&mut self, id: NodeId, entry: &Entry, state: &[u8]) -> Result<(), Violation> {
         let Some(slot) = self.slot(id) else { return Ok(()) };
         self.invariants.log.on_apply(slot, entry, digest(state))?;
@@ -164,10 +165,10 @@ impl Referee {
         has.map_or(Ok(()), |has| durability::on_apply(id, entry, has))
     }
 
-    /// A node has these members after the entry at this index.
+    /// Checks a node's membership after the entry at this index.
     ///
     /// # Errors
-    /// The rule that was violated.
+    /// Returns the invariant that was violated.
     pub fn on_members(
         &mut self,
         id: NodeId,
@@ -177,10 +178,10 @@ impl Referee {
         self.invariants.membership.on_applied_change(id, index.0, members)
     }
 
-    /// A node's state machine restored this snapshot; this is its state after it.
+    /// Checks a restored snapshot. `state` is the state machine's state afterwards.
     ///
     /// # Errors
-    /// The rule that was violated.
+    /// Returns the invariant that was violated.
     pub fn on_restored(
         &mut self,
         id: NodeId,
@@ -193,7 +194,7 @@ impl Referee {
         verdict
     }
 
-    /// A node stopped. It keeps its disk.
+    /// Records that a node has stopped. It keeps its disk.
     pub fn on_crash(&mut self, id: NodeId) {
         if let Some(slot) = self.slot(id) {
             self.hosts[slot].status = None;
@@ -270,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_forgets_is_seen_at_the_next_start() {
+    fn data_loss_on_disk_is_detected_at_the_next_start() {
         let mut referee = referee();
         start(&mut referee, &disk(1, Some(2), 2)).unwrap();
         referee.on_stored(id(1), &disk(2, Some(2), 3)).unwrap();
@@ -287,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_that_leaves_before_it_is_stored_is_seen() {
+    fn vote_sent_before_it_is_stored_is_detected() {
         let mut referee = referee();
         start(&mut referee, &disk(1, None, 0)).unwrap();
         assert_objects(referee.on_release(id(1), &vote(1)), "released_vote_is_durable");
@@ -296,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_breaks_a_rule_and_a_state_that_differs_are_seen() {
+    fn invalid_step_and_diverging_state_are_detected() {
         let mut referee = referee();
         let disk = disk(1, None, 1);
         start(&mut referee, &disk).unwrap();
@@ -305,7 +306,7 @@ mod tests {
         referee.on_call(&one, &Input::Tick, None).unwrap();
         let mut other = node(&disk);
         other.campaign().unwrap();
-        // The message was refused, but the node campaigned.
+        // Report a rejected message for a step in which the node actually campaigned.
         let error = one.step_encoded(&b"nonsense"[..]).unwrap_err();
         let verdict = referee.on_call(&other, &Input::Bytes(b"nonsense"), Some(&error));
         assert_objects(verdict, "refused_changes_nothing");

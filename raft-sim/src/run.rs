@@ -11,11 +11,11 @@ use crate::swarm::{Overrides, Plan};
 /// How to run a seed.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Settings that the caller fixes.
+    /// Settings that the caller sets instead of leaving them to the seed.
     pub overrides: Overrides,
-    /// The numbers of the actions to carry out; `None`: all.
+    /// The indexes of the plan's actions to execute; `None` means all.
     pub keep: Option<Vec<usize>>,
-    /// The kinds of action to carry out; `None`: all.
+    /// The kinds of action to execute; `None` means all.
     pub only: Option<Vec<String>>,
     /// Print a trace.
     pub traces: bool,
@@ -30,7 +30,7 @@ pub struct Outcome {
     pub violation: Option<Violation>,
     /// The hash over everything that happened: the same for the same seed, in every build.
     pub hash: u64,
-    /// The counters.
+    /// The coverage counters of the run.
     pub summary: Summary,
     /// The number of actions in the plan.
     pub actions: usize,
@@ -39,7 +39,7 @@ pub struct Outcome {
 }
 
 thread_local! {
-    /// The place of the last panic, which is reported as a violation.
+    /// The source location of the last panic, which is reported as a violation.
     static LAST_PANIC: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
@@ -94,8 +94,8 @@ fn without_panic<T>(act: impl FnOnce() -> T) -> Result<T, Violation> {
     })
 }
 
-/// Searches for a small set of actions that still violates the same rule: leaves out smaller and
-/// smaller parts of the list (delta debugging).
+/// Searches for a small set of actions that still violates the same invariant, by omitting smaller
+/// and smaller parts of the list (delta debugging).
 #[must_use]
 pub fn minimise(
     seed: u64,
@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_panic_is_seen() {
+    fn a_panic_is_detected() {
         assert_eq!(without_panic(|| 7), Ok(7));
         let violation = without_panic(|| Vec::<u8>::new()[0]).unwrap_err();
         assert_eq!(violation.check, "nothing_panics");

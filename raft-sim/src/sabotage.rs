@@ -1,14 +1,14 @@
-//! Planted mistakes of the application: the checks must find them.
+//! Injected bugs of the application, which the checks must detect.
 
-/// A planted mistake.
+/// An injected bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Sabotage {
-    /// No mistake.
+    /// No bug is injected.
     #[default]
     None,
-    /// Sends messages that wait for the sync before the sync.
+    /// Sends `messages_after_sync` before the sync.
     SendBeforeSync,
-    /// Does not sync.
+    /// Never syncs the disk.
     NeverSync,
     /// Forgets the vote in a crash.
     ForgetVote,
@@ -16,13 +16,12 @@ pub enum Sabotage {
     ApplyTwice,
     /// Sends vote requests before the term and the candidate's own vote are on the disk.
     HastyVotes,
-    /// Overwrites entries without truncating the log behind them: they are there again after a
-    /// crash.
+    /// Overwrites entries without truncating the rest of the log, which reappears after a crash.
     KeepTails,
 }
 
 impl Sabotage {
-    /// All of them.
+    /// All variants.
     pub const ALL: [Self; 7] = [
         Self::None,
         Self::SendBeforeSync,
@@ -33,7 +32,7 @@ impl Sabotage {
         Self::KeepTails,
     ];
 
-    /// Its name on the command line.
+    /// The bug's name on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

@@ -1,5 +1,5 @@
-//! The second phase of a run: the faults end, all nodes start, and the group must do what a healthy
-//! group does.
+//! The second phase of a run: the faults end, all nodes start, and the group must reach the
+//! liveness goals.
 
 use bytes::Bytes;
 use raftcore::{ConfChangeV2, NodeId};
@@ -34,7 +34,7 @@ impl Settle {
         self.done
     }
 
-    /// A read of this phase was answered at this node.
+    /// Records that this node has answered a read of the second phase.
     pub(crate) fn on_read(&mut self, slot: usize, context: &[u8]) {
         if context.first() == Some(&0xfe) {
             self.answered[slot] = true;
@@ -73,7 +73,8 @@ impl World {
         self.settle.done = liveness.goal == Goal::Done;
         self.settle.liveness = liveness;
         if verdict.is_err() && !std::mem::replace(&mut self.settle.is_everybody_up, true) {
-            // A node that left the group and was stopped may be the only one that knows this.
+            // A removed node that was stopped may be the only one that knows that its removal is
+            // committed.
             if self.start_everybody() {
                 return self.settle.liveness.begin(now);
             }
@@ -93,7 +94,7 @@ impl World {
         self.trace_line(|| "* faults end".into());
         self.settle.begun = true;
         self.settle.liveness.begin(self.now);
-        // Ends the slowness, too: a thread with more work than it can do never catches up.
+        // Remove the delays too: an overloaded thread would never catch up.
         (self.plan.at_once, self.plan.pause) = (1000, 10);
         self.network.heal();
         self.network.conditions = Conditions { delay: 10, jitter: 20, ..Conditions::default() };
@@ -109,8 +110,7 @@ impl World {
         }
     }
 
-    /// Starts all members. Stops nodes that are no longer members, once a leader has committed
-    /// this.
+    /// Starts all members, and stops the nodes whose removal a leader has committed.
     fn manage_members(&mut self) {
         let newest = self.invariants.membership.newest().clone();
         let leader = self.leader().and_then(|slot| self.hosts[slot].status.clone());
@@ -226,7 +226,7 @@ impl World {
         self.settle.transfer_to.is_none()
     }
 
-    /// The state of all nodes, to find out why there is no progress.
+    /// Describes all nodes, to help diagnose a lack of progress.
     fn describe_all(&self) -> String {
         let mut out = String::new();
         for host in &self.hosts {

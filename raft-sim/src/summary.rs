@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Rare events: a count of zero should be noticed.
+/// Rare events. They are printed even with a count of zero, so that missing coverage is noticed.
 const RARE: [&str; 17] = [
     "conf_change_overtaken",
     "crash_before_advance",
@@ -29,17 +29,17 @@ const RARE: [&str; 17] = [
 pub struct Summary {
     /// How many seeds were run.
     pub seeds: u64,
-    /// Calls on nodes, each of them checked.
+    /// The number of calls on nodes, each of them checked.
     pub steps: u64,
-    /// Terms that had a leader.
+    /// The number of terms that had a leader.
     pub elections: u64,
-    /// Messages that were sent.
+    /// The number of messages sent.
     pub messages: u64,
-    /// Entries that were committed.
+    /// The number of entries committed.
     pub committed: u64,
-    /// Reads that a round of heartbeats confirmed.
+    /// The number of reads that a heartbeat round confirmed.
     pub rounds: u64,
-    /// Operations of clients that were checked.
+    /// The number of client operations checked.
     pub operations: u64,
     faults: BTreeMap<&'static str, u64>,
     branches: BTreeMap<&'static str, u64>,
@@ -54,12 +54,12 @@ impl Summary {
         *self.faults.entry(name).or_default() += 1;
     }
 
-    /// The branches that were taken.
+    /// The names of the counted events that have occurred.
     pub(crate) fn branches(&self) -> impl Iterator<Item = &'static str> {
         self.branches.keys().copied()
     }
 
-    /// Counts an event.
+    /// Returns the count of the event with this name.
     #[must_use]
     pub fn of(&self, name: &str) -> u64 {
         let find = |counts: &BTreeMap<&'static str, u64>| counts.get(name).copied();

@@ -1,8 +1,8 @@
 //! The plan of a seed: the group, its configuration, the network's quality and the list of faults.
 //!
-//! This is swarm testing: each seed enables a random part of the features with random weights, so
-//! that no feature hides the effects of another. The actions are drawn before the run, so that the
-//! minimiser can leave some of them out.
+//! This is swarm testing: each seed enables a random subset of the features with random weights, so
+//! that no feature masks the effects of another. The actions are generated before the run, so that
+//! the minimiser can omit some of them.
 
 use std::fmt;
 
@@ -16,17 +16,17 @@ use crate::sabotage::Sabotage;
 /// Units of virtual time in a tick of a normal clock.
 pub(crate) const TICK: u64 = 1000;
 
-/// The random stream for the founding. With this one, the regression seeds that are older than it
-/// keep their plans.
+/// The random stream that chooses how the group is founded. This value leaves the plans of the
+/// regression seeds unchanged.
 const FOUNDING_STREAM: u64 = 3705;
-/// The random stream for the noise, chosen in the same way.
+/// The random stream for noise. This value also leaves the regression seeds unchanged.
 const NOISE_STREAM: u64 = 11;
 
-/// The node that an action is about, chosen when the action is carried out.
+/// The node that an action targets. It is resolved when the action is executed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Who {
     Leader,
-    /// A running node: this number modulo their count.
+    /// The running node at this index, modulo the number of running nodes.
     Running(u64),
 }
 
@@ -56,7 +56,7 @@ pub(crate) enum Action {
 }
 
 impl Action {
-    /// Its name in the counters.
+    /// The action's name in the coverage counters.
     pub(crate) const fn name(&self) -> &'static str {
         match self {
             Self::Crash { .. } => "crash",
@@ -83,31 +83,33 @@ impl Action {
     }
 }
 
-/// How the group began.
+/// How the group gets its initial membership.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Founding {
     Bootstrap,
     /// From a snapshot at this index.
     Snapshot(u64),
-    /// The storages of the founders have the list of them.
+    /// The founders' storages contain the list of founders.
     StoredList,
-    /// The storages of all nodes have the list of the founders, those of later members too.
+    /// All storages contain the list of founders, including the storages of later members.
     StoredListEverywhere,
-    /// The founders have the list in their storages, and are bootstrapped with the first of them.
+    /// The founders' storages contain the list, and they also call `bootstrap` with the first
+    /// founder.
     StoredListAndBootstrap,
     /// Each founder applies a change for each founder when it starts.
     AppliedList,
 }
 
-/// What ensures that there is one membership change at a time (paper, section 6).
+/// Who ensures that only one membership change is in progress (paper, section 6).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Changes {
-    /// The core.
+    /// The core validates membership changes.
     ByCore,
-    /// The application, while some nodes have the core's validation switched off: it proposes a
+    /// The application does, because some nodes have the core's validation off: it proposes a
     /// change only at a leader that has applied its whole log.
     ByApplication,
-    /// Nothing. Then a term can have two leaders, which breaks most other rules, too.
+    /// Changes are not validated. A term can then have two leaders, which breaks most other
+    /// invariants.
     Unchecked,
 }
 
@@ -118,14 +120,14 @@ pub(crate) struct Plan {
     pub(crate) voters: usize,
     pub(crate) founding: Founding,
     pub(crate) configs: Vec<Config>,
-    /// Units between two ticks of each node.
+    /// Each node's tick interval, in units of virtual time.
     pub(crate) periods: [u64; SLOTS],
     pub(crate) election_ticks: u64,
     /// Whether the application stores its state separately from the log.
     pub(crate) keeps_state: bool,
     pub(crate) conditions: Conditions,
-    /// How often the next step of the application's loop follows at once, per mille, and the
-    /// greatest delay otherwise.
+    /// The probability, per mille, that the application's next loop step follows immediately, and
+    /// the maximum delay otherwise.
     pub(crate) at_once: u64,
     pub(crate) pause: u64,
     pub(crate) clients: usize,
@@ -138,40 +140,40 @@ pub(crate) struct Plan {
     /// Whether peers may send arbitrary bytes.
     pub(crate) hostile: bool,
     pub(crate) noise: Noise,
-    /// Whether the protocol's rules are checked. They cannot hold with hostile peers or unchecked
-    /// membership changes: then only the node's own health is checked.
+    /// Whether Raft's invariants are checked. They cannot hold with hostile peers or unchecked
+    /// membership changes; only the node's robustness is checked then.
     pub(crate) is_checked: bool,
     pub(crate) actions: Vec<(u64, Action)>,
     pub(crate) safety_ends: u64,
     pub(crate) sabotage: Sabotage,
-    /// Whether the nodes read from the library's durable log.
+    /// Whether the nodes read from a real `raftcore-log`.
     pub(crate) uses_log: bool,
-    /// Whether the application says what became of a snapshot.
+    /// Whether the application calls `report_snapshot` after sending a snapshot.
     pub(crate) reports_snapshots: bool,
 }
 
-/// Settings of a plan that the caller fixes.
+/// Settings of a plan that the caller sets instead of leaving them to the seed.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Overrides {
-    /// Lease reads with clocks that differ by at most so many per cent.
+    /// Use lease reads, with clock rates that differ by at most this percentage.
     pub leases: Option<u64>,
     /// How long faults last, in election timeouts.
     pub length: Option<u64>,
-    /// With `leases`: unverified leases, as upstream has them.
+    /// With `leases`: use unverified leases, as etcd's raft does.
     pub unverified: bool,
     /// Membership changes without validation, with all rules checked.
     pub unchecked: bool,
-    /// Invalid messages and stray calls between the messages.
+    /// Inject invalid messages and spurious calls between the real messages.
     pub noisy: bool,
-    /// Peers that forge messages. Only the health of each node is checked.
+    /// Let peers forge messages. Only the robustness of each node is checked.
     pub hostile: bool,
-    /// A planted mistake.
+    /// An injected bug.
     pub sabotage: Sabotage,
     /// Whether the nodes run on the library's durable log.
     pub uses_log: bool,
 }
 
-/// As the options of a command line.
+/// Formats the overrides as command-line options.
 impl fmt::Display for Overrides {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(percent) = self.leases {
@@ -215,7 +217,7 @@ impl Plan {
         let drawn = r.pick(&[40, 80, 80, 160]);
         let length = overrides.length.unwrap_or(drawn);
         let hostile = !leases && r.chance(40) || overrides.hostile;
-        // Leases fail at the extremes: a slow leader with fast members.
+        // Test leases at the worst case: a slow leader with fast followers.
         let percent = |r: &mut Random| match leases {
             true => 100 + r.pick(&[0, 0, 0, spread]),
             false => 100 + r.below(spread + 1),
@@ -248,7 +250,7 @@ impl Plan {
             reports_snapshots: true,
         };
         if leases {
-            // Clients that read and write all the time can see a stale read.
+            // Use very busy clients, so that a stale read is likely to be observed.
             (plan.clients, plan.think, plan.voters) = (6, 200, plan.voters.clamp(3, 5));
             if overrides.unverified {
                 let configs = plan.configs.iter_mut();
@@ -282,19 +284,20 @@ impl Plan {
         }
     }
 
-    /// Founds some groups without entries that name the founders.
+    /// Lets some groups start from a stored member list instead of bootstrap entries.
     fn found_from_list(&mut self, r: &mut Random) {
         use Founding::{AppliedList, StoredList, StoredListAndBootstrap, StoredListEverywhere};
         if r.chance(300) {
             let ways =
                 [StoredList, StoredList, StoredListEverywhere, StoredListAndBootstrap, AppliedList];
             self.founding = r.pick(&ways);
-            // Members join by the log only while it is not compacted.
+            // Often disable compaction, so that new members catch up from the log instead of a
+            // snapshot.
             self.compacts_every = r.pick(&[0, 0, 100, self.compacts_every]);
         }
     }
 
-    /// Makes some stalls so long that a leader must give up its leadership before they end.
+    /// Makes some disk stalls so long that a leader must step down before they end.
     fn hang_disks(&mut self, r: &mut Random) {
         if r.chance(300) {
             for (_, action) in &mut self.actions {
@@ -307,7 +310,8 @@ impl Plan {
         }
     }
 
-    /// Later additions use their own random stream, so that older seeds keep their plans.
+    /// Varies further settings, from a separate random stream so that regression seeds keep their
+    /// plans.
     fn vary(&mut self, r: &mut Random, overrides: &Overrides) {
         if self.voters == 7 && !self.leases && r.chance(400) {
             self.voters = 6;
@@ -349,7 +353,7 @@ fn conditions(r: &mut Random, election: u64) -> Conditions {
     }
 }
 
-/// On for all nodes, for none, or for some.
+/// Returns a generator that enables an option on all nodes, on none, or on a random subset.
 fn switched(r: &mut Random) -> impl Fn(&mut Random) -> bool + use<> {
     let per_mille = r.pick(&[0, 1000, 1000, 500]);
     move |r| r.chance(per_mille)
@@ -359,8 +363,8 @@ fn configs(r: &mut Random, election_ticks: u64, leases: bool) -> Vec<Config> {
     let (check_quorum, pre_vote, is_async) = (switched(r), switched(r), switched(r));
     let heartbeat = r.pick(&[1, 1, 1, 2]).min(election_ticks / 3).max(1) as u32;
     let max_message_bytes = r.pick(&[0, 40, 300, 1 << 20, 1 << 20]);
-    // With small messages that overtake each other, each rejection repeats a whole window. With 256
-    // messages in a window such a run would never end.
+    // With small, reordered messages, each rejection resends a whole window. With 256 messages in a
+    // window, such a run would never end.
     let widest = if max_message_bytes < 1 << 20 { 16 } else { 256 };
     let inflight = r.pick(&[1, 2, 8, 256]).min(widest);
     let inflight_bytes = r.pick(&[0, 0, max_message_bytes.max(1), 2 * max_message_bytes + 100]);
@@ -390,14 +394,14 @@ fn configs(r: &mut Random, election_ticks: u64, leases: bool) -> Vec<Config> {
     (0..SLOTS).map(member).collect()
 }
 
-/// How an action is drawn.
+/// A function that generates a random action.
 type Draw = fn(&mut Random, u64) -> Action;
 
 fn who(r: &mut Random) -> Who {
     if r.chance(400) { Who::Leader } else { Who::Running(r.next()) }
 }
 
-/// From a tenth of an election timeout to three of them.
+/// A random duration from a tenth of an election timeout to three election timeouts.
 fn some_time(r: &mut Random, election: u64) -> u64 {
     r.between(election / 10, 3 * election)
 }
@@ -430,7 +434,7 @@ const REQUESTS: &[Draw] = &[
     |r, _| Action::Burst { who: who(r), count: r.between(1, 40), bytes: r.pick(&[0, 10, 200]) },
 ];
 
-/// Draws the list of actions in the order of time.
+/// Generates the plan's actions, sorted by time.
 fn actions(r: &mut Random, plan: &Plan) -> Vec<(u64, Action)> {
     let election = plan.election_ticks * TICK;
     let mut menu: Vec<(u64, Draw)> = Vec::new();
@@ -457,7 +461,7 @@ fn actions(r: &mut Random, plan: &Plan) -> Vec<(u64, Action)> {
         }));
     }
     let total: u64 = menu.iter().map(|(weight, _)| weight).sum();
-    // Partitions need an end.
+    // Add heal actions, so that partitions end.
     let heals = r.between(total / 8 + 1, total / 2 + 2);
     let gap = r.pick(&[election / 4, election / 2, election, 2 * election]);
     let mut actions = Vec::new();

@@ -47,7 +47,8 @@ impl World {
         }
     }
 
-    /// One step: a write, a sync, or one response. The error is how long to wait.
+    /// One step of the append thread: a write, a sync, or one response. `Err` holds the delay to
+    /// wait.
     fn append_action(&mut self, slot: usize) -> Result<(), u64> {
         let now = self.now;
         let Some(work) = self.hosts[slot].append_work.front() else { return Ok(()) };
@@ -81,7 +82,7 @@ impl World {
         }
     }
 
-    /// Sends the next response, or continues with the next work.
+    /// Delivers the next response of the current write, or moves on to the next write.
     fn pass_on(&mut self, slot: usize, at: usize) {
         let host = &mut self.hosts[slot];
         let Some(work) = host.append_work.front() else { return };

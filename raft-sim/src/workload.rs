@@ -17,7 +17,7 @@ use crate::swarm::{Changes, TICK, Who};
 pub(crate) const MAX_PAYLOAD_BYTES: u64 = 256;
 
 impl World {
-    /// A client's turn: it begins an operation, waits, repeats a request, or gives up.
+    /// Runs one step of a client: it starts an operation, waits, repeats a request, or times out.
     pub(crate) fn on_client(&mut self, client: usize) {
         let think = self.plan.think;
         let delay = 1 + self.random.below(2 * think);
@@ -73,7 +73,7 @@ impl World {
                 let copy = payload.clone();
                 let result = self.call(slot, input, |node| node.propose(copy));
                 if let Some(Err(_)) = result {
-                    // This change certainly did not happen.
+                    // The proposal was rejected, so this write certainly did not happen.
                     self.clients[client].doing = Doing::Nothing;
                 }
                 self.wake(slot);
@@ -92,7 +92,7 @@ impl World {
         self.wake(slot);
     }
 
-    /// Gives up an operation with an unknown outcome.
+    /// Abandons an operation, and records its outcome as unknown.
     fn give_up(&mut self, client: usize) {
         let Client { doing, since, .. } = self.clients[client];
         if let Doing::Changing(Change::Write { register, value }) = doing {
@@ -103,7 +103,7 @@ impl World {
         self.summary.count("operations_given_up");
     }
 
-    /// At the end of a run, the operations that are not finished may have happened or not.
+    /// Records all operations that are unfinished at the end of a run as having an unknown outcome.
     pub(crate) fn end_open_operations(&mut self) {
         for client in 0..self.clients.len() {
             if self.clients[client].doing != Doing::Nothing {
@@ -117,8 +117,7 @@ impl World {
         self.invariants.reads.forget(slot, life, &Client::context(client, number));
     }
 
-    /// A node applied a change for the first time in its life. If its client waits at this node, it
-    /// is answered.
+    /// Completes a client's write when the node that the client waits at first applies the command.
     pub(crate) fn on_command_applied(&mut self, slot: usize, command: Command) {
         let client = usize::from(command.client);
         let Some(state) = self.clients.get(client).cloned() else { return };
@@ -214,8 +213,8 @@ impl World {
         self.wake(slot);
     }
 
-    /// An application that checks membership changes itself proposes one only when the leader has
-    /// applied every entry that could be one.
+    /// Whether this node may propose a membership change. An application that validates changes
+    /// itself waits until the leader has applied every entry that could be a change.
     pub(crate) fn may_reconfigure(&self, slot: usize) -> bool {
         let applied_all = |status: &raftcore::Status| status.applied == status.last_index;
         self.plan.changes != Changes::ByApplication
@@ -249,7 +248,7 @@ impl World {
         }
     }
 
-    /// Starts the nodes that a change adds, sooner or later.
+    /// Starts the nodes that a membership change adds, after a random delay.
     fn start_joiners(&mut self, change: &AnyConfChange, salt: u64) {
         let steps = ConfChangeV2::from(change.clone()).changes;
         for step in steps.iter().filter(|s| s.kind != ConfChangeKind::Remove) {
@@ -262,8 +261,8 @@ impl World {
         }
     }
 
-    /// A node has applied a change. The members that it removed are stopped soon, or continue and
-    /// disturb the others.
+    /// Handles the members that an applied change has removed: they are stopped soon, or keep
+    /// running and disrupt the group.
     pub(crate) fn after_reconfiguration(&mut self, slot: usize) {
         let host = &self.hosts[slot];
         let Some(status) = &host.status else { return };
@@ -277,7 +276,7 @@ impl World {
             self.compact(slot, 50);
         }
         if !members && self.plan.stops_removed && !self.settle.has_begun() {
-            self.trace(slot, || format!("{own} is no member any more and stops"));
+            self.trace(slot, || format!("{own} is no longer a member and stops"));
             self.summary.count("removed_stopped");
             self.stop_later(slot);
         }
@@ -291,7 +290,7 @@ impl World {
     }
 }
 
-/// Draws a change that is often valid after this configuration.
+/// Generates a random membership change that is often valid for this configuration.
 pub(crate) fn draw_change(random: &mut Random, now: &Membership) -> AnyConfChange {
     let id = |random: &mut Random| random.between(1, SLOTS as u64);
     if now.is_joint() && random.chance(700) {

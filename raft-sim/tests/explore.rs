@@ -1,5 +1,5 @@
-//! Tests of the exhaustive search: it searches its scope to the end and finds nothing, and it finds
-//! planted mistakes.
+//! Tests of the exhaustive search: it covers its whole scope without a violation, and it detects
+//! injected bugs.
 
 use raft_sim::{Found, Sabotage, Scope, explore};
 
@@ -17,7 +17,8 @@ fn one_term_with_an_entry_and_a_crash_breaks_no_rule() {
     let scope = Scope { terms: 1, proposals: 1, ..Scope::default() };
     let calm = check(&scope);
     let found = check(&Scope { crashes: 1, ..Scope { proposals: 0, ..scope } });
-    // The empty entry and the proposed one. A crash makes the scope larger.
+    // Without crashes, the empty entry and the proposal are committed. The crash scope has no
+    // proposal.
     assert_eq!((calm.committed, found.committed), (2, 1));
     assert!(calm.states > 1_000 && found.states > 1_500, "{calm:?} {found:?}");
 }
@@ -37,22 +38,22 @@ fn the_same_scope_gives_the_same_search() {
 }
 
 #[test]
-fn a_search_that_is_cut_off_says_so() {
+fn search_that_hits_its_limit_is_reported_as_incomplete() {
     let found = explore(&Scope { max_states: 1000, ..Scope::default() });
     assert!(!found.is_exhausted && found.violation.is_none());
 }
 
-/// A planted mistake is found by the check with this name, and the way to it ends with these words.
+/// Asserts that the check `expected` detects an injected bug, and that the path ends with `last`.
 fn check_finds(scope: Scope, sabotage: Sabotage, expected: &str, last: &str) {
     let found = explore(&Scope { sabotage, ..scope });
-    let (violation, way) = found.violation.expect("the planted mistake is found");
+    let (violation, way) = found.violation.expect("the injected bug is detected");
     assert_eq!(violation.check, expected, "{violation}\n  {}", way.join("\n  "));
     let end = way.last().map_or("", String::as_str);
     assert!(end.contains(last), "{}", way.join("\n  "));
 }
 
 #[test]
-fn promises_that_are_not_kept_are_found_at_once() {
+fn durability_bugs_are_detected_at_once() {
     let scope = Scope { terms: 1, crashes: 1, ..Scope::default() };
     check_finds(scope, Sabotage::SendBeforeSync, "released_vote_request_is_durable", "campaigns");
     check_finds(scope, Sabotage::HastyVotes, "released_vote_request_is_durable", "campaigns");
@@ -60,8 +61,8 @@ fn promises_that_are_not_kept_are_found_at_once() {
 }
 
 #[test]
-fn the_harm_that_comes_of_broken_promises_is_found() {
-    // Without the disk checks, the consequences are found that users would see.
+fn durability_bugs_lead_to_detected_safety_violations() {
+    // Without the durability checks, the search finds the user-visible consequences instead.
     let scope = Scope { terms: 1, crashes: 1, promises: false, ..Scope::default() };
     check_finds(scope, Sabotage::ForgetVote, "one_vote_a_term", "MsgVote");
     check_finds(scope, Sabotage::SendBeforeSync, "one_vote_a_term", "MsgVote");

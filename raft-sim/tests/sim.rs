@@ -1,4 +1,4 @@
-//! Tests of the simulator: seeds that find nothing, planted mistakes that must be found, and
+//! Tests of the simulator: seeds without violations, injected bugs that must be detected, and
 //! recorded schedules.
 
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ fn with(overrides: Overrides) -> Options {
     Options { overrides, ..Options::default() }
 }
 
-/// Runs these seeds, none of which may find anything, and adds up their counters.
+/// Runs these seeds, asserts that none has a violation, and sums their counters.
 fn check_seeds(seeds: Range<u64>, overrides: Overrides) -> Summary {
     let mut summary = Summary::default();
     for seed in seeds {
@@ -28,14 +28,14 @@ fn check_seeds(seeds: Range<u64>, overrides: Overrides) -> Summary {
 }
 
 #[test]
-fn seeds_that_found_something_find_nothing_more() {
+fn regression_seeds_have_no_violation() {
     for (seed, _) in REGRESSIONS {
         check_seeds(*seed..seed + 1, Overrides::default());
     }
 }
 
 #[test]
-fn ordinary_seeds_find_nothing() {
+fn ordinary_seeds_have_no_violation() {
     check_seeds(200..220, Overrides::default());
 }
 
@@ -54,7 +54,7 @@ fn forged_messages_break_no_node() {
 }
 
 #[test]
-fn nodes_on_the_durable_log_find_everything_again() {
+fn nodes_on_the_durable_log_recover_all_synced_data() {
     check_seeds(0..12, Overrides { uses_log: true, ..Overrides::default() });
 }
 
@@ -67,7 +67,7 @@ fn the_same_seed_gives_the_same_hash() {
     }
 }
 
-/// Some seed finds the mistake by the check with this name. Serious mistakes need fewer faults.
+/// Asserts that the check `expected` fails for some seed. Serious bugs need fewer faults.
 fn check_finds(overrides: Overrides, seeds: Range<u64>, expected: &str) {
     let found = |seed| run(seed, &with(overrides)).violation.map(|violation| violation.check);
     let mut others = Vec::new();
@@ -85,7 +85,7 @@ fn check_sabotage(sabotage: Sabotage, expected: &str) {
 }
 
 #[test]
-fn messages_before_their_sync_are_found() {
+fn messages_sent_before_their_sync_are_detected() {
     check_sabotage(Sabotage::SendBeforeSync, "released_vote_is_durable");
     check_sabotage(Sabotage::SendBeforeSync, "released_acknowledgement_is_durable");
     check_sabotage(Sabotage::HastyVotes, "released_vote_request_is_durable");
@@ -108,19 +108,19 @@ fn entries_applied_twice_are_found() {
 }
 
 #[test]
-fn a_log_that_is_not_cut_where_it_is_overwritten_is_found() {
+fn overwrite_without_truncation_is_detected() {
     check_sabotage(Sabotage::KeepTails, "log_matching");
 }
 
 #[test]
-fn membership_changes_that_nobody_checks_are_found() {
+fn unvalidated_membership_changes_cause_a_detected_violation() {
     let unchecked = Overrides { unchecked: true, ..Overrides::default() };
     check_finds(unchecked, 1..50, "one_change_at_a_time");
 }
 
 #[test]
 fn lease_reads_hold_within_the_bound_and_not_beyond_it() {
-    // The clock bound of the core: ticks that differ by a tenth.
+    // Stay within the core's clock bound: tick rates that differ by 10 %.
     check_seeds(1..6, Overrides { leases: Some(10), ..Overrides::default() });
     // Reads are stale when some clocks run three times as fast: the check must find this.
     let beyond = Overrides { leases: Some(200), ..Overrides::default() };
@@ -130,7 +130,7 @@ fn lease_reads_hold_within_the_bound_and_not_beyond_it() {
     check_finds(unverified, 1..40, "read_covers_what_was_committed");
 }
 
-/// The sample with the names of its files. Another build may have written it.
+/// The sample schedules with their file names. Another build may have written them.
 fn schedules() -> Vec<(String, String)> {
     let Some(folder) = std::env::var_os("RAFTCORE_SCHEDULES") else { return sample().unwrap() };
     let entries = std::fs::read_dir(folder).expect("RAFTCORE_SCHEDULES names a folder");
@@ -150,7 +150,7 @@ fn recorded_schedules_replay_with_their_hash() {
         needs.extend(line.expect("needs").split(' ').map(str::to_owned));
     }
     let all = ["async-storage-writes", "conf-state", "nothing", "reads-fail", "snapshot-busy"];
-    assert!(needs.iter().eq(all), "what the schedules ask of a replayer: {needs:?}");
+    assert!(needs.iter().eq(all), "features that the schedules need: {needs:?}");
     assert!(files.len() >= 16, "{} schedules", files.len());
 }
 
@@ -185,5 +185,5 @@ fn every_rule_has_a_negative_control() {
     }
     let unshown: Vec<_> = rules.difference(&shown).collect();
     assert!(rules.len() >= 50, "{} rules were found", rules.len());
-    assert!(unshown.is_empty(), "no test shows that these fire: {unshown:?}");
+    assert!(unshown.is_empty(), "no test triggers these checks: {unshown:?}");
 }

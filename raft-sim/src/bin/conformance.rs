@@ -1,9 +1,9 @@
 //! Runs scenario files: `conformance [FOLDER or FILE]`.
 //!
-//! Without an argument, the folder is that in `RAFTCORE_CONFORMANCE_DIR`, or else that of etcd's
-//! scenarios in `RAFTCORE_ETCD_SCENARIOS`. The project's own scenarios are run with any folder; a
-//! file is run alone. With `REWRITE=1`, the expected outputs of the project's own files are
-//! replaced by the actual ones; other files are never changed.
+//! Without an argument, it runs the folder in `RAFTCORE_CONFORMANCE_DIR`, or else etcd's scenarios
+//! in `RAFTCORE_ETCD_SCENARIOS`. With a folder it also runs the project's own scenarios; a single
+//! file runs alone. With `REWRITE=1`, the actual outputs replace the expected outputs in the
+//! project's own files; other files are never changed.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,9 @@ fn main() -> ExitCode {
     let paths = match named.map(PathBuf::from) {
         Some(file) if file.is_file() => vec![file],
         Some(missing) if !missing.exists() => {
-            eprintln!("there is no {missing:?}: correct the argument or RAFTCORE_ETCD_SCENARIOS");
+            eprintln!(
+                "{missing:?} does not exist: correct the argument or RAFTCORE_ETCD_SCENARIOS"
+            );
             return ExitCode::FAILURE;
         }
         Some(folder) => vec![folder, own.clone()],

@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 use raft_sim::{Found, Sabotage, Scope, explore};
 
 const HELP: &str = "\
-explore [options]    visits every state of a small group; a broken rule is shown with the way to it
+explore [options]    visits every state of a small group; a violation is shown with its steps
   --terms N --proposals N --crashes N --duplicates N --beats N
-                     how much happens: 2 terms, 1 proposal and nothing else; without
+                     the scope (default: 2 terms, 1 proposal and nothing else); without
                      --duplicates every message arrives any number of times
   --sabotage NAME    an application that breaks the contract: send-before-sync, never-sync,
                      forget-vote, hasty-votes
   --pre-vote         nodes ask for pre-votes first
-  --seconds S        gives up after so long, which is a failure";
+  --seconds S        fails if the search takes longer";
 
 fn main() -> ExitCode {
     let scope = match parse() {
@@ -84,15 +84,15 @@ fn show(scope: &Scope, found: &Found, took: Duration) {
         way.iter().enumerate().for_each(|(at, step)| println!("{:4}. {step}", at + 1));
     }
     println!(
-        "committed up to {}, leaders of two terms at once: {}; {} states of single nodes, the \
-         core was asked {} times",
+        "committed up to {}, leaders of two terms at once: {}; {} single-node states, {} calls of \
+         the core",
         found.committed, found.two_leaders, found.locals, found.asked
     );
     let (states, steps, depth) = (found.states, found.steps, found.depth);
     let end = match (&found.violation, found.is_exhausted) {
         (Some(_), _) => "A RULE IS BROKEN",
-        (None, true) => "all of them: nothing is left to visit",
-        (None, false) => "CUT OFF: more is left to visit",
+        (None, true) => "complete: every state was visited",
+        (None, false) => "INCOMPLETE: a limit stopped the search",
     };
     println!(
         "{states} states visited, {steps} steps, depth {depth}, {:.1} s: {end}",

@@ -17,26 +17,26 @@ sim --schedules FOLDER   writes the schedules that the tests of each language re
   --seed N         runs one seed
   --seeds A..B     runs the seeds from A on, B not included
   --seconds S      runs the seeds that once failed, then others for S seconds
-  --from N         where these others begin (default: drawn from the clock)
+  --from N         the first of these other seeds (default: derived from the clock)
   --jobs N         runs N seeds at a time; 0: one for each core (default 1)
-  --keep A,B,..    carries out only these of the seed's actions
-  --only NAME,..   carries out only these kinds of action, for example crash,heal
-  --minimise       looks for a small part of the actions that still fails
+  --keep A,B,..    executes only these of the seed's actions
+  --only NAME,..   executes only these kinds of action, for example crash,heal
+  --minimise       searches for a small subset of the actions that still fails
   --trace          prints what happens
   --length N       faults last for N election timeouts
-  --lease PERCENT  lease reads, with clocks that differ by at most so much
-  --unverified     with --lease: unverified leases, as upstream has them
+  --lease PERCENT  lease reads, with clocks that differ by at most this percentage
+  --unverified     with --lease: unverified leases, as in etcd's raft
   --unchecked      membership changes without validation, with all rules checked
   --noisy          invalid messages and stray calls between the messages
-  --hostile        forged messages; only the health of each node is checked
+  --hostile        forged messages; only the robustness of each node is checked
   --log            the nodes run on the library's durable log
   --sabotage NAME  an application that breaks the contract: send-before-sync, never-sync,
                    forget-vote, apply-twice, keep-tails, hasty-votes
-  --record FILE    writes what goes into the nodes, for --replay and for other languages
+  --record FILE    records the inputs of the nodes, for --replay and for other languages
   --replay FILE    replays such a file and compares the hash
   --hashes         prints the hash of every seed
-  --summary        prints what was done
-  --find NAME      names the seeds that do this, one of the names of the summary
+  --summary        prints the coverage counters
+  --find NAME      lists the seeds that reach this counter of the summary
   --keep-going     does not stop at the first failure";
 
 #[derive(Default)]
@@ -156,7 +156,10 @@ impl Work {
             Some(seconds) => {
                 let from = arguments.from.unwrap_or_else(seed_of_the_clock);
                 let known: Vec<u64> = REGRESSIONS.iter().map(|(seed, _)| *seed).collect();
-                println!("{} known seeds, then those from {from} on, {seconds} s", known.len());
+                println!(
+                    "{} regression seeds, then seeds from {from} on, {seconds} s",
+                    known.len()
+                );
                 (known, from, u64::MAX)
             }
             None => {
@@ -190,7 +193,7 @@ struct Total {
     failed: BTreeSet<u64>,
 }
 
-/// Runs the requested seeds. Returns whether there was no failure.
+/// Runs the requested seeds. Returns true if none failed.
 fn go(arguments: &Arguments) -> bool {
     let began = Instant::now();
     let work = Work::of(arguments, began);
@@ -250,7 +253,7 @@ fn replay_file(file: &str) -> bool {
     }
 }
 
-/// Writes the sample of schedules. Returns whether this worked.
+/// Writes the sample of schedules. Returns true on success.
 fn write_schedules(folder: &str) -> bool {
     let write = |files: Vec<_>| write_sample(&files, folder.as_ref()).map_err(|it| it.to_string());
     sample().and_then(write).inspect_err(|error| eprintln!("{folder}: {error}")).is_ok()

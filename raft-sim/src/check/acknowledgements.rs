@@ -1,9 +1,9 @@
-//! Reads that a round of heartbeats confirms (thesis, section 6.4, steps 2 and 3): a read is
-//! released only when a majority of each half has answered a heartbeat in the leader's own term,
-//! which the leader sent after the read was requested.
+//! Checks the heartbeat round of a read (thesis, section 6.4, steps 2 and 3): a leader releases a
+//! read only after a majority of each half of the configuration has acknowledged a heartbeat of its
+//! term that was sent after the read was requested.
 //!
-//! The context of a heartbeat is an opaque token here, which comes back in the answers. It stands
-//! for the moment at which the leader sent it first.
+//! This check treats a heartbeat's context as an opaque token that the responses echo. A token
+//! stands for the time at which the leader first sent it.
 
 use std::collections::BTreeMap;
 
@@ -22,18 +22,18 @@ struct Asked {
     is_confirmed: bool,
 }
 
-/// The reads that one node knows of in the last term that it led.
+/// The read state of one node, for the last term in which it was leader.
 #[derive(Clone, Debug, Default)]
 struct Leadership {
     term: u64,
-    /// In the order of the requests.
+    /// The pending reads, in request order.
     asked: Vec<Asked>,
-    /// When the leader sent each token first.
+    /// The time at which the leader first sent each token.
     sent: BTreeMap<Context, u64>,
     last_sent: Context,
-    /// For each member, when the newest token that it answered was sent.
+    /// For each member, the send time of the newest token that it has acknowledged.
     answered: [Option<u64>; SLOTS],
-    /// Answers of other leaders to reads of this node that are not in a Ready yet.
+    /// This node's reads that another leader has answered, but that are not in a Ready yet.
     told: Vec<Context>,
 }
 
@@ -41,7 +41,7 @@ struct Leadership {
 #[derive(Debug, Default)]
 pub(crate) struct Acknowledgements {
     leaderships: [Leadership; SLOTS],
-    /// The number of reads that a round has confirmed.
+    /// The number of reads that a heartbeat round has confirmed.
     pub(crate) confirmed: u64,
 }
 
@@ -50,13 +50,13 @@ impl Acknowledgements {
         self.leaderships[slot] = Leadership::default();
     }
 
-    /// The state of this term; that of an earlier term is dropped.
+    /// Returns the node's read state for this term, and drops the state of an earlier term.
     fn of(&mut self, slot: usize, term: u64) -> &mut Leadership {
         let leadership = &mut self.leaderships[slot];
         if leadership.term != term {
             let own = slot as u64 + 1;
             let mut told = std::mem::take(&mut leadership.told);
-            // Answers from an earlier term may still wait for a Ready.
+            // Reads that were confirmed in an earlier term may still be waiting for a Ready.
             let released = leadership.asked.drain(..);
             let released = released.filter(|read| read.is_confirmed && read.from.get() == own);
             told.extend(released.map(|read| read.context));
@@ -70,7 +70,7 @@ impl Acknowledgements {
         !self.leaderships[slot].asked.is_empty()
     }
 
-    /// A read was requested from a leader.
+    /// Records that a leader received a read request.
     pub(crate) fn on_asked(
         &mut self,
         slot: usize,
@@ -82,12 +82,12 @@ impl Acknowledgements {
         self.of(slot, term).asked.push(asked);
     }
 
-    /// Another leader answered a read of this node.
+    /// Records that another leader answered a read of this node.
     pub(crate) fn on_told(&mut self, slot: usize, context: Context) {
         self.leaderships[slot].told.push(context);
     }
 
-    /// A leader sends a heartbeat with this token.
+    /// Records that a leader sent a heartbeat with this token.
     pub(crate) fn on_sent(&mut self, slot: usize, term: u64, token: &[u8], now: u64) {
         let leadership = self.of(slot, term);
         if *leadership.last_sent != *token {
@@ -96,7 +96,7 @@ impl Acknowledgements {
         }
     }
 
-    /// A member answered a heartbeat of this term. A token that this leader never sent is ignored.
+    /// Records a heartbeat response of this term. Ignores a token that this leader never sent.
     pub(crate) fn on_answered(&mut self, slot: usize, term: u64, from: NodeId, token: &[u8]) {
         let leadership = self.of(slot, term);
         let sent = leadership.sent.get(token).copied();
@@ -105,7 +105,7 @@ impl Acknowledgements {
         }
     }
 
-    /// Finds the reads that are confirmed now: after an answer, or a change of the members.
+    /// Marks the reads that are now confirmed, after a heartbeat response or a membership change.
     pub(crate) fn look(&mut self, slot: usize, membership: &Membership) {
         let Leadership { asked, answered, .. } = &mut self.leaderships[slot];
         for read in asked.iter_mut().filter(|read| !read.is_confirmed) {
@@ -118,12 +118,12 @@ impl Acknowledgements {
         }
     }
 
-    /// The last term that this node led.
+    /// The last term in which this node was leader.
     pub(crate) const fn term(&self, slot: usize) -> u64 {
         self.leaderships[slot].term
     }
 
-    /// A leader releases the answer to a read that this node requested.
+    /// Checks that a read which the leader releases to node `from` has been confirmed.
     pub(crate) fn on_released(&mut self, slot: usize, from: NodeId, context: &[u8]) -> Verdict {
         let Leadership { asked, told, term, answered, .. } = &mut self.leaderships[slot];
         if from.get() == slot as u64 + 1
@@ -132,12 +132,16 @@ impl Acknowledgements {
             told.remove(at);
             return Ok(());
         }
-        // A read that was requested twice is in the list twice: the first one is answered first.
+        // A read that was requested twice is in the list twice, and the first request is answered
+        // first.
         let at = asked.iter().position(|read| read.from == from && *read.context == *context);
         let read = at.map(|at| asked.remove(at));
         let is_confirmed = read.as_ref().is_some_and(|read| read.is_confirmed);
         ensure(is_confirmed, "read_confirmed_by_a_round_that_began_after_it", || {
-            format!("leader {} of {term} answers {read:?} of {from}: {answered:?}", slot + 1)
+            format!(
+                "leader {} of {term} released unconfirmed {read:?} to {from}: {answered:?}",
+                slot + 1
+            )
         })
     }
 }
@@ -163,7 +167,7 @@ mod tests {
         Membership::from_conf_state(&state).unwrap()
     }
 
-    /// Node 1 leads, and a read is requested at time 10.
+    /// A fixture: node 1 is leader, and a read is requested at time 10.
     fn asked() -> Acknowledgements {
         let mut acknowledgements = Acknowledgements::default();
         acknowledgements.on_asked(0, TERM, (id(1), CONTEXT.into()), 10);
@@ -176,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_to_a_later_heartbeat_confirms() {
+    fn response_to_a_later_heartbeat_confirms_the_read() {
         let three = members(&[1, 2, 3], &[]);
         let mut acknowledgements = asked();
         acknowledgements.on_sent(0, TERM, TOKEN, 11);
@@ -187,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_heartbeat_that_was_sent_before_the_request_confirms_nothing() {
+    fn heartbeat_sent_before_the_request_does_not_confirm_the_read() {
         let mut acknowledgements = Acknowledgements::default();
         acknowledgements.on_sent(0, TERM, TOKEN, 9);
         acknowledgements.on_asked(0, TERM, (id(1), CONTEXT.into()), 10);
@@ -197,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn another_terms_and_anothers_token_confirm_nothing() {
+    fn token_of_another_term_or_leader_does_not_confirm_the_read() {
         let three = members(&[1, 2, 3], &[]);
         let mut acknowledgements = Acknowledgements::default();
         acknowledgements.on_sent(0, TERM - 1, TOKEN, 9);
@@ -211,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn learners_and_one_half_confirm_nothing() {
+    fn learners_or_half_of_a_joint_quorum_do_not_confirm_the_read() {
         let check = |voters: &[u64], outgoing: &[u64]| {
             let mut acknowledgements = asked();
             acknowledgements.on_sent(0, TERM, TOKEN, 11);
@@ -225,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_leader_answered_needs_no_round_here() {
+    fn read_answered_by_another_leader_needs_no_local_heartbeat_round() {
         let mut acknowledgements = Acknowledgements::default();
         acknowledgements.on_told(0, CONTEXT.into());
         acknowledgements.on_released(0, id(1), CONTEXT).unwrap();

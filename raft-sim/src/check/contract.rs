@@ -1,6 +1,6 @@
-//! What a node must do for an application that keeps its contract: start from what the disk has,
-//! ask the storage only for what it can do, take the responses that it attached, return an error if
-//! the disk cannot be read and none without a reason, refuse invalid messages, and never stop.
+//! Checks the node's side of the API contract. With a correct application, a node must start from
+//! its disk, request only valid storage writes, accept its own storage responses, return an error
+//! if the disk cannot be read but never without a cause, reject invalid messages, and never fault.
 
 use std::fmt::Display;
 
@@ -16,40 +16,41 @@ fn must_work<T, E: Display>(id: NodeId, result: &Result<T, E>, rule: &'static st
     })
 }
 
-/// The storage was asked to store a Ready.
+/// Checks that the storage accepted a Ready.
 pub(crate) fn on_stored<E: Display>(id: NodeId, result: &Result<(), E>) -> Verdict {
     must_work(id, result, "storage_takes_what_ready_says")
 }
 
-/// A storage thread reported that its work is done.
+/// Checks that the node accepted a storage thread's response.
 pub(crate) fn on_response(id: NodeId, result: &Result<(), Error>) -> Verdict {
     must_work(id, result, "storage_responses_are_taken")
 }
 
-/// A group was bootstrapped.
+/// Checks that `bootstrap` succeeded.
 pub(crate) fn on_bootstrap(id: NodeId, result: &Result<(), Error>) -> Verdict {
     must_work(id, result, "bootstrap_succeeds")
 }
 
-/// A node was made from its disk.
+/// Checks that a node could be created from its disk.
 pub(crate) fn on_start<T>(id: NodeId, result: &Result<T, Error>) -> Verdict {
     must_work(id, result, "restart_succeeds")
 }
 
-/// A node was made while its disk could not be read.
+/// Checks that creating a node fails while its disk cannot be read.
 pub(crate) fn on_start_unread<T>(id: NodeId, result: &Result<T, Error>) -> Verdict {
     let is_told = matches!(result, Err(Error::Storage(_)));
-    ensure(is_told, "storage_errors_are_reported", || format!("node {id} began all the same"))
+    ensure(is_told, "storage_errors_are_reported", || format!("node {id} started without its disk"))
 }
 
-/// A call was made.
+/// Checks that a call did not fault the node.
 pub(crate) fn on_fault(id: NodeId, fault: Option<&Fault>) -> Verdict {
     ensure(fault.is_none(), "no_node_faults", || {
         format!("node {id}: {}", fault.map_or_else(String::new, ToString::to_string))
     })
 }
 
-/// A call failed. `may_blame_storage`: the disk cannot be read, or its content may be forged.
+/// Checks that a call's error has a valid cause. `may_blame_storage` is true if the disk cannot be
+/// read, or if its contents may be forged.
 pub(crate) fn on_error(
     id: NodeId,
     input: &Input<'_>,
@@ -68,14 +69,15 @@ pub(crate) fn on_error(
     );
     let has_reason = match error {
         Error::Storage(_) => may_blame_storage,
-        // The simulator also asks for impossible transfers and changes.
+        // The simulator deliberately requests invalid transfers and membership changes too.
         Error::Misuse(_) => matches!(input, Input::Transfer(_) | Input::ProposeConfChange(_)),
         _ => !cannot_be_refused,
     };
     ensure(has_reason, "calls_fail_only_with_a_reason", || format!("node {id}: {error}"))
 }
 
-/// A node got an invalid message. `states` describe all of it, before and after.
+/// Checks that a node rejected an invalid message and did not change. `states` is the node's whole
+/// state before and after.
 pub(crate) fn on_invalid_message(
     id: NodeId,
     result: &Result<(), Error>,
@@ -94,7 +96,7 @@ mod tests {
     use raftcore::{Misuse, Refusal, StorageError};
 
     #[test]
-    fn calls_that_must_work_and_do_not_are_seen() {
+    fn failure_of_a_call_that_must_succeed_is_detected() {
         let id = NodeId::new(1).unwrap();
         let error = Error::Storage(StorageError::failed("no"));
         let failed: Result<(), Error> = Err(error.clone());
@@ -110,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_without_a_reason_is_seen() {
+    fn error_without_a_cause_is_detected() {
         let (id, rule) = (NodeId::new(1).unwrap(), "calls_fail_only_with_a_reason");
         let (bytes, storage) = (Input::Bytes(b""), Error::Storage(StorageError::failed("no")));
         on_error(id, &bytes, &storage, true).unwrap();
@@ -121,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn an_invalid_message_that_is_taken_or_changes_something_is_seen() {
+    fn accepted_or_state_changing_invalid_message_is_detected() {
         let (id, rule) = (NodeId::new(1).unwrap(), "invalid_messages_change_nothing");
         let refused = Err(Refusal::NoEntries.into());
         on_invalid_message(id, &refused, ("a", "a")).unwrap();

@@ -1,6 +1,6 @@
-//! What a message says about its sender's disk is on that disk when the message leaves, and what is
-//! committed is on the disks of a quorum (paper, figure 2, "updated on stable storage before
-//! responding to RPCs").
+//! Checks durability: the state that a message promises is on its sender's disk before the message
+//! is sent, and committed entries are on the disks of a quorum (paper, figure 2, "updated on stable
+//! storage before responding to RPCs").
 
 use raftcore::{Body, Entry, HardState, Membership, Message, NodeId};
 
@@ -8,7 +8,7 @@ use super::election::has_majorities;
 use super::{Verdict, ensure};
 use crate::disk::{Disk, Durable};
 
-/// A message leaves a node.
+/// Checks that the state which an outgoing message promises is durable.
 pub(crate) fn on_release(message: &Message, disk: &Disk) -> Verdict {
     let durable = disk.durable_hard_state();
     let (id, term) = (message.from, message.term);
@@ -18,7 +18,7 @@ pub(crate) fn on_release(message: &Message, disk: &Disk) -> Verdict {
                 durable.term > term || (durable.term == term && durable.vote == Some(message.to));
             ensure(kept, "released_vote_is_durable", || {
                 format!(
-                    "node {id} sent {} its vote of term {term}, but has {durable:?}",
+                    "node {id} voted for {} in term {term}, but its disk has {durable:?}",
                     message.to
                 )
             })
@@ -30,9 +30,9 @@ pub(crate) fn on_release(message: &Message, disk: &Disk) -> Verdict {
     }
 }
 
-/// A candidate requests votes only when its term and its own vote are on its disk. Otherwise it
-/// could request them again after a crash, in the same term and with a shorter log, and count the
-/// votes that were granted to the longer one.
+/// A candidate requests votes only when its term and its own vote are durable. Otherwise it could
+/// request votes again after a crash, in the same term and with a shorter log, and count the votes
+/// that were granted for the longer log.
 pub(crate) fn on_vote_request(message: &Message, disk: &Disk) -> Verdict {
     let Body::Vote(_) = &message.body else { return Ok(()) };
     let durable = disk.durable_hard_state();
@@ -40,11 +40,11 @@ pub(crate) fn on_vote_request(message: &Message, disk: &Disk) -> Verdict {
         || durable.term == message.term && durable.vote == Some(message.from);
     ensure(promised, "released_vote_request_is_durable", || {
         let (id, term) = (message.from, message.term);
-        format!("node {id} asks for votes in term {term}, has {durable:?}")
+        format!("node {id} requests votes in term {term}, disk has {durable:?}")
     })
 }
 
-/// A node acknowledges the leader's log up to an index.
+/// Checks that the entries which a node acknowledges are on its disk.
 pub(crate) fn on_acknowledged(
     id: NodeId,
     term: u64,
@@ -52,12 +52,12 @@ pub(crate) fn on_acknowledged(
     durable: &HardState,
     disk: &Disk,
 ) -> Verdict {
-    // A later leader may have overwritten it: then it was never committed.
+    // A later leader may have overwritten the acknowledged entry, which was then never committed.
     if durable.term.0 > term || index == 0 {
         return Ok(());
     }
     ensure(durable.term.0 == term, "released_acknowledgement_is_durable", || {
-        format!("node {id} answered in term {term}, but has {durable:?}")
+        format!("node {id} responded in term {term}, but disk has {durable:?}")
     })?;
     let last = disk.durable_last();
     ensure(last >= index, "released_acknowledgement_is_durable", || {
@@ -65,7 +65,7 @@ pub(crate) fn on_acknowledged(
     })
 }
 
-/// A leader raised its commit index in its own term.
+/// Checks that a leader's new commit index is on the disks of a quorum, with the leader's term.
 pub(crate) fn on_commit<'a>(
     id: NodeId,
     term: u64,
@@ -87,7 +87,7 @@ pub(crate) fn on_commit<'a>(
     })
 }
 
-/// A node applies an entry; `has` is the term at its index on the disk.
+/// Checks that an applied entry is durable. `has` is the term on disk at the entry's index.
 pub(crate) fn on_apply(id: NodeId, entry: &Entry, has: Durable) -> Verdict {
     let is_there = has == Durable::Compacted || has == Durable::Entry(entry.term.0);
     ensure(is_there, "applied_is_durable", || {
@@ -95,16 +95,16 @@ pub(crate) fn on_apply(id: NodeId, entry: &Entry, has: Durable) -> Verdict {
     })
 }
 
-/// A node starts with the term and the vote that its disk has.
+/// Checks that a node restarts with the term and the vote from its disk.
 pub(crate) fn on_restart(id: NodeId, stored: &HardState, loaded: &HardState) -> Verdict {
     ensure(
         stored.term == loaded.term && stored.vote == loaded.vote,
         "restart_keeps_promises",
-        || format!("node {id} stored {stored:?} and began with {loaded:?}"),
+        || format!("node {id} stored {stored:?} but started with {loaded:?}"),
     )
 }
 
-/// A write to the disk keeps the promises that are stored.
+/// Checks that a write neither lowers the stored term nor changes the vote within a term.
 pub(crate) fn on_write(id: NodeId, before: &HardState, after: &HardState) -> Verdict {
     let free = after.term > before.term || before.vote.is_none() || after.vote == before.vote;
     ensure(after.term >= before.term && free, "stored_term_and_vote_are_kept", || {
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_before_its_sync_is_seen() {
+    fn vote_sent_before_its_sync_is_detected() {
         on_release(&vote(4), &disk(4, 2, 0, true)).unwrap();
         on_release(&vote(4), &disk(5, 0, 0, true)).unwrap();
         assert_objects(on_release(&vote(4), &disk(4, 2, 0, false)), "released_vote_is_durable");
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_for_a_vote_before_its_sync_is_seen() {
+    fn vote_request_sent_before_its_sync_is_detected() {
         let request = |index| {
             let last = Position { term: Term(2), index: Index(index) };
             let body = Body::Vote(VoteRequest { last, ..VoteRequest::default() });
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn an_acknowledgement_before_its_sync_is_seen() {
+    fn an_acknowledgement_before_its_sync_is_detected() {
         on_release(&acknowledgement(3), &disk(4, 0, 3, true)).unwrap();
         let name = "released_acknowledgement_is_durable";
         assert_objects(on_release(&acknowledgement(3), &disk(4, 0, 3, false)), name);
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_without_a_quorum_of_disks_is_seen() {
+    fn a_commit_without_a_quorum_of_disks_is_detected() {
         let members = Membership::from_conf_state(&ConfState::with_voters([1, 2, 3]));
         let members = members.unwrap();
         let check = |disks: [Disk; 3]| {
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_applied_before_its_sync_is_seen() {
+    fn entry_applied_before_its_sync_is_detected() {
         let entry = Entry { term: Term(4), index: Index(3), ..Entry::default() };
         on_apply(id(1), &entry, Durable::Entry(4)).unwrap();
         on_apply(id(1), &entry, Durable::Compacted).unwrap();
@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn forgotten_promises_are_seen() {
+    fn lost_term_or_vote_is_detected() {
         let stored = HardState { term: Term(3), vote: Some(id(1)), commit: Index::ZERO };
         let forgot = HardState { vote: None, ..stored };
         assert_objects(on_restart(id(1), &stored, &forgot), "restart_keeps_promises");

@@ -1,22 +1,22 @@
-//! Terms, votes and leaders (paper, section 5.2; thesis, section 9.6).
+//! Checks terms, votes and leaders (paper, section 5.2; thesis, section 9.6).
 
 use raftcore::{HardState, Membership, NodeId, Position, RoleKind};
 
 use super::{Verdict, ensure};
 use crate::network::SLOTS;
 
-/// All elections since the beginning of the run, crashes included.
+/// The history of all elections in the run, across crashes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Election {
     /// The leader of each term.
     leaders: Vec<Option<NodeId>>,
-    /// For each slot, the candidate to which it promised its vote in each term.
+    /// For each node, the candidate that it voted for in each term.
     votes: [Vec<Option<NodeId>>; SLOTS],
     /// The number of terms that had a leader.
     pub(crate) elected: u64,
 }
 
-/// An element of a list that grows on demand.
+/// Returns the element at this index, and grows the list if needed.
 fn place<T: Default + Clone>(list: &mut Vec<T>, at: u64) -> &mut T {
     let at = at as usize;
     if at >= list.len() {
@@ -26,7 +26,7 @@ fn place<T: Default + Clone>(list: &mut Vec<T>, at: u64) -> &mut T {
 }
 
 impl Election {
-    /// A step of a node, with its hard state before and after.
+    /// Checks how one step has changed a node's hard state.
     pub(crate) fn on_step(&self, id: NodeId, before: &HardState, after: &HardState) -> Verdict {
         if before.term == after.term && before.vote == after.vote {
             return ensure(after.commit >= before.commit, "commit_is_monotone", || {
@@ -43,7 +43,7 @@ impl Election {
         })
     }
 
-    /// A node is leader.
+    /// Checks that this node is the only leader of the term.
     pub(crate) fn on_leading(&mut self, id: NodeId, term: u64) -> Verdict {
         let leader = place(&mut self.leaders, term);
         if leader.is_none() {
@@ -53,7 +53,8 @@ impl Election {
         ensure(first == id, "one_leader_a_term", || format!("{first} and {id} led term {term}"))
     }
 
-    /// A node promised its vote, by a message or by counting it for itself.
+    /// Records a vote, for another candidate or the node itself, and checks that it is its only
+    /// vote in the term.
     pub(crate) fn on_promise(&mut self, slot: usize, term: u64, candidate: NodeId) -> Verdict {
         let promise = place(&mut self.votes[slot], term);
         let first = *promise.get_or_insert(candidate);
@@ -62,12 +63,12 @@ impl Election {
         })
     }
 
-    /// The candidate to which this node promised its vote in this term.
+    /// The candidate that this node voted for in this term.
     pub(crate) fn promise(&self, slot: usize, term: u64) -> Option<NodeId> {
         self.votes[slot].get(term as usize).copied().flatten()
     }
 
-    /// A node has won an election: a majority of both halves promised their votes.
+    /// Checks that a new leader has the votes of a majority of each half of the configuration.
     pub(crate) fn on_elected(&self, id: NodeId, term: u64, membership: &Membership) -> Verdict {
         let voted = |voter: &NodeId| {
             *voter == id || self.promise(voter.get() as usize - 1, term) == Some(id)
@@ -80,14 +81,16 @@ impl Election {
         })
     }
 
-    /// A vote was granted.
+    /// Checks that a vote went to a candidate whose log is at least as up to date as the voter's.
     pub(crate) fn on_granted(&self, id: NodeId, voter: Position, candidate: Position) -> Verdict {
         ensure(candidate >= voter, "vote_only_for_an_up_to_date_log", || {
-            format!("node {id}, whose log ends at {voter}, voted for one that ends at {candidate}")
+            format!(
+                "node {id}, whose log ends at {voter}, voted for a log that ends at {candidate}"
+            )
         })
     }
 
-    /// A node began to campaign, or to request pre-votes.
+    /// Checks a node that has started an election or a pre-vote.
     pub(crate) fn on_campaign(
         &self,
         id: NodeId,
@@ -106,7 +109,8 @@ impl Election {
     }
 }
 
-/// Whether this holds for a majority of each half. It is counted without the core's functions.
+/// Whether a predicate holds for a majority of each half of the configuration. It deliberately
+/// avoids the core's quorum functions.
 pub(crate) fn has_majorities(membership: &Membership, is_so: impl Fn(&NodeId) -> bool) -> bool {
     let half = |ids: &[NodeId]| {
         ids.is_empty() || 2 * ids.iter().filter(|id| is_so(id)).count() > ids.len()
@@ -142,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn two_leaders_of_a_term_are_seen() {
+    fn two_leaders_of_a_term_are_detected() {
         let mut election = Election::default();
         election.on_leading(id(1), 4).unwrap();
         election.on_leading(id(1), 4).unwrap();
@@ -151,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn falling_terms_and_changed_votes_are_seen() {
+    fn decreasing_terms_and_changed_votes_are_detected() {
         let mut election = Election::default();
         election.on_step(id(1), &state(1, 0, 2), &state(1, 2, 3)).unwrap();
         let fall = election.on_step(id(1), &state(2, 0, 0), &state(1, 0, 0));
@@ -173,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn an_election_takes_both_halves_and_no_learner() {
+    fn election_needs_both_joint_majorities_and_ignores_learners() {
         let mut election = Election::default();
         for voter in [1, 2] {
             election.on_promise(voter - 1, 3, id(1)).unwrap();

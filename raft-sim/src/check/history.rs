@@ -1,5 +1,5 @@
-//! The results that clients saw are linearizable: they can be explained by an order of the
-//! operations in which each takes effect between its beginning and its end.
+//! Checks that the clients' results are linearizable: some order of the operations explains them,
+//! in which each operation takes effect between its start and its end.
 //!
 //! The list is checked as it grows: each change and each read returns the length of the list, and
 //! each length has one content. Registers are checked at the end of the run, by a search for such
@@ -9,11 +9,11 @@ use std::collections::{BTreeMap, HashSet};
 
 use super::{Verdict, Violation, ensure};
 
-/// The end of an operation whose end was not seen.
+/// The end time of an operation that never returned.
 const NEVER: u64 = u64::MAX;
 
-/// A search that takes more steps is given up without a result. The checks of the list and of read
-/// indexes cover the same run.
+/// A search that takes more steps is abandoned without a verdict. The checks of the list and of
+/// read indexes still cover that run.
 const STEPS_MAX: usize = 200_000;
 
 /// One operation on a register.
@@ -21,7 +21,7 @@ const STEPS_MAX: usize = 200_000;
 struct Operation {
     start: u64,
     end: u64,
-    /// The value that it wrote or read.
+    /// The value that the operation wrote or read.
     value: u32,
     writes: bool,
 }
@@ -30,7 +30,7 @@ struct Operation {
 #[derive(Debug, Default)]
 pub(crate) struct History {
     registers: BTreeMap<u8, Vec<Operation>>,
-    /// The hash of the list for each length that was seen.
+    /// The hash of the list for each length that a client observed.
     lists: BTreeMap<u32, u64>,
     /// The greatest length that a finished operation has seen.
     list_seen: u32,
@@ -38,13 +38,13 @@ pub(crate) struct History {
 }
 
 impl History {
-    /// The length that an operation which starts now must see.
+    /// The minimum list length that an operation which starts now must observe.
     pub(crate) const fn list_seen(&self) -> u32 {
         self.list_seen
     }
 
-    /// An append or a read of the list ended. It began when `seen` was known, and this is the
-    /// length that it returned.
+    /// Checks a completed append or read of the list. `seen` is the greatest length that was
+    /// observed when it started, and `len` is the length that it returned.
     pub(crate) fn on_list(&mut self, seen: u32, appends: bool, len: u32, hash: u64) -> Verdict {
         self.operations += 1;
         let first = *self.lists.entry(len).or_insert(hash);
@@ -58,7 +58,7 @@ impl History {
         Ok(())
     }
 
-    /// A register was written. Without `end`, the outcome is unknown.
+    /// Records a write to a register. Without `end`, its outcome is unknown.
     pub(crate) fn on_write(&mut self, register: u8, value: u32, start: u64, end: Option<u64>) {
         self.operations += 1;
         let end = end.unwrap_or(NEVER);
@@ -94,9 +94,9 @@ fn relevant(mut operations: Vec<Operation>) -> Vec<Operation> {
     operations
 }
 
-/// Searches for an order in parts. The history can be divided where no operation is in progress:
-/// the part before determines only which values the register can have. Returns an operation that no
-/// order explains.
+/// Searches for a linearization, part by part. The history can be split wherever no operation is in
+/// progress, because an earlier part only determines the register's possible values. Returns an
+/// operation that no order explains.
 fn find_unordered(operations: &[Operation]) -> Option<Operation> {
     let mut values = vec![0u32];
     let mut from = 0;
@@ -123,7 +123,7 @@ fn find_unordered(operations: &[Operation]) -> Option<Operation> {
     None
 }
 
-/// The search in one part.
+/// The search for a linearization of one part of the history.
 struct Search<'a> {
     part: &'a [Operation],
     done: Vec<u64>,
@@ -157,7 +157,7 @@ impl<'a> Search<'a> {
                         found.push(value);
                     }
                     if self.tried.len() > STEPS_MAX {
-                        // The search was given up: any value is possible.
+                        // The search was abandoned, so treat every value as possible.
                         found.extend(self.part.iter().map(|operation| operation.value));
                         return;
                     }
@@ -173,7 +173,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The first operation from `from` on that can be next.
+    /// The first operation at or after `from` that can be linearized next.
     fn next_candidate(&self, from: usize, value: u32) -> Option<usize> {
         let open = || self.part.iter().enumerate().filter(|(i, _)| !self.is_done(*i));
         let first_end = open().map(|(_, operation)| operation.end).min()?;
@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_read_of_what_was_overwritten_is_seen() {
+    fn read_of_an_overwritten_value_is_detected() {
         let mut history = History::default();
         history.on_write(0, 1, 0, Some(10));
         history.on_write(0, 2, 20, Some(30));
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_never_ended_may_happen_late_or_not_at_all() {
+    fn write_that_never_returned_may_take_effect_late_or_never() {
         let mut history = History::default();
         history.on_write(0, 1, 0, None);
         history.on_write(0, 9, 0, None);
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_that_differ_or_shrink_are_seen() {
+    fn lists_that_differ_or_shrink_are_detected() {
         let mut history = History::default();
         history.on_list(0, true, 1, 11).unwrap();
         history.on_list(1, true, 2, 22).unwrap();

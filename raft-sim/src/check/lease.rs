@@ -1,5 +1,6 @@
-//! Rules that depend on clocks: a leader without a quorum steps down, a member that hears from its
-//! leader votes for no other candidate, and a transfer that takes too long is aborted.
+//! Checks the rules that depend on clocks: a leader without a quorum steps down, a member in
+//! contact with its leader votes for no other candidate, and a transfer that takes too long is
+//! aborted.
 
 use raftcore::{HardState, Membership, NodeId};
 
@@ -7,16 +8,16 @@ use super::election::has_majorities;
 use super::{Verdict, ensure};
 use crate::network::SLOTS;
 
-/// What one node has heard, in its own ticks.
+/// The times of one node's last contacts, in its own ticks.
 #[derive(Clone, Copy, Debug, Default)]
 struct Clock {
-    /// When its leader was last heard.
+    /// When the node last received a message from its leader.
     leader_heard: Option<u64>,
-    /// The term in which it leads.
+    /// The term in which the node is leader.
     term: u64,
-    /// When each member was last heard in that term.
+    /// When the leader last received a message from each member in that term.
     heard: [u64; SLOTS],
-    /// When the time for the next check was last restarted.
+    /// When the timer for the next quorum check was last restarted.
     respite: u64,
     transfer_began: Option<u64>,
 }
@@ -32,17 +33,20 @@ impl Lease {
         self.clocks[slot] = Clock::default();
     }
 
-    /// A follower took a message of its leader. `None`: it follows no leader.
+    /// Records that a follower accepted a message from its leader. `None` means that it has no
+    /// leader.
     pub(crate) const fn on_leader_heard(&mut self, slot: usize, at: Option<u64>) {
         self.clocks[slot].leader_heard = at;
     }
 
-    /// Whether this node must not vote: its leader was heard less than an election timeout ago.
+    /// Whether this node must not vote, because its last leader contact is within an election
+    /// timeout.
     pub(crate) fn is_bound(&self, slot: usize, now: u64, election: u64) -> bool {
         self.clocks[slot].leader_heard.is_some_and(|heard| now - heard < election)
     }
 
-    /// A node that must not vote received a vote request that is not part of a transfer.
+    /// Checks that a node within its leader's lease ignores a vote request that is not for a
+    /// transfer.
     pub(crate) fn on_request_while_bound(
         &self,
         id: NodeId,
@@ -51,18 +55,18 @@ impl Lease {
     ) -> Verdict {
         let kept = (before.term, before.vote) == (after.term, after.vote);
         ensure(kept, "no_vote_within_the_lease", || {
-            format!("node {id} heard its leader and went from {before:?} to {after:?}")
+            format!("node {id} is within its lease but went from {before:?} to {after:?}")
         })
     }
 
-    /// A leader received a message of a member, in its own term.
+    /// Records that a leader received a message of its own term from a member.
     pub(crate) fn on_member_heard(&mut self, slot: usize, from: NodeId, now: u64) {
         if let Some(heard) = self.clocks[slot].heard.get_mut(from.get() as usize - 1) {
             *heard = now;
         }
     }
 
-    /// The members changed: new ones count as heard.
+    /// Records a membership change. New members count as recently active.
     pub(crate) const fn on_members_changed(&mut self, slot: usize, now: u64) {
         self.clocks[slot].respite = now;
     }
@@ -80,7 +84,7 @@ impl Lease {
             *clock = Clock { term: look.term, respite: now, ..Clock::default() };
         }
         match (look.transferring, clock.transfer_began) {
-            // A new target restarts the time.
+            // A new transfer target restarts both timers.
             (true, None) => (clock.transfer_began, clock.respite) = (Some(now), now),
             (false, _) => clock.transfer_began = None,
             _ => {}
@@ -90,9 +94,9 @@ impl Lease {
         }
         let waited = clock.transfer_began.map_or(0, |began| now - began);
         ensure(waited <= election, "transfer_is_given_up", || {
-            format!("node {} hands over since {waited} ticks", slot + 1)
+            format!("node {} has been transferring for {waited} ticks", slot + 1)
         })?;
-        // What was heard at the beginning of one interval counts until the end of the next.
+        // A contact at the start of one check interval counts until the end of the next interval.
         let since = now.saturating_sub(2 * election);
         if !look.checks_quorum || clock.respite >= since {
             return Ok(());
@@ -101,7 +105,7 @@ impl Lease {
         let is_heard = |id: &NodeId| id.get() == own || clock.heard[id.get() as usize - 1] >= since;
         ensure(has_majorities(look.membership, is_heard), "leader_without_a_quorum_stops", || {
             let heard = clock.heard;
-            format!("node {own} leads term {} at tick {now}, heard {heard:?}", look.term)
+            format!("node {own} leads term {} at tick {now}, last contacts {heard:?}", look.term)
         })
     }
 }
@@ -113,7 +117,7 @@ pub(crate) struct LeaderLook<'a> {
     pub(crate) membership: &'a Membership,
     pub(crate) checks_quorum: bool,
     pub(crate) transferring: bool,
-    /// Whether this step may have begun a transfer.
+    /// Whether this step may have started a leadership transfer.
     pub(crate) transfer_asked: bool,
 }
 
@@ -132,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_nobody_answers_is_seen() {
+    fn leader_that_stays_without_a_quorum_is_detected() {
         let (mut lease, members) = (Lease::default(), three());
         lease.on_leading(0, look(&members, false), 100, 10).unwrap();
         lease.on_member_heard(0, NodeId::new(3).unwrap(), 115);
@@ -142,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transfer_without_end_is_seen() {
+    fn transfer_that_is_never_aborted_is_detected() {
         let (mut lease, members) = (Lease::default(), three());
         lease.on_leading(0, look(&members, true), 100, 10).unwrap();
         lease.on_leading(0, look(&members, true), 110, 10).unwrap();
@@ -150,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_within_the_lease_is_seen() {
+    fn a_vote_within_the_lease_is_detected() {
         let mut lease = Lease::default();
         lease.on_leader_heard(1, Some(50));
         assert!(lease.is_bound(1, 59, 10) && !lease.is_bound(1, 60, 10));

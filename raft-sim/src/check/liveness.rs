@@ -3,7 +3,7 @@
 
 use super::{Verdict, Violation};
 
-/// The goals, in this order.
+/// The liveness goals, in the order in which the group must reach them.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) enum Goal {
     #[default]
@@ -39,11 +39,11 @@ impl Goal {
     }
 }
 
-/// The number of election timeouts for each goal. Without pre-vote and check-quorum, removed
-/// members disturb the group, and several elections can fail in a row.
+/// The time limit for each goal, in election timeouts. Without pre-vote and check-quorum, removed
+/// members disrupt the group, and several elections can fail in a row.
 pub(crate) const PATIENCE: u64 = 60;
 
-/// The progress of the group.
+/// The group's progress through the liveness goals.
 #[derive(Debug, Default)]
 pub(crate) struct Liveness {
     pub(crate) goal: Goal,
@@ -51,7 +51,7 @@ pub(crate) struct Liveness {
 }
 
 impl Liveness {
-    /// The faults have ended.
+    /// Starts the liveness checks, after the faults have ended.
     pub(crate) const fn begin(&mut self, now: u64) {
         self.since = now;
     }
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_reached_in_time_is_seen() {
+    fn goal_not_reached_in_time_is_detected() {
         let mut liveness = Liveness::default();
         liveness.begin(1000);
         liveness.on_poll(true, 1500, 10, String::new).unwrap();
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn each_goal_that_is_not_reached_has_its_name() {
+    fn each_missed_goal_is_reported_by_name() {
         let names = [
             "healed_majority_elects_a_leader",
             "joint_configuration_is_left",

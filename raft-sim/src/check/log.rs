@@ -1,4 +1,4 @@
-//! The logs of all nodes, and the history of committed entries (paper, figure 3: Leader
+//! Checks the logs of all nodes against the history of committed entries (paper, figure 3: Leader
 //! Append-Only, Log Matching, Leader Completeness, State Machine Safety).
 //!
 //! Each entry is identified by the hash of the whole log up to it. Two logs with the same hash have
@@ -11,7 +11,7 @@ use crate::client::digest_of;
 use crate::network::SLOTS;
 use crate::random::mix;
 
-/// An entry, as it is kept here.
+/// The checker's record of a log entry.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Known {
     term: u64,
@@ -20,14 +20,14 @@ struct Known {
     is_conf_change: bool,
 }
 
-/// One node's log, as its Readies contained it.
+/// A copy of one node's log, rebuilt from its Readies.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 struct Mirror {
     /// The index before the first entry.
     base: u64,
     base_known: Option<Known>,
     entries: Vec<Known>,
-    /// The part up to here was compared with the history.
+    /// The entries up to this index have been compared with the committed history.
     checked: u64,
     applied: u64,
 }
@@ -50,17 +50,17 @@ impl Mirror {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Committed {
     known: Known,
-    /// A term in which it was committed, or a later one.
+    /// An upper bound on the term in which the entry was committed.
     in_term: u64,
 }
 
-/// All logs and the history.
+/// The logs of all nodes, and the history of committed entries.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Logs {
     mirrors: [Mirror; SLOTS],
     /// For each index, the entries that any log ever had there, one for each term.
     seen: Vec<Vec<Known>>,
-    /// The history, from `base + 1` on.
+    /// The committed entries, starting at index `base + 1`.
     history: Vec<Committed>,
     base: u64,
     /// The digest of the state machine after each index of the history that was applied.
@@ -68,7 +68,7 @@ pub(crate) struct Logs {
 }
 
 impl Logs {
-    /// The group begins with a snapshot at this position.
+    /// Records that the group starts from a snapshot at this position.
     pub(crate) fn found(&mut self, at: Position, state: u64) {
         self.base = at.index.0;
         self.states.push(state);
@@ -105,14 +105,14 @@ impl Logs {
         (from + 1..=to).filter(|i| mirror.at(*i).is_some_and(|known| known.is_conf_change)).count()
     }
 
-    /// The number of committed membership changes in `(from, to]`. The node's log may still contain
-    /// others that it has replaced, but not yet in a Ready.
+    /// The number of committed membership changes in `(from, to]`. The copy of a node's log may
+    /// still contain other changes, which the node has replaced but not yet reported in a Ready.
     pub(crate) fn committed_changes(&self, from: u64, to: u64) -> usize {
         let at = |index: &u64| self.history_at(*index);
         (from + 1..=to).filter(|index| at(index).is_some_and(|known| known.is_conf_change)).count()
     }
 
-    /// A node starts with the log on its disk.
+    /// Checks the log that a node restarts with, and resets the copy of it.
     pub(crate) fn on_restart(
         &mut self,
         slot: usize,
@@ -125,14 +125,14 @@ impl Logs {
         let base_known = self.history_at(base);
         let id = slot as u64 + 1;
         ensure(base == 0 || base_known.is_some(), "snapshot_equals_history", || {
-            format!("node {id} starts at {base}, which nobody committed")
+            format!("node {id} starts at {base}, which is not committed")
         })?;
         let checked = base.max(self.base);
         self.mirrors[slot] = Mirror { base, base_known, entries: Vec::new(), checked, applied };
         self.extend(slot, entries)
     }
 
-    /// A Ready with entries, a snapshot and the commit index.
+    /// Checks a Ready's entries, snapshot and commit index, and updates the copy of the log.
     pub(crate) fn on_ready(
         &mut self,
         slot: usize,
@@ -167,7 +167,7 @@ impl Logs {
         self.extend(slot, entries)
     }
 
-    /// Replaces everything from the first of these entries on.
+    /// Appends entries to the copy of the log, replacing everything from their first index on.
     fn extend(&mut self, slot: usize, entries: &Entries) -> Verdict {
         let Some(first) = entries.first() else { return Ok(()) };
         let first = first.index.0;
@@ -184,7 +184,7 @@ impl Logs {
         let mut chain = mirror.at(first - 1).map_or(0, |known| known.chain);
         for (index, entry) in (first..).zip(entries.iter()) {
             ensure(entry.index.0 == index, "log_has_no_gap", || {
-                format!("node {id} writes {} where {index} is due", entry.position())
+                format!("node {id} writes {} where {index} is expected", entry.position())
             })?;
             chain = mix(chain, digest_of(entry));
             let known = Known { term: entry.term.0, chain, is_conf_change: entry.is_conf_change() };
@@ -194,7 +194,7 @@ impl Logs {
         Ok(())
     }
 
-    /// A node has raised its commit index, in this term.
+    /// Checks the entries that a node has newly committed in this term against the history.
     pub(crate) fn on_commit(&mut self, slot: usize, commit: u64, term: u64) -> Verdict {
         let mut committed = self.base + self.history.len() as u64;
         let mirror = &mut self.mirrors[slot];
@@ -221,7 +221,7 @@ impl Logs {
         Ok(())
     }
 
-    /// A node was elected: its log has all entries that were committed in earlier terms.
+    /// Checks that a new leader's log has all entries that were committed in earlier terms.
     pub(crate) fn on_elected(&self, slot: usize, term: u64) -> Verdict {
         let mirror = &self.mirrors[slot];
         let earlier = self.history.iter().rposition(|committed| committed.in_term < term);
@@ -234,7 +234,7 @@ impl Logs {
         })
     }
 
-    /// A node applies an entry; `state` is the digest of its state machine after it.
+    /// Checks an entry that a node applies. `state` is the digest of its state machine afterwards.
     pub(crate) fn on_apply(&mut self, slot: usize, entry: &Entry, state: u64) -> Verdict {
         let index = entry.index.0;
         let mirror = &mut self.mirrors[slot];
@@ -265,7 +265,7 @@ impl Logs {
         })
     }
 
-    /// A snapshot leaves a node, or is restored by one.
+    /// Checks a snapshot that a node sends or restores against the history.
     pub(crate) fn on_snapshot(&mut self, id: NodeId, snapshot: &Snapshot, state: u64) -> Verdict {
         let index = snapshot.index().0;
         let known = self.history_at(index);
@@ -276,13 +276,13 @@ impl Logs {
         self.on_state(id.get(), index, state)
     }
 
-    /// The application continues from a snapshot.
+    /// Records that the application has restored a snapshot.
     pub(crate) fn on_restored(&mut self, slot: usize, index: u64) {
         self.mirrors[slot].applied = index;
     }
 }
 
-/// Log Matching: entries with equal index and term are equal, in all logs, with everything before.
+/// Checks Log Matching: entries with the same index and term are equal, and so are their prefixes.
 fn note_seen(seen: &mut Vec<Vec<Known>>, id: u64, index: u64, known: Known) -> Verdict {
     let at = index as usize;
     if at >= seen.len() {
@@ -290,7 +290,7 @@ fn note_seen(seen: &mut Vec<Vec<Known>>, id: u64, index: u64, known: Known) -> V
     }
     match seen[at].iter().find(|other| other.term == known.term) {
         Some(other) => ensure(*other == known, "log_matching", || {
-            format!("node {id} has another log up to {}/{index} than it was seen", known.term)
+            format!("node {id} differs from another log up to {}/{index}", known.term)
         }),
         None => {
             seen[at].push(known);
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn logs_that_differ_before_an_equal_entry_are_seen() {
+    fn logs_that_differ_before_an_equal_entry_are_detected() {
         let mut logs = fresh();
         write(&mut logs, 0, &[entry(1, 1, "a"), entry(2, 2, "b")]).unwrap();
         write(&mut logs, 1, &[entry(1, 1, "a"), entry(2, 2, "b")]).unwrap();
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_committed_never_changes() {
+    fn change_of_a_committed_entry_is_detected() {
         let mut logs = fresh();
         write(&mut logs, 0, &[entry(1, 1, "a"), entry(1, 2, "b")]).unwrap();
         logs.on_commit(0, 2, 1).unwrap();
@@ -344,13 +344,13 @@ mod tests {
     }
 
     #[test]
-    fn a_change_that_was_replaced_is_not_committed() {
+    fn replaced_membership_change_does_not_count_as_committed() {
         let mut logs = fresh();
         let change = Entry { kind: EntryKind::ConfChange, ..entry(1, 2, "change") };
         write(&mut logs, 0, &[entry(1, 1, "a"), change]).unwrap();
         write(&mut logs, 1, &[entry(1, 1, "a"), entry(2, 2, "b")]).unwrap();
         logs.on_commit(1, 2, 2).unwrap();
-        // Node 1 has replaced its change, but this was in no Ready yet.
+        // Node 1 has replaced its membership change, but no Ready has reported that yet.
         assert_eq!(logs.conf_changes_between(0, 0, 2), 1);
         assert_eq!(logs.committed_changes(0, 2), 0);
         write(&mut logs, 1, &[Entry { kind: EntryKind::ConfChange, ..entry(2, 3, "c") }]).unwrap();
@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_overwrites_is_seen() {
+    fn leader_that_overwrites_its_log_is_detected() {
         let mut logs = fresh();
         write(&mut logs, 0, &[entry(1, 1, "a"), entry(1, 2, "b")]).unwrap();
         let entries = Entries::from(vec![entry(2, 2, "c")]);
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn applying_out_of_order_twice_or_something_else_is_seen() {
+    fn out_of_order_repeated_or_wrong_apply_is_detected() {
         let mut logs = fresh();
         write(&mut logs, 0, &[entry(1, 1, "a"), entry(1, 2, "b")]).unwrap();
         logs.on_commit(0, 2, 1).unwrap();
@@ -381,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_of_another_history_is_seen() {
+    fn a_snapshot_of_another_history_is_detected() {
         let mut logs = fresh();
         write(&mut logs, 0, &[entry(1, 1, "a")]).unwrap();
         logs.on_commit(0, 1, 1).unwrap();

@@ -1,26 +1,26 @@
-//! The configuration of each node is the result of the applied changes, and there is one change at
-//! a time (paper, section 6; thesis, chapter 4).
+//! Checks that each node's configuration results from the applied changes, and that only one change
+//! is in progress at a time (paper, section 6; thesis, chapter 4).
 
 use raftcore::{ConfChangeV2, ConfState, Entry, Membership, NodeId, wire};
 
 use super::{Verdict, ensure};
 
-/// All configurations of the group.
+/// The history of the group's configurations.
 #[derive(Debug, Default)]
 pub(crate) struct Fold {
-    /// The configurations, each with the index from which on it counts.
+    /// Each configuration, with the index at which it takes effect.
     configurations: Vec<(u64, Membership)>,
     /// The changes up to this index are included.
     folded_to: u64,
-    /// Up to this index the group is being bootstrapped, with one entry for each member. Nodes know
-    /// all founders from the start.
+    /// The last index of the bootstrap entries, one for each founder. Nodes know all founders from
+    /// the start.
     founded_at: u64,
-    /// The first entry with a change that has steps.
+    /// The index of the first non-empty membership change.
     first_change: Option<u64>,
 }
 
 impl Fold {
-    /// The first configuration of the group.
+    /// Records the group's initial configuration.
     pub(crate) fn found(&mut self, index: u64, first: Membership, founded_at: u64) {
         self.configurations = vec![(index, first)];
         (self.folded_to, self.founded_at) = (index, founded_at);
@@ -37,7 +37,7 @@ impl Fold {
         &self.configurations[after.max(1) - 1].1
     }
 
-    /// A node applies this entry. The first node to do so adds it here.
+    /// Adds an entry's membership change to the history, when the first node applies it.
     pub(crate) fn on_apply(&mut self, entry: &Entry) -> Verdict {
         let index = entry.index.0;
         if index <= self.folded_to {
@@ -63,14 +63,14 @@ impl Fold {
         Ok(())
     }
 
-    /// Whether a node may have no configuration at this index: it has joined a group whose log
-    /// does not name the founders, and no change has told it of them yet.
+    /// Whether a node may have no configuration at this index: it has joined a group whose log does
+    /// not list the founders, and no membership change has listed them yet.
     fn may_be_unknown(&self, index: u64) -> bool {
         let begins_with_list = self.configurations[0].0 == 0 && !self.at(0).is_empty();
         begins_with_list && self.first_change.is_none_or(|first| index < first)
     }
 
-    /// The configuration that a node returned when it applied the change at this index.
+    /// Checks the configuration that a node returned when it applied the change at this index.
     pub(crate) fn on_applied_change(&self, id: NodeId, index: u64, has: &ConfState) -> Verdict {
         if index < self.founded_at || (has.voters.is_empty() && self.may_be_unknown(index)) {
             return Ok(());
@@ -81,8 +81,8 @@ impl Fold {
         })
     }
 
-    /// The configuration of a node after a start or a restore, with everything up to `index`
-    /// applied.
+    /// Checks a node's configuration after a start or a restore, with the log applied up to
+    /// `index`.
     pub(crate) fn on_state(&self, id: NodeId, index: u64, has: &Membership) -> Verdict {
         if index < self.founded_at || (has.is_empty() && self.may_be_unknown(index)) {
             return Ok(());
@@ -93,16 +93,15 @@ impl Fold {
         })
     }
 
-    /// The number of membership changes that a leader has not applied.
+    /// Checks that a leader has at most one unapplied membership change.
     pub(crate) fn on_unapplied(&self, id: NodeId, applied: u64, changes: usize) -> Verdict {
         let allowed = changes <= 1 || applied < self.founded_at;
         ensure(allowed, "one_change_at_a_time", || {
-            format!("leader {id} has {changes} changes after {applied}, which it has applied")
+            format!("leader {id} has {changes} membership changes after applied index {applied}")
         })
     }
 
-    /// A node campaigns; this is the number of committed membership changes that it has not
-    /// applied.
+    /// Checks that a node which campaigns has applied all committed membership changes.
     pub(crate) fn on_campaign(&self, id: NodeId, applied: u64, changes: usize) -> Verdict {
         ensure(changes == 0, "no_campaign_over_a_change", || {
             format!("node {id} campaigns with {changes} committed changes after {applied}")
@@ -110,14 +109,14 @@ impl Fold {
     }
 }
 
-/// No member is both a voter and a learner.
+/// Checks that no member is both a voter and a learner.
 fn check_parts(state: &ConfState) -> Verdict {
     let votes = |id: &&u64| state.voters.contains(id) || state.voters_outgoing.contains(id);
     let twice = state.learners.iter().find(votes);
     ensure(twice.is_none(), "voters_do_not_learn", || format!("{twice:?} in {state:?}"))
 }
 
-/// Each quorum of one configuration has a member in each quorum of the next.
+/// Checks that every quorum of the old configuration intersects every quorum of the new one.
 fn check_meeting(old: &Membership, new: &Membership) -> Verdict {
     let meets = quorums(old).iter().all(|a| quorums(new).iter().all(|b| a & b != 0));
     ensure(meets, "successive_quorums_meet", || format!("{old} and then {new}"))
@@ -168,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_with_another_configuration_is_seen() {
+    fn node_with_a_wrong_configuration_is_detected() {
         let mut fold = fold();
         let id = NodeId::new(1).unwrap();
         fold.on_apply(&add(11, 4)).unwrap();
@@ -183,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn two_changes_at_a_time_are_seen() {
+    fn two_changes_at_a_time_are_detected() {
         let (fold, id) = (fold(), NodeId::new(1).unwrap());
         fold.on_unapplied(id, 10, 1).unwrap();
         assert_objects(fold.on_unapplied(id, 10, 2), "one_change_at_a_time");
@@ -191,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_voter_that_learns_is_seen() {
+    fn member_that_is_both_voter_and_learner_is_detected() {
         let state = |voters: &[u64], outgoing: &[u64]| ConfState {
             voters: voters.to_vec(),
             voters_outgoing: outgoing.to_vec(),
@@ -204,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn quorums_that_need_not_meet_are_seen() {
+    fn disjoint_quorums_are_detected() {
         check_meeting(&membership(&[1, 2, 3]), &membership(&[1, 2, 3, 4])).unwrap();
         let jump = check_meeting(&membership(&[1, 2, 3]), &membership(&[3, 4, 5]));
         assert_objects(jump, "successive_quorums_meet");

@@ -37,7 +37,7 @@ impl fmt::Display for Violation {
 /// The result of a check.
 pub(crate) type Verdict = Result<(), Violation>;
 
-/// A violation, unless `holds`.
+/// Returns a violation unless `holds` is true.
 #[inline]
 pub(crate) fn ensure(holds: bool, check: &'static str, detail: impl FnOnce() -> String) -> Verdict {
     if holds { Ok(()) } else { Err(Violation { check, detail: detail() }) }

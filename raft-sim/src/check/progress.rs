@@ -1,5 +1,5 @@
-//! What a leader assumes about its members is true, and it sends no more than the limits allow
-//! (paper, figure 2, matchIndex and nextIndex; thesis, section 10.2.1).
+//! Checks that a leader's progress for each member is correct, and that the leader respects the
+//! in-flight limits (paper, figure 2, matchIndex and nextIndex; thesis, section 10.2.1).
 
 use raftcore::progress::State;
 use raftcore::{Config, Index, NodeId, PeerStatus};
@@ -55,8 +55,8 @@ impl Flow {
             *before = matched;
             let own_term = term_at(matched);
             if peer.id.get() == slot as u64 + 1 && own_term.is_none_or(|own| own < look.term) {
-                // A new leader assumes that its own log is stored. It counts itself only for
-                // entries that it stores later, so this is safe.
+                // Skip the leader itself. A new leader assumes that its log is stored, which is
+                // safe because it counts itself only for entries that it stores later.
                 continue;
             }
             if let Some(disk) = disk_of(peer.id) {
@@ -67,7 +67,7 @@ impl Flow {
     }
 }
 
-/// Whether the entries that the leader assumes to match are on that member's disk.
+/// Checks that the entries up to a member's match index are on that member's disk.
 pub(crate) fn check_match(
     slot: usize,
     term: u64,
@@ -76,7 +76,7 @@ pub(crate) fn check_match(
     disk: &Disk,
     own: Option<u64>,
 ) -> Verdict {
-    // A later leader may have overwritten what the member had acknowledged.
+    // A later leader may have overwritten the entries that the member had acknowledged.
     if matched == 0 || disk.durable_hard_state().term.0 > term {
         return Ok(());
     }
@@ -88,7 +88,7 @@ pub(crate) fn check_match(
     };
     ensure(agrees, "match_is_durable", || {
         let id = slot + 1;
-        format!("leader {id} of term {term}: {member} matches {matched}, it has {stored:?}")
+        format!("leader {id} of term {term}: {member} has match {matched}, its disk {stored:?}")
     })
 }
 
@@ -111,7 +111,7 @@ fn check_window(slot: usize, peer: &PeerStatus, config: &Config) -> Verdict {
     })
 }
 
-/// The greatest size of one append: the limit, or one entry of the greatest size.
+/// The maximum size of one append: the message limit, or one entry of the maximum size.
 fn bytes_of_one(config: &Config) -> u64 {
     config.max_message_bytes.max(crate::workload::MAX_PAYLOAD_BYTES)
 }
@@ -151,7 +151,7 @@ mod tests {
         node.status().progress[0].clone()
     }
 
-    /// A match up to `matched`, and this many appends of ten bytes in flight.
+    /// A progress with match index `matched`, and this many appends of ten bytes in flight.
     fn flow(matched: u64, appends: usize) -> Progress {
         let mut progress = Progress::new(Index(matched + 1));
         progress.on_acknowledged(Index(matched));
@@ -162,13 +162,13 @@ mod tests {
     }
 
     #[test]
-    fn a_match_that_is_not_below_next_is_seen() {
+    fn match_index_not_below_next_index_is_detected() {
         check_indexes(0, id(2), Index(3), Index(4)).unwrap();
         assert_objects(check_indexes(0, id(2), Index(3), Index(3)), "match_is_below_next");
     }
 
     #[test]
-    fn a_window_that_is_too_full_is_seen() {
+    fn exceeded_inflight_window_is_detected() {
         let mut config = Config::new(1, 1);
         (config.max_inflight_messages, config.max_message_bytes) = (2, 0);
         config.max_inflight_bytes = 10;
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_match_that_falls_is_seen() {
+    fn decreasing_match_index_is_detected() {
         let (config, mut peers) = (Config::new(1, 1), [peer()]);
         let mut rule = Flow::default();
         let mut check = |matched, term, reconfigured| {
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_match_that_is_not_on_disk_is_seen() {
+    fn match_index_beyond_the_members_disk_is_detected() {
         let check = |matched, own| check_match(0, 4, id(2), matched, &disk(4, 3), own);
         check(3, Some(4)).unwrap();
         assert_objects(check(4, Some(4)), "match_is_durable");

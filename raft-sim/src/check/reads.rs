@@ -1,6 +1,6 @@
-//! Reads are linearizable: the index of a released read covers everything that was committed on any
-//! node when the read was requested, and its leader had committed in its term (thesis, section
-//! 6.4).
+//! Checks that reads are linearizable: a released read's index covers everything that any node had
+//! committed when the read was requested, and the leader had committed an entry in its term
+//! (thesis, section 6.4).
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,10 @@ use raftcore::NodeId;
 
 use super::{Verdict, ensure};
 
-/// A read of a node in one of its lives, by its context.
+/// Identifies a read: the node's slot, its incarnation, and the read's context.
 type Asked = (usize, u32, Vec<u8>);
 
-/// What was committed when each read was requested.
+/// The highest commit index at the time when each read was requested.
 #[derive(Debug, Default)]
 pub(crate) struct Reads {
     asked: BTreeMap<Asked, u64>,
@@ -20,18 +20,18 @@ pub(crate) struct Reads {
 }
 
 impl Reads {
-    /// A node has this commit index.
+    /// Records a node's commit index.
     pub(crate) fn on_commit(&mut self, commit: u64) {
         self.committed = self.committed.max(commit);
     }
 
-    /// A read is requested. A repetition with the same context is the same read.
-    /// asked first.
+    /// Records a read request. A repeated request with the same context keeps the first commit
+    /// index.
     pub(crate) fn on_asked(&mut self, slot: usize, life: u32, context: &[u8]) {
         self.asked.entry((slot, life, context.to_vec())).or_insert(self.committed);
     }
 
-    /// A read is released.
+    /// Checks the index of a released read.
     pub(crate) fn on_released(
         &self,
         slot: usize,
@@ -41,21 +41,21 @@ impl Reads {
     ) -> Verdict {
         let asked = self.asked.get(&(slot, life, context.to_vec()));
         let Some(committed) = asked else {
-            // The answer to a read of an earlier life.
+            // Ignore the response to a read from before the node's restart.
             return Ok(());
         };
         ensure(index >= *committed, "read_covers_what_was_committed", || {
             let id = slot + 1;
-            format!("node {id} may read at {index}, but {committed} was committed when it asked")
+            format!("node {id} may read at {index}, but {committed} was committed at the request")
         })
     }
 
-    /// The read is not needed any more.
+    /// Stops tracking a read.
     pub(crate) fn forget(&mut self, slot: usize, life: u32, context: &[u8]) {
         self.asked.remove(&(slot, life, context.to_vec()));
     }
 
-    /// A leader answers a read.
+    /// Checks that a leader which answers a read has committed an entry in its term.
     pub(crate) fn on_answered(
         &self,
         id: NodeId,
@@ -65,7 +65,7 @@ impl Reads {
     ) -> Verdict {
         let own = term_at_commit.is_none_or(|at| at == term);
         ensure(own, "read_only_after_a_commit_in_the_term", || {
-            format!("leader {id} of {term} answers at {commit}, which is of {term_at_commit:?}")
+            format!("leader {id} of {term} serves a read at {commit}, of term {term_at_commit:?}")
         })
     }
 }
@@ -76,12 +76,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stale_read_is_seen() {
+    fn a_stale_read_is_detected() {
         let mut reads = Reads::default();
         reads.on_commit(5);
         reads.on_asked(0, 1, b"x");
         reads.on_commit(9);
-        // A repetition is the same read.
+        // A repeated request counts as the same read.
         reads.on_asked(0, 1, b"x");
         reads.on_released(0, 1, b"x", 5).unwrap();
         let stale = reads.on_released(0, 1, b"x", 4);
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_before_the_first_commit_of_the_term_is_seen() {
+    fn read_before_the_terms_first_commit_is_detected() {
         let (reads, id) = (Reads::default(), NodeId::new(1).unwrap());
         reads.on_answered(id, 3, 7, Some(3)).unwrap();
         let early = reads.on_answered(id, 3, 7, Some(2));

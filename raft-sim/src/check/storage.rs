@@ -1,37 +1,37 @@
-//! A leader whose append thread makes no progress gives up its leadership: it can neither apply nor
-//! answer anything.
+//! Checks that a leader steps down if its append thread makes no progress, because it can then
+//! neither apply entries nor answer clients.
 
 use raftcore::{NodeId, Term};
 
 use super::{Verdict, ensure};
 use crate::network::SLOTS;
 
-/// After so many election timeouts: two to notice, one for a transfer that fails, and as many again
-/// for transfers that the operator has asked for earlier, and that are still on their way.
+/// The time limit in election timeouts: two to notice the stall, one for a failed transfer, and as
+/// many again for earlier transfer requests of the operator that are still in flight.
 const PATIENCE: u64 = 6;
 
-/// The leaders whose storage has work and does nothing.
+/// Tracks the leaders whose storage has pending work but makes no progress.
 #[derive(Debug, Default)]
 pub(crate) struct HungStorage {
-    /// The term that each node leads, and its ticks when its storage last made progress.
+    /// For each leader, its term and the tick at which its storage last made progress.
     since: [Option<(Term, u64)>; SLOTS],
-    /// How many transfers the operator has asked for since then.
+    /// For each leader, the number of transfers that the operator has requested since that tick.
     transfers: [u64; SLOTS],
 }
 
 impl HungStorage {
-    /// The append thread finished something, or has no entries to write, or nobody else could lead.
+    /// Resets the timer: the append thread made progress or is idle, or no other member could lead.
     pub(crate) fn on_progress(&mut self, slot: usize) {
         self.since[slot] = None;
     }
 
-    /// The operator asks a node for a transfer. As upstream, a leader then restarts its timer, so
-    /// each request can cost an election timeout.
+    /// Records a transfer request of the operator. As in etcd's raft, a leader then restarts its
+    /// timer, so each request can cost an election timeout.
     pub(crate) fn on_transfer(&mut self) {
         self.transfers.iter_mut().for_each(|count| *count += 1);
     }
 
-    /// A tick of a leader that waits for its append thread.
+    /// Checks the time limit at a tick of a leader that waits for its append thread.
     pub(crate) fn on_waiting(
         &mut self,
         slot: usize,
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_that_waits_too_long_for_its_disk_is_seen() {
+    fn a_leader_that_waits_too_long_for_its_disk_is_detected() {
         let mut hung = HungStorage::default();
         let leader = |term| (NodeId::new(1).unwrap(), Term(term));
         hung.on_waiting(0, leader(1), 5, 10).unwrap();

@@ -1,6 +1,6 @@
-//! The invariant checks of the whole group, the same as in the random search (`check`). Their
-//! history is part of a state: two ways to the same nodes lead to the same state only if the checks
-//! will give the same results from then on.
+//! The invariant checks of the whole group, shared with the random search (`check`). Their history
+//! is part of a search state: two paths to the same node states are merged only if the checks will
+//! give the same results from then on.
 
 use raftcore::{HardState, RoleKind, Status};
 
@@ -11,7 +11,7 @@ use crate::check::progress::check_match;
 use crate::check::{Verdict, durability};
 use crate::disk::Disk;
 
-/// The history on the way to a state.
+/// The checks' history along the path to a state.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct History {
     pub(super) election: Election,
@@ -25,7 +25,7 @@ impl History {
         history
     }
 
-    /// Adds what a node did.
+    /// Checks a node's events and adds them to the history.
     pub(super) fn see(&mut self, slot: usize, looks: &[Look]) -> Verdict {
         looks.iter().try_for_each(|look| self.see_one(slot, look))
     }
@@ -52,12 +52,12 @@ impl History {
     }
 }
 
-/// Whether the node led in this term before.
+/// Whether the node was already leader of this term before the call.
 fn leads(before: &Status, now: &HardState) -> bool {
     before.soft_state.role == RoleKind::Leader && before.hard_state.term == now.term
 }
 
-/// What a leader committed is on the disks of a quorum, and its progress is correct.
+/// Checks that a leader's committed entries are on a quorum of disks, and its progress is correct.
 pub(super) fn check_disks<'a>(
     slot: usize,
     looks: &[Look],
@@ -71,7 +71,7 @@ pub(super) fn check_disks<'a>(
             if at == slot { Some(disk) } else { local(at).map(|local| &local.disk) }
         };
         let (term, commit) = (after.hard_state.term.0, after.hard_state.commit.0);
-        // When a node is elected, the vote may have raised its commit index.
+        // Skip a node that was just elected: a vote message may have raised its commit index.
         if leads(before, &after.hard_state) && commit > before.hard_state.commit.0 {
             durability::on_commit(after.id, term, commit, &after.membership, disk_of)?;
         }

@@ -1,10 +1,9 @@
-//! One node with its application and disk, and what it does in response to an input. This module
-//! knows neither the other nodes nor the search.
+//! One node with its application and disk, and its response to an input. This module depends on
+//! neither the other nodes nor the search.
 //!
-//! A node cannot be copied, but it is deterministic: the same inputs on the same disk lead to the
-//! same state. So a state is stored as the disk at the last start and the inputs since then, and is
-//! replayed when the next input comes.
-//! since, and is played again when something more is to happen to it.
+//! A node cannot be cloned, but it is deterministic: the same inputs on the same disk lead to the
+//! same state. So a state is stored as the disk at the last start plus the inputs since then, and
+//! is replayed for each new input.
 
 use std::rc::Rc;
 
@@ -23,29 +22,28 @@ use crate::sabotage::Sabotage;
 /// An input of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Input {
-    /// It receives this message.
+    /// The node receives the message with this number.
     Take(u32),
     Campaign,
     /// The application proposes its next entry.
     Propose,
-    /// A leader's clock ticks: it sends heartbeats.
+    /// A leader ticks and sends heartbeats.
     Beat,
-    /// Power is lost and returns while the loop has no work. A write that was not synced survives
-    /// or not.
+    /// The node crashes and restarts while its loop is idle. An unsynced write may survive or not.
     Crash {
         keeps: bool,
     },
 }
 
-/// An input, and where in the application's loop power is lost and returns.
+/// An input, with an optional crash at some point of the application's loop.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Act {
     pub(super) input: Input,
-    /// The number of the place in the loop at which it crashes, if it does.
+    /// The number of the crash point in the loop, if the node crashes.
     pub(super) crash_at: Option<u8>,
 }
 
-/// An event for the checks of the whole group, in the order in which it happened.
+/// An event that is passed to the checks of the whole group, in order of occurrence.
 #[derive(Debug)]
 pub(super) enum Look {
     /// The state of a leader after a call.
@@ -73,7 +71,7 @@ pub(super) enum Look {
     },
 }
 
-/// A state of a node, and how it is reached.
+/// A state of a node, and the inputs that lead to it.
 #[derive(Debug)]
 pub(super) struct Local {
     pub(super) status: Rc<Status>,
@@ -82,7 +80,7 @@ pub(super) struct Local {
     acts: Vec<Input>,
 }
 
-/// A table that maps messages to the numbers which stand for them in states.
+/// Interns messages, so that a state can refer to them by number.
 pub(super) trait Messages {
     fn message(&self, number: u32) -> Message;
 }
@@ -91,11 +89,11 @@ pub(super) trait Messages {
 #[derive(Debug)]
 pub(super) struct Done {
     pub(super) local: Local,
-    /// Everything in the new state that can have an effect later.
+    /// A fingerprint of the new state: everything that can affect later behaviour.
     pub(super) print: String,
     pub(super) sent: Vec<Message>,
     pub(super) looks: Vec<Look>,
-    /// The number of places in the loop at which it could crash.
+    /// The number of points in the loop at which the node could crash.
     pub(super) places: u8,
     pub(super) verdict: Verdict,
 }
@@ -108,8 +106,8 @@ struct Live<'a> {
     applied: u64,
     /// The digest of the application's state.
     state: u64,
-    /// The vote responses that this candidate received, oldest first: the only state in memory that
-    /// a node does not show.
+    /// The vote responses that this candidate received, oldest first. They are the only in-memory
+    /// state that a node's API does not expose.
     votes: Vec<(NodeId, u64, bool)>,
     crash_at: Option<u8>,
     places: u8,
@@ -120,7 +118,7 @@ struct Live<'a> {
 }
 
 impl Local {
-    /// A founder before its first input.
+    /// The state of a founding member before its first input.
     pub(super) fn founder(scope: &Scope, slot: usize) -> Result<(Self, String), Violation> {
         let disk = Disk::with_conf_state(raftcore::ConfState::with_voters(1..=scope.nodes as u64));
         let live = Live::start(scope, slot as u64 + 1, disk.clone())?;
@@ -158,7 +156,7 @@ impl Local {
 impl<'a> Live<'a> {
     fn start(scope: &'a Scope, id: u64, disk: Disk) -> Result<Self, Violation> {
         let mut config = Config::new(id, id);
-        // Time does not pass here: the search begins elections.
+        // Timeouts must never fire, because the search itself starts the elections.
         config.election_timeout_ticks = 1000;
         (config.pre_vote, config.check_quorum) = (scope.pre_vote, false);
         config.votes_wait_for_sync = scope.sabotage != Sabotage::HastyVotes;
@@ -242,7 +240,7 @@ impl<'a> Live<'a> {
         }
     }
 
-    /// A call on the node, with the checks that need only this node.
+    /// Performs a call on the node, and runs the checks that need only this node.
     fn call(&mut self, act: impl FnOnce(&mut Node<Disk>)) {
         act(&mut self.node);
         let after = Rc::new(self.node.status());
@@ -259,8 +257,8 @@ impl<'a> Live<'a> {
         }
     }
 
-    /// One turn of the application's loop. Crashes matter only where a message has left or the disk
-    /// has changed.
+    /// One iteration of the application's loop. A crash point is needed only after a send or a
+    /// write.
     fn work(&mut self, mut ready: Ready) {
         let (commit, term) = (self.status.hard_state.commit.0, self.status.hard_state.term.0);
         let leads = self.status.soft_state.role == RoleKind::Leader;
@@ -334,8 +332,8 @@ impl<'a> Live<'a> {
         self.looks.push(Look::Applied { entry: entry.clone(), state: self.state });
     }
 
-    /// Whether power is lost at this place. Before the write the disk has nothing of this Ready,
-    /// and after it everything; a write without a sync has the same two outcomes.
+    /// Whether the node crashes at this point. Before the write, the disk has none of this Ready,
+    /// and after it all of it. An unsynced write has the same two outcomes.
     fn is_crash_here(&mut self, is_written: bool) -> bool {
         let here = self.crash_at == Some(self.places);
         self.places += 1;
@@ -355,7 +353,7 @@ impl<'a> Live<'a> {
         self.crashed = Some(disk);
     }
 
-    /// The node restarts from its disk.
+    /// Restarts the node from its disk.
     fn restart(mut self, disk: Disk) -> Done {
         let id = self.status.id.get();
         let mut next = match Live::start(self.scope, id, disk.clone()) {
@@ -384,8 +382,8 @@ impl<'a> Live<'a> {
         }
     }
 
-    /// Everything that can have an effect later: log, disk, term, role, a leader's progress, a
-    /// candidate's votes, the applied index.
+    /// A fingerprint of everything that can affect later behaviour: log, disk, term, role, a
+    /// leader's progress, a candidate's votes, the applied index.
     fn print(&self) -> String {
         let Self { node, status, votes, applied, state, .. } = self;
         let disk = node.storage().content();
@@ -415,8 +413,8 @@ fn check_call(node: &Node<Disk>, before: &Status, after: &Status) -> Verdict {
     Ok(())
 }
 
-/// Whether this message can never again change this node: it answers a request of an earlier term,
-/// and terms never fall.
+/// Whether this message can never affect this node again: it responds to a request of an earlier
+/// term, and terms never decrease.
 pub(super) fn is_over(message: &Message, status: &Status) -> bool {
     let (term, role) = (status.hard_state.term, status.soft_state.role);
     let answers = match &message.body {

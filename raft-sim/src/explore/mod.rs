@@ -1,21 +1,21 @@
-//! An exhaustive search in a small scope: everything that can happen to a few nodes in a few terms
-//! with a few entries, in every order, with all checks after every step. The random search (`run`)
-//! finds mistakes in large groups by luck; this one finds every mistake that its scope can show.
+//! An exhaustive search in a small scope: every interleaving of events for a few nodes, terms and
+//! entries, with all checks after every step. The random search (`run`) finds bugs in large groups
+//! by chance; this search finds every bug that can occur within its scope.
 //!
-//! A state consists of the nodes with their disks, the messages on their way, the history of the
-//! checks, and what is left of the scope. The search is breadth-first, so it finds a short
-//! way. The nodes are the real core. A single node has far fewer states than the group, so the core
-//! runs once for each input of each of these, and the result is reused.
+//! A state consists of the nodes with their disks, the messages in flight, the history of the
+//! checks, and the remaining budget of the scope. The search is breadth-first, so it finds a short
+//! counterexample. The nodes are the real core. A single node has far fewer states than the group,
+//! so the core runs once for each pair of node state and input, and the result is cached.
 //!
-//! These parts are left out, without losing a result:
-//! - A message never disappears. A lost message is one that stays on its way, and a delivered one
-//!   stays too, so that it can be delivered again (unless the scope limits this).
+//! These reductions shrink the search without missing a violation:
+//! - A message never disappears. A lost message simply stays in flight, and so does a delivered
+//!   message, so that it can be delivered again (unless the scope limits duplicates).
 //! - A state is skipped if a known state *covers* it: the nodes and the checks are the same, at
-//!   least the same messages are on their way, and as much of the scope is left.
-//! - A message of an earlier term, or an answer that its receiver does not wait for, is removed
-//!   when it was delivered once without an effect (`local::is_over`). Terms never fall, which is
-//!   checked.
-//! - The first node that campaigns is called node 1: the other cases are the same with other names.
+//!   least the same messages are in flight, and at least as much budget is left.
+//! - A message of an earlier term, or a response that its receiver no longer waits for, is removed
+//!   after one delivery without effect (`local::is_over`). A check confirms that terms never
+//!   decrease.
+//! - Node 1 always campaigns first, because the other cases are symmetric.
 //!
 //! The random search covers the rest: here an application finishes its whole loop after each input
 //! or crashes in it, and there are no clocks, reads, membership changes or snapshots.
@@ -54,12 +54,12 @@ pub struct Scope {
     pub beats: u8,
     /// Whether nodes request pre-votes first.
     pub pre_vote: bool,
-    /// A planted mistake of the application.
+    /// An injected bug of the application.
     pub sabotage: Sabotage,
-    /// Whether to report a message at once that says what is not on the disk. Otherwise only its
-    /// consequences are reported.
+    /// Whether to report at once a message that promises state which is not durable. Otherwise only
+    /// its consequences are reported.
     pub promises: bool,
-    /// The greatest number of states.
+    /// The maximum number of states.
     pub max_states: usize,
     /// The time limit.
     pub max_time: Duration,
@@ -86,13 +86,13 @@ impl Default for Scope {
 /// The result of a search.
 #[derive(Clone, Debug, Default)]
 pub struct Found {
-    /// The states of the group that no other state covers.
+    /// The number of group states that no other state covers.
     pub states: usize,
-    /// The steps between them.
+    /// The number of transitions that were explored.
     pub steps: u64,
-    /// The length of the longest way that the search took to a state.
+    /// The length of the longest path that the search took to a state.
     pub depth: usize,
-    /// The states of single nodes.
+    /// The number of distinct single-node states.
     pub locals: usize,
     /// The number of inputs that the core has handled.
     pub asked: usize,
@@ -102,11 +102,11 @@ pub struct Found {
     pub committed: u64,
     /// Whether a state has leaders of two terms.
     pub two_leaders: bool,
-    /// The violation, and the way to it.
+    /// The violation, and the steps that lead to it.
     pub violation: Option<(Violation, Vec<String>)>,
 }
 
-/// What is left of the scope.
+/// The remaining budget of the scope.
 #[derive(Clone, Copy, Debug)]
 struct Left {
     proposals: u8,
@@ -117,17 +117,17 @@ struct Left {
 
 const MAX_NODES: usize = 3;
 
-/// A state of the group. Its parts are stored once, and named by numbers.
+/// A state of the group. Its parts are interned and referred to by number.
 #[derive(Clone, Debug)]
 struct State {
     locals: [u32; MAX_NODES],
     history: u32,
     left: Left,
-    /// The messages on their way, sorted.
+    /// The messages in flight, sorted.
     network: Vec<u32>,
 }
 
-/// The result of an input at a node, without the others.
+/// The result of an input at one node, independent of the other nodes.
 #[derive(Debug)]
 struct Step {
     to: u32,
@@ -137,7 +137,7 @@ struct Step {
     violation: Option<Violation>,
 }
 
-/// One step of the group: the node, its input, and whether the message stays on its way.
+/// One step of the group: the node, its input, and whether the message stays in flight.
 #[derive(Clone, Copy, Debug)]
 struct Move {
     slot: u8,
@@ -152,19 +152,19 @@ struct Names<K, V> {
     values: Vec<V>,
 }
 
-/// The part of a state in which nodes and checks are the same.
+/// The parts that distinguish visited states with the same nodes and check history.
 #[derive(Debug)]
 struct Known {
     number: u32,
     left: Left,
     network: Box<[u32]>,
-    /// A bit for each message; several messages can share one. It decides most comparisons.
+    /// A Bloom-style filter with one bit per message, which decides most subset comparisons.
     bits: u64,
 }
 
 impl Known {
-    /// Whether this state covers the other one: at least as much of the scope is left, and all of
-    /// its messages are on their way.
+    /// Whether this state covers the other state: it has at least as much budget left, and all of
+    /// the other state's messages are in flight.
     fn covers(&self, left: &Left, network: &[u32], bits: u64) -> bool {
         let own = &self.left;
         let mut rest = self.network.iter();
@@ -202,7 +202,7 @@ impl Messages for Names<Vec<u8>, Message> {
     }
 }
 
-/// A map for each number. One large map would scatter what is used together.
+/// One small map for each number. A single large map would have poor cache locality.
 struct Rows<K, V>(Vec<HashMap<K, V, Mixed>>);
 
 impl<K, V> Rows<K, V> {
@@ -228,12 +228,12 @@ struct Search {
     messages: Names<Vec<u8>, Message>,
     locals: Names<String, Local>,
     ghosts: Names<Rc<History>, Rc<History>>,
-    /// By the state of the node.
+    /// The cached results of inputs, by node state.
     steps: Rows<Act, u32>,
     made: Vec<Step>,
     /// The results of `has_effect`, by the receiver's state and by message.
     effects: Vec<Vec<Option<bool>>>,
-    /// By history, as is the next one.
+    /// This cache and the next are indexed by history.
     seen_by: Rows<u32, u32>,
     visited: Rows<[u32; MAX_NODES], Vec<Known>>,
     reached: Vec<Reached>,
@@ -275,7 +275,7 @@ impl Search {
         };
         while !layer.is_empty() {
             let mut next = Vec::new();
-            // Similar states use the same parts of the tables, which are then in the cache.
+            // Sort for cache locality: similar states use the same parts of the tables.
             layer.sort_by_key(|(state, _)| (state.history, state.locals));
             for (state, number) in layer {
                 if !self.is_known(&state, number) {
@@ -323,7 +323,7 @@ impl Search {
         Ok(first)
     }
 
-    /// Makes every possible step in a state.
+    /// Explores every possible step from a state.
     fn expand(
         &mut self,
         state: &State,
@@ -353,7 +353,7 @@ impl Search {
             let mut may = |holds: bool, input| inputs.extend(holds.then_some((slot, input, false)));
             may(!leads && local.status.hard_state.term.0 < self.scope.terms, Input::Campaign);
             if is_first {
-                // The first node that campaigns is node 1.
+                // By symmetry, only node 1 may campaign first.
                 return inputs;
             }
             may(leads && state.left.proposals > 0, Input::Propose);
@@ -377,8 +377,8 @@ impl Search {
         inputs
     }
 
-    /// Makes a step, checks it and adds the new state. Returns the number of places in the loop at
-    /// which the node could crash.
+    /// Performs a step, checks it and adds the new state. Returns the number of points in the loop
+    /// at which the node could crash.
     fn go(
         &mut self,
         state: &State,
@@ -392,7 +392,7 @@ impl Search {
         let step = &self.made[name as usize];
         let places = step.places;
         self.found.steps += 1;
-        // Most steps deliver a message again, without an effect: this state covers the next one.
+        // Most steps redeliver a message without effect, so the current state covers the result.
         let is_on_its_way = |message| state.network.binary_search(message).is_ok();
         if self.scope.duplicates.is_none()
             && (step.to, history) == (state.locals[at], state.history)
@@ -446,7 +446,7 @@ impl Search {
         true
     }
 
-    /// Whether the state is still known: another one may cover it since.
+    /// Whether the state is still in the visited set. A state that covers it may have replaced it.
     fn is_known(&mut self, state: &State, number: u32) -> bool {
         let known = self.visited.row(state.history).get(&state.locals);
         known.is_some_and(|known| known.iter().any(|other| other.number == number))
@@ -473,7 +473,7 @@ impl Search {
         number
     }
 
-    /// Shows a step to the checks. Returns their history after it.
+    /// Runs the checks on a step. Returns their new history.
     fn check(&mut self, state: &State, slot: usize, name: u32) -> Result<u32, Violation> {
         let step = &self.made[name as usize];
         if let Some(violation) = &step.violation {
@@ -529,7 +529,7 @@ impl Search {
         self.found.two_leaders |= leaders > 1;
     }
 
-    /// The way to a state, and one more step, as text.
+    /// Describes the path to a state, plus one more step.
     fn way(&self, to: u32, last: Move) -> Vec<String> {
         let mut way = vec![self.describe(last)];
         let mut at = to;
@@ -554,8 +554,8 @@ impl Search {
             Input::Campaign => "campaigns".into(),
             Input::Propose => "proposes".into(),
             Input::Beat => "sends heartbeats".into(),
-            Input::Crash { keeps: true } => "crashes, what it wrote survives".into(),
-            Input::Crash { keeps: false } => "crashes, what it did not sync is lost".into(),
+            Input::Crash { keeps: true } => "crashes and keeps its unsynced write".into(),
+            Input::Crash { keeps: false } => "crashes and loses its unsynced write".into(),
         };
         let crash = match by.act.crash_at {
             None => "",

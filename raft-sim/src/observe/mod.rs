@@ -1,4 +1,4 @@
-//! Shows each step to the invariant checks: the state before and after, the input, the disks.
+//! Passes each step to the invariant checks: the state before and after, the input, the disks.
 
 #[cfg(test)]
 mod tests;
@@ -52,7 +52,7 @@ impl World {
         if !self.plan.is_checked {
             return Ok(());
         }
-        // The membership of a received snapshot counts before the applied index has followed.
+        // The membership of a received snapshot takes effect before the applied index catches up.
         let applied = after.applied;
         if applied != before.applied
             && applied.0 == host.applied
@@ -107,14 +107,14 @@ pub(crate) fn check_ready(
     };
     if !ready.read_states.is_empty() || ready.messages.iter().any(answers) {
         let at_commit = log.term_at(slot, commit);
-        // A new leader may still return answers that it received as a follower.
+        // A new leader may still return read responses that it received as a follower.
         let served = ready.messages.iter().any(answers);
         if served {
             invariants.reads.on_answered(id, term, commit, at_commit)?;
         }
     }
-    // With upstream's behaviour, the message of an aborted transfer may leave late, perhaps during
-    // the next transfer to the same target.
+    // With etcd's behaviour, the `TimeoutNow` of an aborted transfer may be sent late, perhaps
+    // during the next transfer to the same target.
     let orders = |m: &&Message| matches!(m.body, Body::TimeoutNow) && host.config.coalesce_appends;
     match ready.messages.iter().find(orders).filter(|m| status.transferring_to == Some(m.to)) {
         Some(order) => check_order(status, order.to),
@@ -122,7 +122,7 @@ pub(crate) fn check_ready(
     }
 }
 
-/// Checks a message when it leaves. `digest` returns that of the state in a snapshot.
+/// Checks an outgoing message. `digest` returns the digest of the state in a snapshot.
 pub(crate) fn check_release(
     invariants: &mut Invariants,
     host: &Host,
@@ -156,7 +156,7 @@ fn messages_of(ready: &Ready) -> impl Iterator<Item = &Message> {
     ready.messages.iter().chain(&ready.messages_after_sync).chain(later)
 }
 
-/// Checks the heartbeats and the answers to reads in a Ready.
+/// Checks the heartbeats and the read responses in a Ready.
 fn check_reads(
     acknowledgements: &mut Acknowledgements,
     host: &Host,
@@ -186,14 +186,14 @@ fn check_reads(
     Ok(())
 }
 
-/// `TimeoutNow` is sent only to a voter with the whole log.
+/// Checks that `TimeoutNow` is sent only to a voter that has the whole log.
 fn check_order(status: &Status, to: NodeId) -> Verdict {
     let peer = status.progress.iter().find(|peer| peer.id == to);
     let matched = peer.map(|peer| peer.progress.match_index());
     let complete = matched == Some(status.last_index) && status.membership.is_voter(to);
     ensure(complete, "transfer_order_only_to_the_complete", || {
         let (id, last) = (status.id, status.last_index);
-        format!("leader {id} orders {to}, which matches {matched:?} of {last}, to campaign")
+        format!("leader {id} sent TimeoutNow to {to}, with match {matched:?} of {last}")
     })
 }
 
@@ -236,8 +236,8 @@ pub(crate) fn check_invariants(
     Ok(())
 }
 
-/// A refused message changes nothing, except that a higher term still counts, and that a heartbeat
-/// beyond the log is still a message from the leader.
+/// Checks that a rejected message changes nothing, with two exceptions: a higher term is still
+/// adopted, and a heartbeat that commits beyond the log still counts as leader contact.
 fn check_refused(host: &Host, step: &Step<'_>) -> Verdict {
     let Some(Error::Refused(refusal)) = step.error else { return Ok(()) };
     let exempt = match step.input {
@@ -247,7 +247,7 @@ fn check_refused(host: &Host, step: &Step<'_>) -> Verdict {
         Input::Bytes(_) => !matches!(refusal, raftcore::Refusal::Malformed(_)),
         _ => false,
     };
-    // The application may have compacted the log since: this changes the first index.
+    // Ignore the first index, because the application may have compacted the log meanwhile.
     let mut after = step.after.clone();
     after.first_index = step.before.first_index;
     ensure(exempt || *step.before == after, "refused_changes_nothing", || {
@@ -255,7 +255,7 @@ fn check_refused(host: &Host, step: &Step<'_>) -> Verdict {
     })
 }
 
-/// A node begins to campaign or to lead.
+/// Checks a node that has become candidate or leader.
 fn check_role(invariants: &mut Invariants, host: &Host, step: &Step<'_>) -> Verdict {
     let Step { slot, before, after, .. } = *step;
     let (was, is) = (before.soft_state.role, after.soft_state.role);
@@ -280,7 +280,7 @@ fn check_role(invariants: &mut Invariants, host: &Host, step: &Step<'_>) -> Verd
     }
 }
 
-/// A node took a message.
+/// Checks a step in which a node accepted a message.
 fn on_message(
     invariants: &mut Invariants,
     host: &Host,
@@ -303,8 +303,8 @@ fn on_message(
             let granted = after.hard_state.vote == Some(message.from)
                 && after.hard_state.term == term
                 && before.hard_state != after.hard_state;
-            // A vote does not change the log, so its end is the same as when the vote was
-            // requested.
+            // Voting does not change the log, so its last position is the one that the vote was
+            // based on.
             if granted {
                 invariants.election.on_granted(host.id, step.last, request.last)
             } else {
@@ -340,7 +340,7 @@ fn on_message(
     }
 }
 
-/// A read is requested from a leader, or confirmed, or its members change.
+/// Tracks a leader's reads: new requests, heartbeat responses and membership changes.
 fn follow_reads(acknowledgements: &mut Acknowledgements, host: &Host, step: &Step<'_>) {
     let Step { slot, before, after, .. } = *step;
     let asked = match step.input {
@@ -365,7 +365,7 @@ fn follow_reads(acknowledgements: &mut Acknowledgements, host: &Host, step: &Ste
     }
 }
 
-/// A node that may be bound to its leader received a vote request.
+/// Checks a vote request to a node that may be within its leader's lease.
 fn check_bound(
     invariants: &Invariants,
     host: &Host,
@@ -399,7 +399,7 @@ fn check_leader(invariants: &mut Invariants, hosts: &[Host], step: &Step<'_>) ->
     let disk_of =
         |id: NodeId| -> Option<&Disk> { hosts.get(id.get() as usize - 1).and_then(Host::disk) };
     let commit = after.hard_state.commit.0;
-    // When a node is elected, the vote may have raised its commit index.
+    // Skip a node that was just elected: a vote message may have raised its commit index.
     if led && commit > before.hard_state.commit.0 {
         durability::on_commit(host.id, term, commit, &after.membership, disk_of)?;
     }
@@ -425,7 +425,7 @@ fn check_leader(invariants: &mut Invariants, hosts: &[Host], step: &Step<'_>) ->
         && matches!(input, Input::Propose(_) | Input::ProposeConfChange(_))
     {
         ensure(step.error.is_some(), "no_proposals_while_transferring", || {
-            format!("leader {} took a proposal during a transfer", host.id)
+            format!("leader {} accepted a proposal during a transfer", host.id)
         })?;
     }
     if host.config.read_only == ReadOnly::Safe {

@@ -1,4 +1,4 @@
-//! Each rule of this module finds a step that violates it.
+//! Tests that each check of this module detects a step that violates it.
 
 use super::*;
 use crate::check::assert_objects;
@@ -44,7 +44,7 @@ fn check(before: &Status, after: &Status, input: &Input<'_>, error: Option<&Erro
 }
 
 #[test]
-fn a_commit_beyond_the_log_and_an_apply_beyond_the_commit_are_seen() {
+fn a_commit_beyond_the_log_and_an_apply_beyond_the_commit_are_detected() {
     let (before, input) = (follower(), Input::Tick);
     check(&before, &before, &input, None).unwrap();
     let mut after = before.clone();
@@ -56,7 +56,7 @@ fn a_commit_beyond_the_log_and_an_apply_beyond_the_commit_are_seen() {
 }
 
 #[test]
-fn a_refused_message_that_changes_something_is_seen() {
+fn rejected_message_that_changes_state_is_detected() {
     let error = Error::Refused(Refusal::NoEntries);
     let message = from_two(Body::Propose(Entries::new()));
     let (before, input) = (follower(), Input::Step(&message));
@@ -68,7 +68,7 @@ fn a_refused_message_that_changes_something_is_seen() {
 }
 
 #[test]
-fn a_pre_vote_that_changes_the_vote_is_seen() {
+fn a_pre_vote_that_changes_the_vote_is_detected() {
     let last = Position { term: Term(4), index: Index(9) };
     let mut message = from_two(Body::PreVote(VoteRequest { last, ..VoteRequest::default() }));
     message.term = Term(5);
@@ -80,7 +80,7 @@ fn a_pre_vote_that_changes_the_vote_is_seen() {
 }
 
 #[test]
-fn a_proposal_taken_during_a_transfer_is_seen() {
+fn proposal_accepted_during_a_transfer_is_detected() {
     let mut before = leader();
     before.transferring_to = Some(id(3));
     let payload = bytes::Bytes::from_static(b"x");
@@ -92,7 +92,7 @@ fn a_proposal_taken_during_a_transfer_is_seen() {
 }
 
 #[test]
-fn an_order_to_whoever_lacks_something_is_seen() {
+fn timeout_now_to_a_lagging_member_is_detected() {
     assert_objects(check_order(&leader(), id(2)), "transfer_order_only_to_the_complete");
     assert_objects(check_order(&leader(), id(6)), "transfer_order_only_to_the_complete");
 }

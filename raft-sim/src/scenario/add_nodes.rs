@@ -8,8 +8,8 @@ use super::error::told_by_storage;
 use super::node::{Disk, TestNode};
 use super::parser::Directive;
 
-/// The configuration in which a node behaves as one of etcd's raft, whose scenarios it plays:
-/// no limits, and only what is on by default there.
+/// The configuration in which a node behaves like etcd's raft, as its scenarios expect: no limits,
+/// and only the features that etcd enables by default.
 fn plain_config() -> Config {
     let mut config = Config::new(0, 0);
     config.election_timeout_ticks = 3;
@@ -109,11 +109,11 @@ fn set_option(
                 _ => return Err(Failure::told(format!("invalid read-only option \"{value}\""))),
             };
         }
-        // These three exist only here.
+        // These three options are our extensions; etcd's scenarios do not have them.
         "inflight-bytes" => config.max_inflight_bytes = parsed(value)?,
         "max-size-per-msg" => config.max_message_bytes = parsed(value)?,
         "max-uncommitted-size" => config.max_uncommitted_bytes = parsed(value)?,
-        // The original runner ignores unknown options, too.
+        // etcd's runner ignores unknown options, too.
         _ => {}
     }
     Ok(())

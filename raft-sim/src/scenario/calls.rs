@@ -63,7 +63,7 @@ impl Env {
                 ));
             }
         };
-        // A change that is refused is replaced by an empty entry; that is no error.
+        // A rejected change is replaced by an empty entry, which is not an error.
         let result = self.node(directive.number(0)?)?.up()?.propose_conf_change(&change);
         result.map(drop).map_err(|error| told(&error))
     }
@@ -91,7 +91,7 @@ impl Env {
         only_faults(self.node(on)?.up()?.report_unreachable(member(about)?))
     }
 
-    /// `report-snapshot A B finished|failed`: exists only here.
+    /// `report-snapshot A B finished|failed`: our extension of etcd's commands.
     pub(crate) fn report_snapshot(&mut self, directive: &Directive) -> Outcome {
         let about = member(directive.number(1)?)?;
         let status = match directive.word(2)? {
@@ -102,7 +102,7 @@ impl Env {
         only_faults(self.node(directive.number(0)?)?.up()?.report_snapshot(about, status))
     }
 
-    /// `read-index ID CONTEXT`: exists only here. The answer comes with a Ready.
+    /// `read-index ID CONTEXT`: our extension of etcd's commands. A later Ready has the result.
     pub(crate) fn read_index(&mut self, directive: &Directive) -> Outcome {
         let context = directive.word(1)?.to_owned();
         only_faults(self.node(directive.number(0)?)?.up()?.read_index(context))
@@ -132,7 +132,7 @@ impl Env {
         Ok(())
     }
 
-    /// `send-snapshot A B`: sends a snapshot whether A leads or not.
+    /// `send-snapshot A B`: sends a snapshot from A to B, whether A is leader or not.
     pub(crate) fn send_snapshot(&mut self, directive: &Directive) -> Outcome {
         let [from, to] = directive.ids()?[..] else {
             return Err(Failure::broken("send-snapshot takes two nodes"));

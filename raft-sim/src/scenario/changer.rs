@@ -10,7 +10,7 @@ use super::directive::{Failure, flag};
 use super::parser::Directive;
 use super::tokens;
 
-/// The inflight limits of a progress; they are not used here.
+/// Arbitrary in-flight limits: a progress needs them, but these scenarios do not use them.
 const LIMITS: Limits = Limits { max_inflight_messages: 10, max_inflight_bytes: u64::MAX };
 
 /// A configuration that is changed step by step, with a leader's progress of each member.
@@ -23,7 +23,7 @@ pub(crate) struct Changer {
 }
 
 impl Changer {
-    /// Runs one command. An error is its whole output, and the command still counts as an entry.
+    /// Runs one command. A failed command prints only its error, and still counts as an entry.
     pub(crate) fn play(&mut self, directive: &Directive) -> Result<String, Failure> {
         let outcome = self.change(directive);
         self.last_index = self.last_index.next();

@@ -7,11 +7,11 @@ use super::env::{Content, Env, Parcel};
 use super::error;
 use super::parser::Directive;
 
-/// What to do with the messages for one node.
+/// Whether to deliver or to drop the messages for one node.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Recipient {
     pub(crate) id: u64,
-    /// They are dropped, except those that stay inside the node.
+    /// Drop the messages, except for the node's local storage messages.
     pub(crate) drop: bool,
 }
 
@@ -82,7 +82,8 @@ impl Env {
                 (matches!(message.body, Body::Propose(_)), node.step(message))
             }
             Content::Local(response) => {
-                // A removed node is no member for itself, either. The core has no error for this.
+                // A removed node does not count itself as a member. The core has no error for this
+                // case.
                 let own = node.id();
                 let is_stranger = !node.status().membership.contains(own);
                 let refused = parcel.flat.from == own.get() && is_stranger;

@@ -6,7 +6,7 @@ use std::ops::Range;
 /// The number of context lines around a difference.
 const CONTEXT: usize = 4;
 
-/// The greatest number of lines that are compared: the cost grows with the square.
+/// The maximum number of lines to compare, because the cost is quadratic.
 const LINES: usize = 3000;
 
 /// A line of the diff: in both texts (' '), only in the first ('-') or only in the second ('+').
@@ -104,23 +104,23 @@ mod tests {
     }
 
     #[test]
-    fn equal_texts_differ_in_nothing() {
+    fn equal_texts_give_an_empty_diff() {
         check("a\nb\n", "a\nb\n", "");
     }
 
     #[test]
-    fn a_changed_line_stands_among_its_neighbours() {
+    fn changed_line_is_shown_with_context() {
         check("a\nb\nc\n", "a\nx\nc\n", "@@ -1,3 +1,3 @@\n a\n-b\n+x\n c\n");
     }
 
     #[test]
-    fn lines_come_and_go_at_the_edges() {
+    fn lines_added_or_removed_at_the_ends_are_shown() {
         check("", "a\n", "@@ -1,0 +1,1 @@\n+a\n");
         check("a\nb\n", "b\n", "@@ -1,2 +1,1 @@\n-a\n b\n");
     }
 
     #[test]
-    fn distant_changes_are_shown_apart() {
+    fn distant_changes_get_separate_hunks() {
         let old: String = (0..30).map(|n| format!("{n}\n")).collect();
         let new = old.replace("2\n3\n", "2\nx\n").replace("28\n", "");
         let diff = unified(&old, &new);

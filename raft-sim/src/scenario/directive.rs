@@ -29,7 +29,7 @@ impl Failure {
 }
 
 impl Directive {
-    /// The argument at this place, which must not have a value.
+    /// The argument at this position, which must not have a value.
     pub(crate) fn word(&self, at: usize) -> Result<&str, Failure> {
         match self.args.get(at) {
             Some(Arg { key, values }) if values.is_empty() => Ok(key),
@@ -37,7 +37,7 @@ impl Directive {
         }
     }
 
-    /// The argument at this place as a number.
+    /// Parses the argument at this position as a number.
     pub(crate) fn number<T: FromStr>(&self, at: usize) -> Result<T, Failure> {
         parsed(self.word(at)?)
     }
@@ -65,7 +65,7 @@ impl Directive {
 
 /// Parses a value.
 pub(crate) fn parsed<T: FromStr>(text: &str) -> Result<T, Failure> {
-    text.parse().map_err(|_| Failure::broken(format!("{text} is not what belongs here")))
+    text.parse().map_err(|_| Failure::broken(format!("invalid value {text}")))
 }
 
 /// Parses the id of a member.

@@ -1,4 +1,4 @@
-//! The cluster of a scenario: its nodes, the messages on their way, and the output.
+//! The cluster of a scenario: its nodes, the messages in flight, and the output.
 //!
 //! The commands are in the other files of this module, one for each family.
 
@@ -12,7 +12,7 @@ use super::output::Output;
 /// The state of a scenario.
 #[derive(Default)]
 pub(crate) struct Env {
-    /// Node 1 is at place 0.
+    /// The nodes; node 1 is at index 0.
     pub(crate) nodes: Vec<TestNode>,
     /// The messages that are not delivered yet, for all receivers, oldest first.
     pub(crate) queue: Vec<Parcel>,
@@ -20,28 +20,28 @@ pub(crate) struct Env {
     pub(crate) out: Output,
 }
 
-/// A message on its way to a node.
+/// A message in flight to a node.
 pub(crate) struct Parcel {
-    /// The form in which it is printed.
+    /// The message in etcd's flat form, for printing.
     pub(crate) flat: schema::Message,
     pub(crate) content: Content,
 }
 
-/// The method that takes the message.
+/// The message, by origin, which determines the node method that receives it.
 pub(crate) enum Content {
-    /// From another member.
+    /// A message from another member.
     Peer(Message),
-    /// From a storage thread of the receiver.
+    /// A response from a storage thread of the receiver.
     Local(LocalResponse),
 }
 
 impl Parcel {
-    /// Whether it stays inside its node, so that the network cannot drop it.
+    /// Whether the message is local to its node, so that the network cannot drop it.
     pub(crate) fn is_local(&self) -> bool {
         matches!(self.content, Content::Local(_)) || self.flat.from == self.flat.to
     }
 
-    /// Its text.
+    /// Formats the message for the scenario's output.
     pub(crate) fn describe(&self) -> String {
         describe::message(&self.flat)
     }

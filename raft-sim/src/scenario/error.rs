@@ -1,10 +1,10 @@
-//! The texts of errors in a scenario.
+//! The error messages that a scenario prints.
 
 use raftcore::{Error, Refusal, StorageError};
 
 use super::directive::Failure;
 
-/// The text of a node's error. Three errors have the text of etcd's raft, the others their own.
+/// The message for a node's error. Three errors use the wording of etcd's raft.
 pub(crate) fn text(error: &Error) -> String {
     match error {
         Error::Dropped(_) => "raft proposal dropped".to_owned(),
@@ -14,12 +14,12 @@ pub(crate) fn text(error: &Error) -> String {
     }
 }
 
-/// A node's error as the result of a command.
+/// Converts a node's error to a command's expected failure.
 pub(crate) fn told(error: &Error) -> Failure {
     Failure::Told(text(error))
 }
 
-/// A storage's error as the result of a command, with the text of etcd's raft if there is one.
+/// Converts a storage error to a command's expected failure, in etcd's wording if there is one.
 pub(crate) fn told_by_storage(error: &StorageError) -> Failure {
     match error {
         StorageError::Compacted => {

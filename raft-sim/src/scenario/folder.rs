@@ -7,8 +7,7 @@ use std::{fs, io};
 use super::parser::{Directive, Script};
 use super::{diff, play};
 
-/// The greatest number of differences that are shown for a file: later ones are usually
-/// consequences.
+/// The maximum number of differences shown for a file. Later ones are usually consequences.
 const SHOWN: usize = 3;
 
 /// Scenario files to run.
@@ -21,9 +20,9 @@ pub struct Folder {
 /// The result of a run.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Report {
-    /// Files in which every output was as expected.
+    /// The number of files in which every output was as expected.
     pub passed: usize,
-    /// The other files.
+    /// The number of files that failed.
     pub failed: usize,
     /// The differences as text; empty if there are none.
     pub text: String,
@@ -49,7 +48,7 @@ impl Folder {
     /// file.
     ///
     /// # Errors
-    /// A folder cannot be read, or there is no such file.
+    /// Fails if a folder cannot be read, or if there is no scenario file.
     pub fn open(path: &Path) -> io::Result<Self> {
         let mut files = Vec::new();
         collect(path, &mut files)?;
@@ -171,7 +170,7 @@ mod tests {
                          1: StateFollower (Non-Voter) Term:0 Lead:0\n";
 
     #[test]
-    fn a_difference_is_shown_with_its_place() {
+    fn difference_is_reported_with_file_and_line() {
         let (report, after) = played("differs", WRONG, false);
         assert_eq!(report.summary(), "0 scenarios passed, 1 failed");
         let expected = "\

@@ -37,7 +37,7 @@ use changer::Changer;
 use directive::{Failure, Outcome};
 use env::Env;
 
-/// The result of a file.
+/// The result of running one scenario file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Played {
     /// The output of each directive, as far as the file was run.
@@ -53,11 +53,11 @@ pub fn play(script: &Script) -> Played {
     play_with(script, |directive| stage.run(directive))
 }
 
-/// Runs until a directive cannot be run, or panics.
+/// Runs the directives until one is invalid or panics.
 fn play_with(script: &Script, mut run: impl FnMut(&Directive) -> Result<String, String>) -> Played {
     let mut outputs = Vec::new();
     for directive in script.directives() {
-        // The state after a panic is not used.
+        // `AssertUnwindSafe` is sound here, because the state is not used after a panic.
         let problem = match panic::catch_unwind(AssertUnwindSafe(|| run(directive))) {
             Ok(Ok(output)) => {
                 outputs.push(output);
@@ -76,7 +76,7 @@ fn panic_text(panic: &(dyn std::any::Any + Send)) -> &str {
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("(no text)")
 }
 
-/// The state that the commands of a file use.
+/// The state that the commands of one scenario file share.
 #[derive(Default)]
 struct Stage {
     env: Env,
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn families_are_told_apart_by_their_commands() {
+    fn scenario_family_is_chosen_by_the_command() {
         let text = "simple\nv1\n----\n\nvote\n----\n\nadd-nodes 1\n----\n\nraft-log 1\n----\n";
         let expected = [
             "voters=(1)\n1: StateProbe match=0 next=1\n",
@@ -159,14 +159,14 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_played_stops_the_file_at_its_line() {
+    fn invalid_directive_stops_the_file_and_reports_its_line() {
         let played = played("add-nodes 1\n----\n\ncampaign 2\n----\n\nraft-state\n----\n");
         assert_eq!(played.outputs, ["ok\n"]);
         assert_eq!(played.broken, Some((4, "there is no node 2".to_owned())));
     }
 
     #[test]
-    fn a_panic_ends_the_file_and_nothing_else() {
+    fn panic_fails_only_its_own_file() {
         let script = Script::parse("one\n----\n\ntwo\n----\n\nthree\n----\n").unwrap();
         let played = play_with(&script, |directive| match directive.command.as_str() {
             "two" => panic!("at {}", directive.command),

@@ -27,7 +27,7 @@ pub(crate) struct TestNode {
     pub(crate) apply_work: VecDeque<StorageApply>,
 }
 
-/// What survives a crash. It is shared, because the node reads what its application writes.
+/// The data that survives a crash. It is shared between the node and its application.
 #[derive(Clone)]
 pub(crate) struct Disk(Rc<RefCell<Stored>>);
 
@@ -38,12 +38,12 @@ struct Stored {
     history: Vec<Snapshot>,
     /// The applied index.
     applied: Index,
-    /// The membership at that index.
+    /// The membership at the applied index.
     membership: ConfState,
 }
 
 impl Disk {
-    /// A new disk. An empty snapshot means none.
+    /// Creates a disk with this snapshot, or without one if `snapshot` is empty.
     pub(crate) fn new(snapshot: Snapshot) -> Result<Self, StorageError> {
         let mut log = MemoryStorage::new();
         if !snapshot.is_empty() {
@@ -111,9 +111,9 @@ impl Disk {
         });
     }
 
-    /// Prepares the start of a node: resets the state machine to `applied`, if this is given and no
-    /// snapshot is newer, and sets the stored commit index to at least the applied one. The crash
-    /// may have lost the hard state with that commit index.
+    /// Prepares a node's restart. Resets the state machine to `applied`, if that is given and no
+    /// snapshot is newer. Raises the stored commit index to the applied index, because the crash
+    /// may have lost the hard state that contained it.
     pub(crate) fn prepare_restart(&self, applied: Option<Index>) -> Result<Index, Failure> {
         let stored = &mut *self.0.borrow_mut();
         if let Some(applied) = applied.filter(|applied| *applied != stored.applied) {
@@ -134,7 +134,7 @@ impl Disk {
 }
 
 impl Storage for Disk {
-    /// The membership is that of the state machine, not that of the log's beginning.
+    /// Returns the state machine's membership, not the membership at the start of the log.
     fn initial_state(&self) -> Result<(HardState, ConfState), StorageError> {
         let stored = self.0.borrow();
         Ok((stored.log.hard_state(), stored.membership.clone()))
@@ -176,18 +176,18 @@ impl TestNode {
         })
     }
 
-    /// The node, unless it is down.
+    /// Returns the node, or fails if it is down.
     pub(crate) fn up(&mut self) -> Result<&mut Node<Disk>, Failure> {
         let id = self.id;
         self.node.as_mut().ok_or_else(|| Failure::broken(format!("node {id} is down")))
     }
 
-    /// The node, unless it is down, for reading.
+    /// Returns the node for reading, or `None` if it is down.
     pub(crate) fn running(&self) -> Option<&Node<Disk>> {
         self.node.as_ref()
     }
 
-    /// Loses everything that is not on the disk.
+    /// Discards everything that is not on the disk.
     pub(crate) fn crash(&mut self) {
         self.node = None;
         self.append_work.clear();
@@ -209,7 +209,7 @@ impl TestNode {
     }
 }
 
-/// Applies a membership change as an application does.
+/// The context of the membership change in this entry.
 fn context_of(entry: &Entry) -> bytes::Bytes {
     match wire::decode_conf_change(entry) {
         Ok(Some(AnyConfChange::One(change))) => change.context,
@@ -218,7 +218,7 @@ fn context_of(entry: &Entry) -> bytes::Bytes {
     }
 }
 
-/// The result of a call whose other errors are ignored: only a fault is reported.
+/// Reports a fault of the node, and ignores all other errors of a call.
 pub(crate) fn only_faults(result: Result<(), Error>) -> Outcome {
     match result {
         Err(error @ (Error::Storage(_) | Error::Faulted(_))) => Err(told(&error)),

@@ -28,17 +28,17 @@ impl Output {
         self.print("\n");
     }
 
-    /// The current level.
+    /// The current log level.
     pub(crate) fn level(&self) -> usize {
         self.level
     }
 
-    /// Restores an earlier level.
+    /// Restores an earlier log level.
     pub(crate) fn restore_level(&mut self, level: usize) {
         self.level = level;
     }
 
-    /// Sets the level by its name.
+    /// Sets the log level by its name.
     pub(crate) fn set_level(&mut self, name: &str) -> Outcome {
         match LEVELS.iter().position(|level| level.eq_ignore_ascii_case(name)) {
             Some(level) => {
@@ -56,7 +56,7 @@ impl Output {
         self.text.len()
     }
 
-    /// Indents everything after this place, and ends the last line.
+    /// Indents all text after `mark`, and ends the last line.
     pub(crate) fn indent_from(&mut self, mark: usize) {
         for line in self.text.split_off(mark).lines() {
             self.text.push_str("  ");

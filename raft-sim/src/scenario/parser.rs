@@ -19,9 +19,9 @@ pub struct Script {
 /// A command with its input and expected output.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Directive {
-    /// Its line number, from one.
+    /// The directive's line number, counted from one.
     pub line: usize,
-    /// The first word.
+    /// The command name: the directive's first word.
     pub command: String,
     /// The arguments, in order.
     pub args: Vec<Arg>,
@@ -36,7 +36,7 @@ pub struct Directive {
 /// One argument: `key`, `key=value` or `key=(value, value)`.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Arg {
-    /// The text before the equals sign, or all of it.
+    /// The text before the equals sign, or the whole argument if it has none.
     pub key: String,
     /// The values; empty without an equals sign.
     pub values: Vec<String>,
@@ -47,7 +47,7 @@ pub struct Arg {
 pub struct ParseError {
     /// The line number, from one.
     pub line: usize,
-    /// The reason.
+    /// A description of the error.
     pub problem: &'static str,
 }
 
@@ -61,7 +61,7 @@ impl Script {
     /// Parses a file's text.
     ///
     /// # Errors
-    /// The first line that cannot be parsed.
+    /// Reports the first line that cannot be parsed.
     pub fn parse(text: &str) -> Result<Self, ParseError> {
         let lines: Vec<String> = text.lines().map(str::to_owned).collect();
         let mut directives = Vec::new();
@@ -78,8 +78,8 @@ impl Script {
         &self.directives
     }
 
-    /// The file's text with these outputs in place of the expected ones, one for each directive.
-    /// Without a new output, the old one stays.
+    /// Returns the file's text with these outputs instead of the expected ones, one for each
+    /// directive. A directive without a new output keeps its old one.
     #[must_use]
     pub fn with_outputs(&self, outputs: &[String]) -> String {
         let mut text = String::new();
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn arguments_come_bare_with_a_value_or_with_a_list() {
+    fn argument_is_a_bare_key_or_has_a_value_or_a_list() {
         assert_eq!(
             args("add-nodes 3 voters=(1,2, 3) learners=(4) empty= index=10 none=()"),
             [
@@ -290,12 +290,12 @@ mod tests {
     }
 
     #[test]
-    fn lists_may_nest_and_touch_what_follows() {
+    fn lists_may_nest_and_need_no_space_after_them() {
         assert_eq!(args("cmd a=(f(x, y), z)b=1"), [arg("a", &["f(x, y)", "z"]), arg("b", &["1"])]);
     }
 
     #[test]
-    fn directives_that_make_no_sense_are_named_with_their_line() {
+    fn malformed_directive_is_reported_with_its_line() {
         refused("# one\ncmd a=(1,2\n----\n", 2, "a list without its closing parenthesis");
         refused("\ncmd =3\n----\n", 2, "an argument without a name");
         refused("cmd\ninput\n", 1, "no line ---- follows");
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn input_stands_before_the_separator_and_output_ends_at_a_blank_line() {
+    fn input_precedes_the_separator_and_output_ends_at_a_blank_line() {
         let directive = only("cmd\n\nv1 r2\nu3\n\n----\nfirst\n  second\n\n\n");
         assert_eq!(directive.input, "v1 r2\nu3");
         assert_eq!(directive.expected, "first\n  second\n");
@@ -334,14 +334,14 @@ mod tests {
     }
 
     #[test]
-    fn a_backslash_joins_lines_and_a_subtest_is_passed_over() {
+    fn backslash_joins_lines_and_subtest_lines_are_skipped() {
         let directive = only("subtest first\n\ncmd 1 \\\n  a=2\n----\nok\n\nsubtest end\n");
         assert_eq!(directive.args.len(), 2);
         assert_eq!(directive.line, 3);
     }
 
     #[test]
-    fn new_outputs_change_nothing_else() {
+    fn rewriting_outputs_preserves_the_rest_of_the_file() {
         let text = "# why\none\nx\n----\nold\nlines\n\n\n\
                     # next\ntwo\n----\n----\na\n\nb\n----\n----\n\n\
                     three\n----\nkept\n";

@@ -1,8 +1,8 @@
 //! `committed` and `vote`: quorum decisions without a cluster.
 //!
 //! Each command also computes the same decision in other ways: with the halves of a joint
-//! configuration swapped, with an empty or an equal second half, with lower values of voters that
-//! do not matter. These are printed only if they differ.
+//! configuration swapped, with an empty or an identical second half, and with lower values for
+//! voters that do not matter. These results are printed only if they differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -13,7 +13,7 @@ use raftcore::{Index, NodeId};
 use super::directive::{Failure, member, parsed};
 use super::parser::Directive;
 
-/// The values of the voters.
+/// The index or vote that each voter has reported.
 type Reported<T> = BTreeMap<NodeId, T>;
 
 /// The arguments of the two commands.
@@ -28,7 +28,7 @@ struct Question {
     votes: Vec<Option<bool>>,
 }
 
-/// Runs either command.
+/// Runs the command `committed` or `vote`.
 pub(crate) fn play(directive: &Directive) -> Result<String, Failure> {
     let question = Question::read(directive)?;
     let voters: BTreeSet<NodeId> = question.halves.iter().flatten().copied().collect();
@@ -169,7 +169,7 @@ fn table(voters: &BTreeSet<NodeId>, acked: &Reported<Index>) -> String {
     text
 }
 
-/// An index. A group without voters has the highest index there is.
+/// Formats an index. A group without voters has the maximum index.
 fn shown(index: Index) -> String {
     if index == Index(u64::MAX) { "∞".to_owned() } else { index.to_string() }
 }

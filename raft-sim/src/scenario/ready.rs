@@ -48,7 +48,7 @@ impl Env {
         advanced.map_err(|error| told(&error))
     }
 
-    /// Does the oldest work of a node's append thread.
+    /// Processes the oldest pending write of a node's append thread.
     pub(crate) fn process_append(&mut self, id: u64) -> Outcome {
         let Some(work) = self.node(id)?.append_work.pop_front() else {
             self.out.print("no append work to perform");
@@ -62,7 +62,7 @@ impl Env {
         Ok(())
     }
 
-    /// Does the oldest work of a node's apply thread.
+    /// Processes the oldest pending entries of a node's apply thread.
     pub(crate) fn process_apply(&mut self, id: u64) -> Outcome {
         let Some(work) = self.node(id)?.apply_work.pop_front() else {
             self.out.print("no apply work to perform");

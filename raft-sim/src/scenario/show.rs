@@ -69,7 +69,7 @@ impl Env {
         Ok(())
     }
 
-    /// `membership ID`: exists only here.
+    /// `membership ID`: our extension of etcd's commands.
     pub(crate) fn membership(&mut self, directive: &Directive) -> Outcome {
         let membership = self.node(directive.number(0)?)?.up()?.status().membership;
         self.out.line(&membership.to_string());

@@ -5,7 +5,7 @@ use super::directive::{Failure, Outcome};
 use super::env::Env;
 use super::parser::Directive;
 
-/// A cluster that is still busy after so many rounds will not come to rest.
+/// A cluster that is still busy after this many rounds is assumed never to stabilize.
 const ROUNDS: usize = 1000;
 
 impl Env {

@@ -25,6 +25,6 @@ fn step(token: &str) -> Result<ConfChangeSingle, String> {
         Some('u') => ConfChangeKind::Update,
         _ => return Err(format!("unknown input: {token}")),
     };
-    let node = number.parse().map_err(|_| format!("{number} is no node id"))?;
+    let node = number.parse().map_err(|_| format!("{number} is not a node id"))?;
     Ok(ConfChangeSingle { kind, node })
 }

@@ -32,7 +32,7 @@ impl OutputHash {
         self.bytes(&wire::encode(message));
     }
 
-    /// The result of a call.
+    /// Adds the result of a call to the hash.
     pub(super) fn result(&mut self, error: Option<&Error>) {
         self.byte(match error {
             None => 0,
@@ -45,7 +45,7 @@ impl OutputHash {
         });
     }
 
-    /// A Ready.
+    /// Adds a Ready to the hash.
     pub(super) fn ready(&mut self, ready: &Ready, is_async: bool) {
         self.flag(ready.soft_state.is_some());
         if let Some(state) = &ready.soft_state {

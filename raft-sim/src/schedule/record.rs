@@ -37,7 +37,7 @@ impl Recorder {
         }
     }
 
-    /// A node starts with this disk and this membership.
+    /// Records that a node starts with this disk and this membership.
     pub(crate) fn on_boot(&mut self, config: &Config, disk: &Disk, members: &ConfState) {
         if self.text.is_none() {
             return;
@@ -53,8 +53,8 @@ impl Recorder {
         let snapshot = disk.durable_snapshot();
         let index = disk.first_index().unwrap_or_default().prev();
         let position = Position { term: disk.term(index).unwrap_or_default(), index };
-        // The log may begin before the snapshot. Then the replayer makes the snapshot when the
-        // entries are stored.
+        // The log may start before the snapshot. The replayer then creates the snapshot after it
+        // has stored the entries.
         let is_whole = snapshot.index() == index;
         let base = Snapshot { position, ..Snapshot::default() };
         if index > Index::ZERO {
@@ -82,9 +82,9 @@ impl Recorder {
         self.hash.result(None);
     }
 
-    /// A call was made, with this result.
+    /// Records a call and its result.
     pub(crate) fn on_call(&mut self, slot: usize, input: &Input<'_>, error: Option<&Error>) {
-        // The replayer still has a Ready that is returned again, so it needs no line for it.
+        // A repeated Ready needs no line, because the replayer still holds the original.
         if self.text.is_none() || matches!(input, Input::ReadyAgain) {
             return;
         }
@@ -98,13 +98,13 @@ impl Recorder {
         }
     }
 
-    /// Reads of this node's storage fail from now on, or work again.
+    /// Records that reads of this node's storage start or stop failing.
     pub(crate) fn on_reads_fail(&mut self, slot: usize, fail: bool) {
         self.needs.insert("reads-fail");
         self.line(|| format!("reads-fail {} {}", slot + 1, u8::from(fail)));
     }
 
-    /// This node's storage is making a snapshot from now on, or has finished.
+    /// Records that this node's storage starts or finishes creating a snapshot.
     pub(crate) fn on_snapshot_busy(&mut self, slot: usize, busy: bool) {
         self.needs.insert("snapshot-busy");
         self.line(|| format!("snapshot-busy {} {}", slot + 1, u8::from(busy)));
@@ -127,7 +127,7 @@ impl Recorder {
         self.line(|| format!("compact {id} {index} {compact_to} {state} {data}"));
     }
 
-    /// The whole schedule.
+    /// Returns the text of the whole schedule.
     pub(crate) fn finish(&mut self, command: &str) -> Option<String> {
         let text = self.text.take()?;
         let needs: String = self.needs.iter().map(|need| format!(" {need}")).collect();
@@ -137,7 +137,7 @@ impl Recorder {
     }
 }
 
-/// An input as a line.
+/// Formats an input as a line of the schedule.
 fn show(id: u64, input: &Input<'_>) -> String {
     match input {
         Input::Tick => format!("tick {id}"),
@@ -146,7 +146,8 @@ fn show(id: u64, input: &Input<'_>) -> String {
         Input::Propose(data) => format!("propose {id} {}", hex(data)),
         Input::ProposeConfChange(change) => {
             let (kind, data) = wire::encode_conf_change(change);
-            // As the node forwards it, so that a replayer can propose it in encoded form.
+            // Encode the change as the node would forward it, so that a replayer can propose the
+            // bytes.
             let is_leave_joint = ConfChangeV2::from((*change).clone()).is_leave_joint();
             let request: &[u8] = if is_leave_joint { &[] } else { &PRIOR_MEMBERSHIP_REQUEST };
             format!("propose-conf-change {id} {} {}", kind as i32, hex(&[&data, request].concat()))

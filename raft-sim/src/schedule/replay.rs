@@ -27,7 +27,7 @@ pub struct Replayed {
 /// Replays a schedule.
 ///
 /// # Errors
-/// The line that cannot be read or carried out.
+/// Reports the line that cannot be parsed or executed.
 pub fn replay(text: &str) -> Result<Replayed, String> {
     let mut lines = (1..).zip(text.lines());
     if lines.next().is_none_or(|(_, line)| line != HEADER) {
@@ -54,10 +54,10 @@ pub fn replay(text: &str) -> Result<Replayed, String> {
                 .and_then(|replica| replica.line(command, rest, &mut hash)),
             _ => None,
         };
-        done.ok_or_else(|| format!("line {number} cannot be carried out: {line}"))?;
+        done.ok_or_else(|| format!("line {number} cannot be executed: {line}"))?;
         inputs += 1;
     }
-    let expected = expected.ok_or("the schedule names no hash")?;
+    let expected = expected.ok_or("the schedule has no hash")?;
     Ok(Replayed { expected, got: hash.0, inputs })
 }
 
@@ -128,7 +128,7 @@ impl Storage for FaultyStorage {
 /// A node of a schedule with its storage and its pending work.
 struct Replica {
     config: Config,
-    /// Until the node is made.
+    /// The storage, which is filled here before the node is created.
     storage: FaultyStorage,
     node: Option<Node<FaultyStorage>>,
     ready: Option<Ready>,
@@ -152,7 +152,7 @@ impl Replica {
         }
     }
 
-    /// Carries out one line. `None` if it is not valid here.
+    /// Executes one line. Returns `None` if the line is invalid in the current state.
     fn line(&mut self, command: &str, rest: &[&str], hash: &mut OutputHash) -> Option<()> {
         match (command, rest) {
             ("store", [what, rest @ ..]) => return self.store(what, rest),
@@ -188,7 +188,7 @@ impl Replica {
         Some(())
     }
 
-    /// Fills the storage before the node is made.
+    /// Fills the storage before the node is created.
     fn store(&mut self, what: &str, rest: &[&str]) -> Option<()> {
         let log = &mut self.storage.log;
         match (what, rest) {
@@ -254,7 +254,7 @@ impl Replica {
         let result = node.advance(self.ready.take()?);
         hash.result(result.as_ref().err());
         if result.is_err() {
-            // This response is the next one to return.
+            // The node returns the same Ready again, for the next `advance`.
             self.ready = node.ready().ok()?;
         }
         Some(())

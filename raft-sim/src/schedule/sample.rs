@@ -10,21 +10,21 @@ use crate::run::{Options, run};
 use crate::summary::Summary;
 use crate::swarm::{Overrides, Plan, TICK};
 
-/// The search gives up after so many seeds.
+/// The maximum number of seeds to try.
 const SEEDS: u64 = 20_000;
 
 /// A part of the sample.
 #[derive(Clone, Copy)]
 struct Part {
-    /// How the names of its files begin.
+    /// The prefix of this part's file names.
     name: &'static str,
     least_files: usize,
     most_lines: usize,
-    /// What one of its schedules must have: see [`features`].
+    /// The features that this part's schedules must cover together: see [`features`].
     wanted: &'static [&'static str],
 }
 
-/// For slow replayers, as under valgrind or an emulator.
+/// Short schedules for slow replayers, such as those under valgrind or an emulator.
 const SHORT: Part = Part {
     name: "short",
     least_files: 6,
@@ -32,24 +32,24 @@ const SHORT: Part = Part {
     wanted: &["needs nothing", "needs async-storage-writes", "store conf-state", "snapshot-busy"],
 };
 
-/// Together with the short ones: every kind of line, and every kind of answer.
+/// Longer schedules. With the short ones, they cover every kind of line and of result.
 #[rustfmt::skip]
 const LONG: Part = Part {
     name: "long",
     least_files: 9,
     most_lines: 5000,
     wanted: &[
-        // Lines.
+        // Kinds of line.
         "store hard", "store restore", "store entry", "store snapshot", "bootstrap", "tick",
         "campaign", "forget-leader", "step", "propose", "propose-conf-change 1",
         "propose-conf-change 2", "read-index", "transfer-leader", "report-unreachable",
         "report-snapshot 0", "report-snapshot 1", "ready", "persist", "advance", "compact",
         "append-response", "apply-response",
-        // Lines that a replayer carries out in two ways.
+        // Lines that a replayer executes differently for synchronous and asynchronous nodes.
         "sync store conf-state", "sync reads-fail", "sync snapshot-busy", "sync apply-conf-change",
         "async store conf-state", "async reads-fail", "async snapshot-busy",
         "async apply-conf-change",
-        // Settings.
+        // Configuration settings.
         "check_quorum=0", "check_quorum=1", "pre_vote=0", "pre_vote=1", "coalesce_appends=0",
         "coalesce_appends=1", "forward_proposals=0", "validate_conf_changes=0",
         "max_uncommitted_bytes=100", "snapshot_timeout_ticks=10",
@@ -66,14 +66,14 @@ const LEASE: Part =
 /// Returns the file name and the text of each schedule of the sample.
 ///
 /// # Errors
-/// A seed violates a rule, or no seed has something that is wanted.
+/// Fails if a seed violates an invariant, or if no seed covers a required feature.
 pub fn sample() -> Result<Vec<(String, String)>, String> {
     let ordinary = Overrides { length: Some(8), ..Overrides::default() };
     let leases = Overrides { length: Some(1), leases: Some(10), ..Overrides::default() };
     Ok([search(&[SHORT, LONG], ordinary)?, search(&[LEASE], leases)?].concat())
 }
 
-/// Gives each seed to the first part that takes it. What it has counts for the later parts too.
+/// Assigns each seed to the first part that needs it. Its features also count for later parts.
 fn search(parts: &[Part], overrides: Overrides) -> Result<Vec<(String, String)>, String> {
     let mut searches: Vec<Search> = parts.iter().copied().map(Search::new).collect();
     let options = Options { overrides, records: true, ..Options::default() };
@@ -107,7 +107,7 @@ fn is_suitable(seed: u64, overrides: &Overrides) -> bool {
     (2..=3).contains(&plan.voters) && !is_busy && !plan.hostile
 }
 
-/// The schedules of a part so far.
+/// The schedules that have been chosen for one part so far.
 struct Search {
     part: Part,
     missing: Vec<&'static str>,
@@ -119,7 +119,7 @@ impl Search {
         Self { missing: part.wanted.to_vec(), part, files: Vec::new() }
     }
 
-    /// Whether a schedule has something that is missing, or only the number of files is too small.
+    /// Whether to take a schedule: it covers a missing feature, or the part only needs more files.
     fn wants(&self, text: &str, has: &BTreeSet<String>) -> bool {
         let is_new = self.missing.iter().any(|wanted| has.contains(*wanted));
         let fills = self.missing.is_empty() && !self.is_done();
@@ -131,8 +131,8 @@ impl Search {
     }
 }
 
-/// What a schedule has: its line `needs`, its settings, the names of its counters, and its kinds of
-/// line, each also with `sync` or `async` for the node that it is about.
+/// A schedule's features: its `needs` line, its settings, the names of its counters, and its kinds
+/// of line, each also prefixed with `sync` or `async` for the node's mode.
 fn features(text: &str, summary: &Summary) -> BTreeSet<String> {
     let mut has: BTreeSet<String> = summary.branches().map(str::to_owned).collect();
     let (mut asynchronous, mut kinds) = (BTreeSet::new(), BTreeSet::new());
@@ -164,11 +164,11 @@ fn features(text: &str, summary: &Summary) -> BTreeSet<String> {
     has
 }
 
-/// Writes these schedules to a folder, and removes those of an earlier sample. Other processes may
-/// do the same at the same time, and read the files: each appears whole.
+/// Writes these schedules to a folder, and removes the files of an earlier sample. Each file
+/// appears atomically, so other processes may write or read the folder concurrently.
 ///
 /// # Errors
-/// The folder cannot be written.
+/// Fails if the folder cannot be written.
 pub fn write_sample(files: &[(String, String)], folder: &Path) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     let unfinished = folder.join(format!("{}.tmp", process::id()));

@@ -1,4 +1,4 @@
-//! A node's configuration as a line: the names of [`Config`], each with a number.
+//! Encodes a node's configuration as one line: the field names of [`Config`], each with a number.
 
 use std::fmt::Write as _;
 
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_configuration_comes_back_as_it_was() {
+    fn configuration_round_trips() {
         let mut config = Config::new(3, u64::MAX);
         for (number, name) in (1..).zip(NAMES) {
             // A value that differs from the default.
