@@ -226,7 +226,7 @@ func TestCompactionAndReadsOfAllKinds(t *testing.T) {
 	}
 	s := l.storage
 	applied := l.BasicStatus().Applied
-	if err := s.Compact(2); err == nil || !strings.Contains(err.Error(), "would miss") {
+	if err := s.Compact(2); err == nil || !strings.Contains(err.Error(), "needs a newer snapshot") {
 		t.Errorf("without a snapshot: %v", err)
 	}
 	_, err := s.CreateSnapshot(applied, nil, []byte("state"))

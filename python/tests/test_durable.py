@@ -310,7 +310,7 @@ def test_a_torn_write_is_truncated_and_reported(storage, path, caplog):
         assert again.folder.metrics()["unfinished_writes"] == 1
     (record,) = caplog.records
     assert record.levelno == logging.WARNING
-    assert f"{path}: cut off a write that never finished, file 0000000001.log" in record.message
+    assert f"{path}: discarded an incomplete write, file 0000000001.log" in record.message
 
 
 def test_corruption_is_reported_with_its_location(storage, path):

@@ -100,7 +100,7 @@ static void unusable_folder_reports_the_cause(void)
 
     raftcore_folder_destroy(open_folder("newer"));
     put_file("newer/raftcore-log", "raftcore-log 2 and whatever it says d48637e3\n");
-    fails("newer", RAFTCORE_ERR_NEWER_FORMAT, "newer format");
+    fails("newer", RAFTCORE_ERR_NEWER_FORMAT, "format is too new");
 
     folder = open_folder("missing");
     OK(raftcore_folder_create_group(folder, 1, NULL, &storage, &error));
@@ -161,7 +161,7 @@ static void torn_write_is_reported(void)
     options.log_user_data = &lines;
     options.log_finalizer = close_lines;
     OK(raftcore_folder_open(path_to("cut"), &options, &folder, &error));
-    CHECK(lines.count == 1 && strstr(lines.last, "cut off") != NULL);
+    CHECK(lines.count == 1 && strstr(lines.last, "incomplete write") != NULL);
     CHECK_EQ(folder_state(folder).unfinished_writes, 1);
     OK(raftcore_folder_open_group(folder, 1, &storage, &error));
     OK(raftcore_storage_record(storage, 1, &found, &error));

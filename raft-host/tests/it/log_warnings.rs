@@ -7,7 +7,7 @@ use raftcore_log::Folder;
 
 use crate::support::Cluster;
 
-const CUT: &str = "cut off a write that never finished";
+const CUT: &str = "discarded an incomplete write";
 
 /// A stopped host whose last write lacks a sector, as after a power failure.
 fn with_an_unfinished_write() -> Cluster {
