@@ -26,7 +26,9 @@ pub fn owner(folder: &Folder) -> Result<(Option<u64>, Option<String>), Error> {
 /// # Errors
 /// Those of the log.
 pub fn member(folder: &Folder, group: u64) -> Result<Option<u64>, Error> {
-    Ok(GroupRecords::read(&folder.group(group)?)?.seat.map(|seat| seat.member.0))
+    Ok(GroupRecords::read(&folder.group(group)?)?
+        .member_identity
+        .map(|member_identity| member_identity.member.0))
 }
 
 /// The command at which a member has stopped.

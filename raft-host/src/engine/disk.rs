@@ -72,8 +72,8 @@ impl Disk {
         let (mut identities, mut founder) = (BTreeMap::new(), None);
         for group in folder.groups().into_iter().map(GroupId).filter(|group| *group != HOST_GROUP) {
             let stored = GroupRecords::read(&folder.group(group.0)?)?;
-            if let Some(seat) = stored.seat {
-                identities.insert(group, seat.identity);
+            if let Some(member_identity) = stored.member_identity {
+                identities.insert(group, member_identity.identity);
                 founder = founder.or(stored.founders.owner_of(id));
             }
         }

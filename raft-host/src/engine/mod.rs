@@ -65,7 +65,7 @@ pub(crate) use self::failure::{guarded, panic_text};
 pub(crate) use self::formats::command::MAX_REQUEST_ID_BYTES;
 pub use self::formats::command::{CommandKind, MAX_COMMAND_BYTES, add_member, session_command};
 pub(crate) use self::formats::decision::Decision as LoggedDecision;
-pub(crate) use self::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Seat};
+pub(crate) use self::formats::records::{GroupRecords, HOST_GROUP, HostRecords, MemberIdentity};
 pub(crate) use self::formats::recovery::{Continued, LastRecovery, Unfinished};
 pub(crate) use self::formats::repairs::{Failed, Repairs};
 pub use self::host::Engine;

@@ -17,7 +17,8 @@ use super::survey::{failed, node, of_host, stored_groups};
 use super::{RandomAndTime, report};
 use crate::engine::{
     Continued, Endpoint, FolderId, GroupId, GroupIdentity, GroupRecords, HOST_GROUP, HostId,
-    HostRecords, LastRecovery, LoggedDecision, Replay, Seat, Unfinished, open_group, raised_term,
+    HostRecords, LastRecovery, LoggedDecision, MemberIdentity, Replay, Unfinished, open_group,
+    raised_term,
 };
 use crate::error::Error;
 
@@ -60,7 +61,8 @@ impl<'a> Changes<'a> {
                 || decision.is_some_and(|it| it.leaving.contains(&place))
                 || recovered.is_some() && !records.is_restoring
             {
-                // Without a seat, too: a stored founding or invitation could give it an old one.
+                // Without a member identity, too: a stored founding or invitation could give it an
+                // old one.
                 leaving.push(group);
             }
         }
@@ -188,7 +190,7 @@ fn go_on_alone(
     known: Term,
     (random, unix_micros): (u64, u64),
 ) -> Result<Index, Error> {
-    let mut node = node(storage, member.seat)?;
+    let mut node = node(storage, member.member_identity)?;
     node.recover_lost_quorum().map_err(failed)?;
     let mut ready = node.ready().map_err(failed)?.unwrap_or_default();
     let mut entries: Vec<Entry> = ready.entries.iter().cloned().collect();
@@ -201,7 +203,8 @@ fn go_on_alone(
     ready.hard_state = Some(HardState { term, commit, ..HardState::default() });
     ready.entries = entries.into();
     // Another survivor, or a copy of this one, may have the same log and be recovered as well.
-    Seat { identity: GroupIdentity(random.max(1)), ..member.seat }.write_with(storage, &ready)?;
+    MemberIdentity { identity: GroupIdentity(random.max(1)), ..member.member_identity }
+        .write_with(storage, &ready)?;
     storage.last_index().map_err(failed)
 }
 
@@ -213,7 +216,8 @@ fn correct_table(
     (survey, member): (&Survey, &Survivor),
     changes: &[Entry],
 ) -> Option<Vec<u8>> {
-    let (id, replay) = (member.seat.member, Replay::up_to(storage, member.last.index).ok());
+    let (id, replay) =
+        (member.member_identity.member, Replay::up_to(storage, member.last.index).ok());
     // A folder of version 1 may not name its host.
     let listed = replay.as_ref().and_then(|replay| Some(replay.members.get(id)?.host));
     let host = survey.host.map(HostId).or(listed).unwrap_or(HostId(id.0));

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use raftcore::{Index, Position, Term};
 
-use crate::engine::{Seat, raised_term};
+use crate::engine::{MemberIdentity, raised_term};
 
 /// What a folder has, as far as the decision needs it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -24,7 +24,7 @@ pub(super) struct Survey {
 /// A member of a group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Survivor {
-    pub(super) seat: Seat,
+    pub(super) member_identity: MemberIdentity,
     pub(super) term: Term,
     pub(super) last: Position,
     /// The numbers of the members that vote.
@@ -134,7 +134,8 @@ fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHi
     let (Some(newest), Some(best)) = (newest, best) else { return Ok(None) };
     let counting = || history.iter().filter(|found| found.counts());
     let surviving = |voters: &[u64]| {
-        let has_survived = |voter: &&u64| counting().any(|it| it.member.seat.member.0 == **voter);
+        let has_survived =
+            |voter: &&u64| counting().any(|it| it.member.member_identity.member.0 == **voter);
         voters.iter().filter(has_survived).count()
     };
     // The next leader needs the voters that it knows, and then those of a change that it commits.
@@ -169,7 +170,9 @@ fn one_history<'a>(group: u64, all: &[Found<'a>]) -> Result<Vec<Found<'a>>, TwoH
     let Some(first) = all.iter().min_by_key(|found| found.is_old_copy) else {
         return Ok(Vec::new());
     };
-    let is_same = |found: &Found<'_>| found.member.seat.identity == first.member.seat.identity;
+    let is_same = |found: &Found<'_>| {
+        found.member.member_identity.identity == first.member.member_identity.identity
+    };
     // A recovery raises the term by much. Without that, the copy is of another cluster.
     let latest = all.iter().filter(|it| is_same(it)).map(|it| it.member.term).max();
     let is_earlier = |it: &Found<'_>| {
@@ -188,10 +191,11 @@ mod tests {
 
     /// The folder of one of two voters.
     fn survey(host: u64, identity: u64, last: u64, is_old_copy: bool) -> Survey {
-        let seat = Seat { member: MemberId(host), identity: GroupIdentity(identity) };
+        let member_identity =
+            MemberIdentity { member: MemberId(host), identity: GroupIdentity(identity) };
         let (term, last) = (Term(1), Position { term: Term(1), index: Index(last) });
         let (voters, snapshot) = (vec![1, 2], Snapshot::Intact);
-        let member = Survivor { seat, term, last, voters, next_voters: None, snapshot };
+        let member = Survivor { member_identity, term, last, voters, next_voters: None, snapshot };
         Survey { host: Some(host), folder: 0, starts: 1, is_old_copy, groups: [(1, member)].into() }
     }
 

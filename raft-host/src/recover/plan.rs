@@ -110,7 +110,10 @@ impl RecoveryPlan {
         }
         for (group, records) in stored_groups(folder)? {
             // A group that the folder has left for good needs no word.
-            if !own.groups.contains_key(&group) && records.seat.is_none() && !records.is_gone() {
+            if !own.groups.contains_key(&group)
+                && records.member_identity.is_none()
+                && !records.is_gone()
+            {
                 let cause = if records.is_restoring {
                     "its restore was interrupted. Restore the backup again"
                 } else {
@@ -216,13 +219,13 @@ fn rejoining(
     let members = replay.map(|replay| replay.members).unwrap_or_default();
     let stays = |id| {
         let mut survivors = surveys.iter().filter_map(|survey| survey.groups.get(&group));
-        decision.outcome == Outcome::Kept && survivors.any(|it| it.seat.member == id)
+        decision.outcome == Outcome::Kept && survivors.any(|it| it.member_identity.member == id)
     };
     let lost = members.iter().filter(|it| are_hosts_lost && it.leaving.is_none() && !stays(it.id));
     let leaving = decision.leaving.iter().filter_map(|place| surveys[*place].host);
     let mut hosts: Vec<u64> = lost.map(|member| member.host.0).chain(leaving).collect();
     // A folder of version 1 may not name its host.
-    let listed = members.get(own.groups[&group].seat.member).map(|member| member.host.0);
+    let listed = members.get(own.groups[&group].member_identity.member).map(|member| member.host.0);
     hosts.retain(|host| Some(*host) != own.host.or(listed));
     hosts.sort_unstable();
     hosts.dedup();

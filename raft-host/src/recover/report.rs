@@ -19,7 +19,7 @@ use std::fmt::{self, Write};
 use raftcore::{Index, Position, Term};
 
 use super::decision::{Snapshot, Survey, Survivor};
-use crate::engine::{GroupIdentity, MemberId, Seat};
+use crate::engine::{GroupIdentity, MemberId, MemberIdentity};
 
 const MAGIC: &str = "raftcore-survivor";
 const FORMAT: u32 = 2;
@@ -75,8 +75,9 @@ pub(super) fn write(survey: &Survey) -> String {
     let mut text = format!(
         "{MAGIC} {format}\nhost {host} folder {folder:032x} starts {starts} old-copy {old_copy}\n"
     );
-    for (group, Survivor { seat, term, last, voters, next_voters, snapshot }) in groups {
-        let (identity, member, voters) = (seat.identity.0, seat.member, list(voters));
+    for (group, Survivor { member_identity, term, last, voters, next_voters, snapshot }) in groups {
+        let (identity, member, voters) =
+            (member_identity.identity.0, member_identity.member, list(voters));
         // Writing to a string cannot fail.
         let _ = write!(
             text,
@@ -160,7 +161,7 @@ impl<'a> Fields<'a> {
 
     fn survivor(&mut self) -> Option<Survivor> {
         let identity = GroupIdentity(u64::from_str_radix(self.value("identity")?, 16).ok()?);
-        let seat = Seat { member: MemberId(self.number("member")?), identity };
+        let member_identity = MemberIdentity { member: MemberId(self.number("member")?), identity };
         let term = self.term("term")?;
         let last =
             Position { term: self.term("last-term")?, index: Index(self.number("last-index")?) };
@@ -175,7 +176,7 @@ impl<'a> Fields<'a> {
             let found = self.value("snapshot")?;
             snapshot = DAMAGES.iter().find(|(_, word)| *word == found)?.0;
         }
-        Some(Survivor { seat, term, last, voters, next_voters, snapshot })
+        Some(Survivor { member_identity, term, last, voters, next_voters, snapshot })
     }
 
     fn list(&mut self, name: &str) -> Option<Vec<u64>> {
@@ -193,12 +194,16 @@ mod tests {
         let mut random = || generator.u64(..) >> generator.u32(2..64);
         let mut groups = BTreeMap::new();
         for _ in 0..seed % 4 {
-            let seat = Seat { member: MemberId(random()), identity: GroupIdentity(random()) };
+            let member_identity =
+                MemberIdentity { member: MemberId(random()), identity: GroupIdentity(random()) };
             let last = Position { term: Term(random()), index: Index(random()) };
             let voters = (0..random() % 4).map(|_| random()).collect();
             let (term, next_voters) = (Term(random()), (seed % 5 == 1).then(|| vec![random()]));
             let snapshot = DAMAGES.get(seed as usize % 7).map_or(Snapshot::Intact, |it| it.0);
-            groups.insert(random(), Survivor { seat, term, last, voters, next_voters, snapshot });
+            groups.insert(
+                random(),
+                Survivor { member_identity, term, last, voters, next_voters, snapshot },
+            );
         }
         let (host, folder) = (Some(random()).filter(|host| host % 5 > 0), random().into());
         Survey { host, folder, starts: random(), is_old_copy: seed.is_multiple_of(3), groups }

@@ -7,7 +7,7 @@ use raftcore::{Config, Membership, Node, Position, Storage};
 use raftcore_log::{Folder, GroupStorage};
 
 use super::decision::{Snapshot, Survey, Survivor};
-use crate::engine::{GroupRecords, HOST_GROUP, HostRecords, Replay, Seat};
+use crate::engine::{GroupRecords, HOST_GROUP, HostRecords, MemberIdentity, Replay};
 use crate::error::Error;
 
 pub(super) fn failed(error: impl std::fmt::Display) -> Error {
@@ -31,8 +31,8 @@ pub(super) fn stored_groups(folder: &Folder) -> Result<Vec<(u64, GroupRecords)>,
 pub(super) fn survey(folder: &Folder) -> Result<Survey, Error> {
     let mut groups = BTreeMap::new();
     for (group, records) in stored_groups(folder)? {
-        let Some(seat) = records.seat else { continue };
-        let member = survivor(&folder.group(group)?, seat);
+        let Some(member_identity) = records.member_identity else { continue };
+        let member = survivor(&folder.group(group)?, member_identity);
         groups.insert(group, member.map_err(|it| failed(format!("group {group}: {}", it.reason)))?);
     }
     let HostRecords { owner, own, refusal, .. } = of_host(folder, HostRecords::read)?;
@@ -45,8 +45,8 @@ pub(super) fn survey(folder: &Folder) -> Result<Survey, Error> {
     })
 }
 
-fn survivor(storage: &GroupStorage, seat: Seat) -> Result<Survivor, Error> {
-    let status = node(storage, seat)?.status();
+fn survivor(storage: &GroupStorage, member_identity: MemberIdentity) -> Result<Survivor, Error> {
+    let status = node(storage, member_identity)?.status();
     let index = status.last_index;
     let last = Position { term: storage.term(index).map_err(failed)?, index };
     let snapshot = read_snapshot(storage)?;
@@ -60,7 +60,14 @@ fn survivor(storage: &GroupStorage, seat: Seat) -> Result<Survivor, Error> {
     let voters = voters_of(&status.membership);
     let at_end = Membership::from_conf_state(&storage.conf_state_at(index)?).map_err(failed)?;
     let next_voters = Some(voters_of(&at_end)).filter(|next| *next != voters && !voters.is_empty());
-    Ok(Survivor { seat, term: status.hard_state.term, last, voters, next_voters, snapshot })
+    Ok(Survivor {
+        member_identity,
+        term: status.hard_state.term,
+        last,
+        voters,
+        next_voters,
+        snapshot,
+    })
 }
 
 fn read_snapshot(storage: &GroupStorage) -> Result<Snapshot, Error> {
@@ -77,8 +84,11 @@ fn read_snapshot(storage: &GroupStorage) -> Result<Snapshot, Error> {
     Ok(if is_superseded { Snapshot::Superseded } else { Snapshot::Damaged })
 }
 
-pub(super) fn node(storage: &GroupStorage, seat: Seat) -> Result<Node<GroupStorage>, Error> {
-    let mut config = Config::new(seat.member.0, 1);
+pub(super) fn node(
+    storage: &GroupStorage,
+    member_identity: MemberIdentity,
+) -> Result<Node<GroupStorage>, Error> {
+    let mut config = Config::new(member_identity.member.0, 1);
     let index = storage.membership_index()?;
     let (stored, _) = storage.initial_state().map_err(failed)?;
     // The members are those after the last entry that is known to be committed.

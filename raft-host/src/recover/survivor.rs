@@ -208,10 +208,10 @@ fn repetition(
     Ok((is_same && !needs_more).then_some((before, last)))
 }
 
-/// Whether a seat that has stayed has got an intact snapshot, or has lost its file.
+/// Whether a member identity that has stayed has got an intact snapshot, or has lost its file.
 fn is_repaired_or_lost(before: &Survey, now: &Survey) -> bool {
     before.groups.iter().any(|(group, member)| {
-        let now = now.groups.get(group).filter(|now| now.seat == member.seat);
+        let now = now.groups.get(group).filter(|now| now.member_identity == member.member_identity);
         now.is_some_and(|now| {
             let (before, now) = (member.snapshot, now.snapshot);
             before < Snapshot::Superseded && now > before || now == Snapshot::Lost && now < before

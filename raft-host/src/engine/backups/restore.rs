@@ -2,7 +2,8 @@
 //!
 //! A first sync marks all groups of the set as being restored, which keeps a host from founding any
 //! of them empty after a crash. Then the snapshots go into files that nothing refers to. A second
-//! sync stores all snapshots and seats, and removes the marks. So a host finds all groups or none.
+//! sync stores all snapshots and member identities, and removes the marks. So a host finds all
+//! groups or none.
 //!
 //! A group that is exactly what the restore would make of it stays. So a restore can be repeated
 //! also when it was complete, and its caller did not learn so.
@@ -18,7 +19,7 @@ use super::{Opened, Unread, raised_term};
 use crate::engine::disk::open_group;
 use crate::engine::failure::Failure;
 use crate::engine::formats::backup::Header;
-use crate::engine::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Seat};
+use crate::engine::formats::records::{GroupRecords, HOST_GROUP, HostRecords, MemberIdentity};
 use crate::engine::ids::{FolderId, GroupId, GroupIdentity, HostId};
 use crate::engine::state::members::Members;
 use crate::engine::state::prefix;
@@ -113,9 +114,11 @@ impl Target<'_> {
             ready.hard_state = Some(HardState { term, commit, ..HardState::default() });
             ready.snapshot = Some(Arc::new(snapshot));
             storage.write(&ready)?;
-            let seat = Some(Seat { member: self.host.as_founder(), identity: self.identity });
+            let member_identity =
+                Some(MemberIdentity { member: self.host.as_founder(), identity: self.identity });
             let tombstones = GroupRecords::read(&storage)?.tombstones;
-            GroupRecords { seat, tombstones, ..GroupRecords::default() }.write(&storage)?;
+            GroupRecords { member_identity, tombstones, ..GroupRecords::default() }
+                .write(&storage)?;
             GroupRecords::write_restoring(&storage, false)?;
         }
         Ok(folder.sync()?)
@@ -186,7 +189,7 @@ fn look(folder: &Folder, header: &Header) -> Result<Before, Error> {
     let Ok(storage) = folder.group(header.group.0) else { return Ok(Before::Nothing) };
     let records = GroupRecords::read(&storage)?;
     let has_founded = !records.founders.0.is_empty() && records.founders.is_complete();
-    if records.seat.is_none() && !has_founded {
+    if records.member_identity.is_none() && !has_founded {
         return Ok(if records.is_restoring { Before::Marked } else { Before::Vacant });
     }
     // The first election of a restored group raises its term.

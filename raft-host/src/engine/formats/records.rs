@@ -22,7 +22,7 @@ pub(super) const UNFINISHED_RECOVERY: u64 = OWN_ID + 20;
 pub(super) const LAST_RECOVERY: u64 = OWN_ID + 21;
 
 /// Keys in every other group.
-const SEAT: u64 = 1;
+const MEMBER_IDENTITY: u64 = 1;
 const IS_RESTORING: u64 = 16;
 pub(super) const RECOVERED: u64 = 20;
 const FOUNDERS: u64 = 2;
@@ -132,16 +132,16 @@ impl HostRecords {
 
 /// A member number in a certain group. One folder takes it, once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Seat {
+pub(crate) struct MemberIdentity {
     pub(crate) member: MemberId,
     pub(crate) identity: GroupIdentity,
 }
 
-impl Seat {
-    /// The tombstone of a group that has left no trace of its seat.
+impl MemberIdentity {
+    /// The tombstone of a group that has left no trace of its member identity.
     pub(crate) const UNKNOWN: Self = Self { member: MemberId(0), identity: GroupIdentity(0) };
 
-    /// Whether this is that seat, or a later one of the same group.
+    /// Whether this is that member identity, or a later one of the same group.
     pub(crate) fn is_at_least(self, other: Self) -> bool {
         self.identity == other.identity && self.member >= other.member
     }
@@ -159,7 +159,7 @@ impl Seat {
     pub(crate) fn write_with(self, storage: &GroupStorage, ready: &Ready) -> Result<(), Error> {
         let mut record = Vec::new();
         self.put(&mut record);
-        storage.write_with(ready, &[(SEAT, &record)])
+        storage.write_with(ready, &[(MEMBER_IDENTITY, &record)])
     }
 }
 
@@ -236,13 +236,13 @@ pub(crate) struct StoredObjection {
 #[derive(Debug, Default)]
 pub(crate) struct GroupRecords {
     /// `None` while this host is no member.
-    pub(crate) seat: Option<Seat>,
+    pub(crate) member_identity: Option<MemberIdentity>,
     /// Empty on a host that is no founder.
     pub(crate) founders: Founders,
-    /// The seats that this folder has agreed to take: at most one for each identity.
-    pub(crate) claims: Vec<Seat>,
-    /// The seats that this folder has left: at most one for each identity.
-    pub(crate) tombstones: Vec<Seat>,
+    /// The member identities that this folder has agreed to take: at most one for each identity.
+    pub(crate) claims: Vec<MemberIdentity>,
+    /// The member identities that this folder has left: at most one for each identity.
+    pub(crate) tombstones: Vec<MemberIdentity>,
     /// Whether the restore of a backup has begun and not ended. `write` leaves it as it is.
     pub(crate) is_restoring: bool,
     /// Whether a recovery has taken the group from this folder, which is to be added again. `write`
@@ -257,12 +257,16 @@ impl GroupRecords {
         for (key, record) in storage.records()? {
             let mut from = Take(&record);
             match key {
-                SEAT => records.seat = Seat::take(&mut from),
+                MEMBER_IDENTITY => records.member_identity = MemberIdentity::take(&mut from),
                 FOUNDERS => records.founders = Founders::decode(&record),
                 TOMBSTONES => {
-                    records.tombstones = std::iter::from_fn(|| Seat::take(&mut from)).collect();
+                    records.tombstones =
+                        std::iter::from_fn(|| MemberIdentity::take(&mut from)).collect();
                 }
-                CLAIMS => records.claims = std::iter::from_fn(|| Seat::take(&mut from)).collect(),
+                CLAIMS => {
+                    records.claims =
+                        std::iter::from_fn(|| MemberIdentity::take(&mut from)).collect()
+                }
                 IS_NEW => is_new = true,
                 IS_RESTORING => records.is_restoring = true,
                 IS_GIVEN_UP => records.is_given_up = true,
@@ -276,15 +280,16 @@ impl GroupRecords {
         }
         // Version 1 names founders only on a host that was never removed.
         if !is_new && records.founders.0.is_empty() && records.may_found() {
-            records.tombstones.push(Seat::UNKNOWN);
+            records.tombstones.push(MemberIdentity::UNKNOWN);
         }
         Ok(records)
     }
 
     /// Replaces all of these records.
     pub(crate) fn write(&self, storage: &GroupStorage) -> Result<(), Error> {
-        let (mut seat, mut tombstones, mut objection) = (Vec::new(), Vec::new(), Vec::new());
-        self.seat.iter().for_each(|own| own.put(&mut seat));
+        let (mut member_identity, mut tombstones, mut objection) =
+            (Vec::new(), Vec::new(), Vec::new());
+        self.member_identity.iter().for_each(|own| own.put(&mut member_identity));
         self.tombstones.iter().for_each(|old| old.put(&mut tombstones));
         let mut claims = Vec::new();
         self.claims.iter().for_each(|claim| claim.put(&mut claims));
@@ -295,7 +300,7 @@ impl GroupRecords {
         // An empty record removes its key.
         let is_new: &[u8] = if self.may_found() { &[1] } else { &[] };
         storage.write_records(&[
-            (SEAT, &seat),
+            (MEMBER_IDENTITY, &member_identity),
             (FOUNDERS, &self.founders.encode()),
             (CLAIMS, &claims),
             (TOMBSTONES, &tombstones),
@@ -311,14 +316,14 @@ impl GroupRecords {
     /// Whether the folder has left or deleted the group, and is not on its way back into it.
     pub(crate) const fn is_gone(&self) -> bool {
         let is_returning = !self.claims.is_empty() || self.is_restoring || self.is_given_up;
-        self.seat.is_none() && !self.tombstones.is_empty() && !is_returning
+        self.member_identity.is_none() && !self.tombstones.is_empty() && !is_returning
     }
 
-    /// Turns the seat into a tombstone, and gives up all claims.
+    /// Turns the member identity into a tombstone, and gives up all claims.
     pub(crate) fn vacate(&mut self) {
-        if let Some(seat) = self.seat.take() {
-            self.tombstones.retain(|old| old.identity != seat.identity);
-            self.tombstones.push(seat);
+        if let Some(member_identity) = self.member_identity.take() {
+            self.tombstones.retain(|old| old.identity != member_identity.identity);
+            self.tombstones.push(member_identity);
         }
         self.claims.clear();
     }
@@ -327,7 +332,7 @@ impl GroupRecords {
     pub(crate) fn forbid_founding(storage: &GroupStorage) -> Result<(), Error> {
         let mut records = Self::read(storage)?;
         if records.may_found() {
-            records.tombstones.push(Seat::UNKNOWN);
+            records.tombstones.push(MemberIdentity::UNKNOWN);
         }
         records.write(storage)
     }
@@ -353,7 +358,7 @@ impl GroupRecords {
         }
     }
 
-    fn delete(folder: &Folder, group: GroupId, claims: Vec<Seat>) -> Result<(), Error> {
+    fn delete(folder: &Folder, group: GroupId, claims: Vec<MemberIdentity>) -> Result<(), Error> {
         let mut records = Self::read(&folder.group(group.0)?)?;
         records.vacate();
         folder.delete_group(group.0)?;

@@ -4,8 +4,8 @@ use super::repairs::{put_skipped, take_skipped};
 use crate::codec::{Put, Take};
 use crate::engine::ids::MemberId;
 
-/// The member number in the report of a host that has no seat. No member has it.
-const NO_SEAT: MemberId = MemberId(0);
+/// The member number in the report of a host that has no member identity. No member has it.
+const NO_MEMBER: MemberId = MemberId(0);
 
 /// A member's answer to an inquiry.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,8 +43,8 @@ pub(crate) struct History {
 }
 
 impl History {
-    pub(crate) fn has_seat(&self) -> bool {
-        self.member != NO_SEAT
+    pub(crate) fn is_member(&self) -> bool {
+        self.member != NO_MEMBER
     }
 
     pub(crate) fn has_applied(&self, command: u64) -> bool {
@@ -66,8 +66,9 @@ impl History {
 
 impl Report {
     /// The report of a host that waits to become a member.
-    pub(crate) const fn without_seat(nonce: u64, machine_version: u32) -> Self {
-        let history = History { member: NO_SEAT, commands: 0, is_idle: true, skipped: Vec::new() };
+    pub(crate) const fn of_non_member(nonce: u64, machine_version: u32) -> Self {
+        let history =
+            History { member: NO_MEMBER, commands: 0, is_idle: true, skipped: Vec::new() };
         Self { nonce, machine_version, applied: 0, is_stopped: false, digest: None, history }
     }
 

@@ -13,7 +13,7 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::formats::founding::{Answer, Standing, View};
 use crate::engine::formats::frame::{Frame, GroupFrame};
-use crate::engine::formats::records::{Founders, GroupRecords, Seat};
+use crate::engine::formats::records::{Founders, GroupRecords, MemberIdentity};
 use crate::engine::ids::{Endpoint, GroupId, GroupTag, HostId, MemberId, Route};
 use crate::engine::machine::Machine;
 use crate::engine::membership::joining::{self, Reference, Reply};
@@ -26,17 +26,17 @@ const REFERENCE_ELECTION_TIMEOUTS: u32 = 2;
 
 /// The admission of this host as a member.
 pub(super) struct Admission {
-    pub(super) seat: Seat,
+    pub(super) member_identity: MemberIdentity,
     /// The log begins with these founders. Without them, it comes from the leader.
     pub(super) founders: Founders,
     /// Whether this host has completed the first start, and so tells the other founders.
     pub(super) is_first: bool,
 }
 
-/// The seat that a message is for, if a leader has sent it.
-pub(super) fn addressed_seat(tag: GroupTag, message: &Message) -> Option<Seat> {
+/// The member identity that a message is for, if a leader has sent it.
+pub(super) fn addressed_member(tag: GroupTag, message: &Message) -> Option<MemberIdentity> {
     matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_))
-        .then(|| Seat { member: message.to.into(), identity: tag.identity })
+        .then(|| MemberIdentity { member: message.to.into(), identity: tag.identity })
 }
 
 pub(super) struct Applicant {
@@ -137,10 +137,10 @@ impl Applicant {
         else {
             return None;
         };
-        let seat = Seat { member: *member, identity: *identity };
+        let member_identity = MemberIdentity { member: *member, identity: *identity };
         let founders = if *member == own.as_founder() { founders } else { &Founders::default() };
-        let admission = Admission { seat, founders: founders.clone(), is_first: false };
-        self.records.may_take(seat).then_some(admission)
+        let admission = Admission { member_identity, founders: founders.clone(), is_first: false };
+        self.records.may_take(member_identity).then_some(admission)
     }
 
     /// A leader asks whether this folder would join its group.
@@ -168,7 +168,7 @@ impl Applicant {
         let refusal = match joining::reply(tag.identity, &references) {
             Reply::Wait => return Ok(()),
             Reply::Accept => {
-                if self.records.claim(Seat { member, identity: tag.identity }) {
+                if self.records.claim(MemberIdentity { member, identity: tag.identity }) {
                     self.records.write(&self.storage)?;
                     context.disk.request_sync();
                     context.out.board.set_stored(tag.group.0, true);
@@ -205,8 +205,8 @@ impl Applicant {
         }
     }
 
-    /// The first message of a leader lets this host take the seat that it has claimed. Without a
-    /// claim, the leader learns that its member is lost, although the folder is there.
+    /// The first message of a leader lets this host take the member identity that it has claimed.
+    /// Without a claim, the leader learns that its member is lost, although the folder is there.
     pub(super) fn on_message(
         &self,
         sender: Sender,
@@ -214,21 +214,22 @@ impl Applicant {
         message: &Message,
         context: &mut Context,
     ) -> Option<Admission> {
-        let seat = addressed_seat(tag, message)?;
+        let member_identity = addressed_member(tag, message)?;
         // A leader of version 1 does not invite. It may mean the founder that this host was on a
         // folder that is lost.
         let is_invitation = sender.version < Version::TWO
-            && !self.records.has_left(seat)
-            && (self.records.founders.0.is_empty() || seat.member != context.host().as_founder());
-        if self.records.may_take(seat) || is_invitation {
+            && !self.records.has_left(member_identity)
+            && (self.records.founders.0.is_empty()
+                || member_identity.member != context.host().as_founder());
+        if self.records.may_take(member_identity) || is_invitation {
             let founders = &self.records.founders;
-            let is_founder =
-                seat.member == context.host().as_founder() && seat.identity == founders.identity();
+            let is_founder = member_identity.member == context.host().as_founder()
+                && member_identity.identity == founders.identity();
             let founders = if is_founder { founders.clone() } else { Founders::default() };
-            return Some(Admission { seat, founders, is_first: false });
+            return Some(Admission { member_identity, founders, is_first: false });
         }
         if sender.version >= Version::TWO {
-            let notice = GroupFrame::Left { member: seat.member };
+            let notice = GroupFrame::Left { member: member_identity.member };
             context.peers.send_to_group(sender.endpoint, tag, notice);
         }
         None
@@ -237,26 +238,32 @@ impl Applicant {
     /// A leader that skips commands sends no message until it has an answer. So it learns here that
     /// its member is lost.
     pub(super) fn on_skips(&self, sender: Endpoint, tag: GroupTag, context: &mut Context) {
-        let of_group = |seat: &&Seat| seat.identity == tag.identity;
+        let of_group = |member_identity: &&MemberIdentity| member_identity.identity == tag.identity;
         let mut left: Vec<_> = self.records.tombstones.iter().filter(of_group).collect();
         if left.is_empty() && !self.records.claims.iter().any(|claim| of_group(&claim)) {
-            left.push(&Seat::UNKNOWN);
+            left.push(&MemberIdentity::UNKNOWN);
         }
-        for seat in left {
-            context.peers.send_to_group(sender, tag, GroupFrame::Left { member: seat.member });
+        for member_identity in left {
+            context.peers.send_to_group(
+                sender,
+                tag,
+                GroupFrame::Left { member: member_identity.member },
+            );
         }
     }
 
-    /// Stores the seat and starts. The first sync of the node makes the seat durable.
-    pub(super) fn take_seat(
+    /// Stores the member identity and starts. The first sync of the node makes the member identity
+    /// durable.
+    pub(super) fn become_member(
         &mut self,
         admission: Admission,
         context: &mut Context,
     ) -> Result<Box<Running>, Failure> {
-        let Admission { seat, founders, is_first } = admission;
+        let Admission { member_identity, founders, is_first } = admission;
         let records = &mut self.records;
         records.vacate();
-        (records.seat, records.founders, records.objection) = (Some(seat), founders, None);
+        (records.member_identity, records.founders, records.objection) =
+            (Some(member_identity), founders, None);
         records.write(&self.storage)?;
         // A lone founder promises nothing to another host.
         if records.founders.0.len() == 1 {
@@ -265,8 +272,8 @@ impl Applicant {
             context.disk.request_sync_for_promise();
         }
         context.out.board.set_stored(self.group().0, true);
-        context.peers.local.groups.insert(self.group(), seat.identity);
-        let mut running = self.start(seat, context)?;
+        context.peers.local.groups.insert(self.group(), member_identity.identity);
+        let mut running = self.start(member_identity, context)?;
         running.on_founded();
         if is_first {
             running.announce_first_start(context);
@@ -274,15 +281,20 @@ impl Applicant {
         Ok(running)
     }
 
-    /// Starts the node of this seat from what is stored. It takes over the calls.
+    /// Starts the node of this member identity from what is stored. It takes over the calls.
     pub(super) fn start(
         &mut self,
-        seat: Seat,
+        member_identity: MemberIdentity,
         context: &mut Context,
     ) -> Result<Box<Running>, Failure> {
         let founders = self.records.founders.clone();
-        let mut running =
-            Running::start(self.storage.clone(), seat, founders, &mut self.machine, context)?;
+        let mut running = Running::start(
+            self.storage.clone(),
+            member_identity,
+            founders,
+            &mut self.machine,
+            context,
+        )?;
         std::mem::swap(&mut running.calls, &mut self.calls);
         if let Some(first_members) = self.first_members.take() {
             running.keep_first_members(first_members, context);

@@ -135,7 +135,8 @@ impl Founder {
 
     /// Completes the first start, if all founders have confirmed and nobody may still object.
     fn complete(&mut self, applicant: &Applicant, context: &Context) -> Option<Admission> {
-        let seat = self.founding.seat().filter(|_| applicant.records.objection.is_none())?;
+        let member_identity =
+            self.founding.member_identity().filter(|_| applicant.records.objection.is_none())?;
         let founders = self.founding.founders();
         if let Some(wait_ends) = context.settings.founding_wait_ends {
             let is_heard = |(other, _): (Endpoint, _)| {
@@ -146,7 +147,7 @@ impl Founder {
                 return None;
             }
         }
-        Some(Admission { seat, founders: founders.clone(), is_first: true })
+        Some(Admission { member_identity, founders: founders.clone(), is_first: true })
     }
 
     /// Stores the founders' folders, if one has changed. Answers wait for the sync.

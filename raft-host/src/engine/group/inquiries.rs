@@ -97,9 +97,10 @@ impl Group {
         let version = self.machine_version;
         let report = match &self.phase {
             Phase::Running(running) => Some((running.tag(), running.report(nonce, version))),
-            // A leader may have bound this folder, and stopped before it gave it its seat.
+            // A leader may have bound this folder, and stopped before it gave it its member
+            // identity.
             Phase::Founding(..) | Phase::Joining(_) => {
-                Some((tag, Report::without_seat(nonce, version)))
+                Some((tag, Report::of_non_member(nonce, version)))
             }
             _ => self.stopped().map(|stopped| (stopped.tag, stopped.report(nonce, version))),
         };
@@ -279,9 +280,10 @@ impl Inquiry {
             let reason = format!("host {host} has applied command {command}: {cure}");
             return Next::Answer(Err(Error::rejected(reason.into_bytes())));
         }
-        // A member that has no folder or no seat yet has applied nothing, and stores no skip.
+        // A member that has no folder or no member identity yet has applied nothing, and stores no
+        // skip.
         routes.retain(|route| match history(*route) {
-            Some(history) if !history.has_seat() => false,
+            Some(history) if !history.is_member() => false,
             Some(history) if !is_stored => !history.is_idle,
             Some(history) => {
                 !history.skipped.contains(&command) && !self.is_unreachable(*route, context)

@@ -25,7 +25,7 @@ use super::context::Context;
 use super::failure::Failure;
 use super::formats::founding::{Answer, Standing, View};
 use super::formats::frame::{Frame, GroupFrame};
-use super::formats::records::{Founders, GroupRecords, Seat};
+use super::formats::records::{Founders, GroupRecords, MemberIdentity};
 use super::ids::{Endpoint, GroupId, GroupTag};
 use super::machine::{Machine, Output};
 use super::membership::founding;
@@ -253,7 +253,7 @@ impl Group {
             (_, GroupFrame::Raft(message)) => {
                 let message =
                     raftcore::wire::decode(message).map_err(|refusal| refusal.to_string())?;
-                self.take_claimed_seat(sender, tag, &message, context);
+                self.become_member_if_claimed(sender, tag, &message, context);
                 self.with_running(context, |running, context| {
                     running.on_message(sender, tag, message, context)
                 });
@@ -267,8 +267,8 @@ impl Group {
         Ok(())
     }
 
-    /// Takes the seat that a leader's message is for, if this folder has claimed it.
-    fn take_claimed_seat(
+    /// Takes the member identity that a leader's message is for, if this folder has claimed it.
+    fn become_member_if_claimed(
         &mut self,
         sender: Sender,
         tag: GroupTag,
@@ -338,7 +338,7 @@ impl Group {
             return;
         };
         let started = admission.and_then(|admission| {
-            admission.map(|admission| applicant.take_seat(admission, context)).transpose()
+            admission.map(|admission| applicant.become_member(admission, context)).transpose()
         });
         match started {
             Ok(Some(running)) => self.phase = Phase::Running(running),
@@ -404,14 +404,15 @@ impl Group {
 /// The answer to a founding query from a group that has started.
 fn started_answer(
     group: GroupId,
-    seat: Seat,
+    member_identity: MemberIdentity,
     asker: Endpoint,
     members: &Members,
     founders: &Founders,
 ) -> Answer {
     let standing = founding::standing(asker, members, founders);
-    let view = View::Started { identity: seat.identity, founders: founders.clone(), standing };
-    // A founder of version 1 would count the seat of a later member as a confirmation.
+    let view =
+        View::Started { identity: member_identity.identity, founders: founders.clone(), standing };
+    // A founder of version 1 would count the member identity of a later member as a confirmation.
     let as_founder = match standing {
         Standing::Member(_) if founders.folder_of(asker.host).is_none() => Standing::NoFounder,
         standing => standing,
@@ -426,10 +427,14 @@ fn started_answer(
 pub(crate) fn answer_from_records(group: GroupId, sender: Sender, context: &mut Context) {
     let read = |storage: GroupStorage| GroupRecords::read(&storage);
     let records = context.disk.folder.group(group.0).and_then(read).unwrap_or_default();
-    let answer = match records.seat {
-        Some(seat) => {
-            started_answer(group, seat, sender.endpoint, &Members::default(), &records.founders)
-        }
+    let answer = match records.member_identity {
+        Some(member_identity) => started_answer(
+            group,
+            member_identity,
+            sender.endpoint,
+            &Members::default(),
+            &records.founders,
+        ),
         // Version 1 would take any answer for a confirmation or a refusal.
         None if sender.version < super::formats::Version::TWO => return,
         None => Answer { refusal: None, view: Some(View::NotOpen) },

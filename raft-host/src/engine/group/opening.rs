@@ -76,7 +76,7 @@ impl Group {
             return Err(Failure::RestoreInterrupted);
         }
         context.out.board.set_stored(self.id.0, !records.is_gone());
-        if records.seat.is_none() {
+        if records.member_identity.is_none() {
             // Earlier releases have stored only the founders.
             records.claim_as_founder(context.endpoint());
         }
@@ -103,8 +103,8 @@ impl Group {
         let Phase::Joining(applicant) = &mut self.phase else { return Ok(()) };
         // A member needs them too, if it has stopped before the addresses were replicated.
         members.iter().for_each(|members| applicant.list(members, context));
-        if let Some(seat) = applicant.records.seat {
-            self.phase = Phase::Running(applicant.start(seat, context)?);
+        if let Some(member_identity) = applicant.records.member_identity {
+            self.phase = Phase::Running(applicant.start(member_identity, context)?);
             return Ok(());
         }
         let options = &context.settings.options;

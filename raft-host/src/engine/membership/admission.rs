@@ -3,46 +3,53 @@
 //! **A folder acts as a member only by a stored founding, invitation, restore or recovery of that
 //! group, and only until a peer shows that it has seen a later state of the folder.**
 //!
-//! A restore and a recovery store the seat itself. A founding and an invitation store a claim to
-//! it, before any other host can rely on this folder. What others say never gives a seat: a folder
-//! that they count as a member, and that has neither seat nor claim, has forgotten its votes and
-//! entries. `peers::known` has the second half of the rule.
+//! A restore and a recovery store the member identity itself. A founding and an invitation store a
+//! claim to it, before any other host can rely on this folder. What others say never gives a member
+//! identity: a folder that they count as a member, and that has neither member identity nor claim,
+//! has forgotten its votes and entries. `peers::known` has the second half of the rule.
 
-use crate::engine::formats::records::{GroupRecords, Seat};
+use crate::engine::formats::records::{GroupRecords, MemberIdentity};
 use crate::engine::ids::Endpoint;
 
 impl GroupRecords {
     /// Whether this folder has never been a member.
     pub(crate) fn may_found(&self) -> bool {
-        self.seat.is_none() && self.tombstones.is_empty()
+        self.member_identity.is_none() && self.tombstones.is_empty()
     }
 
-    pub(crate) fn may_take(&self, seat: Seat) -> bool {
-        self.claims.contains(&seat)
+    pub(crate) fn may_take(&self, member_identity: MemberIdentity) -> bool {
+        self.claims.contains(&member_identity)
     }
 
-    /// Notes that this folder agrees to take a seat. Returns whether that must be stored.
+    /// Notes that this folder agrees to take a member identity. Returns whether that must be
+    /// stored.
     ///
     /// A group gives out its numbers in rising order, so only the highest claim can still count.
-    pub(crate) fn claim(&mut self, seat: Seat) -> bool {
-        if self.has_left(seat) || self.claims.iter().any(|claim| claim.is_at_least(seat)) {
+    pub(crate) fn claim(&mut self, member_identity: MemberIdentity) -> bool {
+        if self.has_left(member_identity)
+            || self.claims.iter().any(|claim| claim.is_at_least(member_identity))
+        {
             return false;
         }
-        self.claims.retain(|claim| claim.identity != seat.identity);
-        self.claims.push(seat);
+        self.claims.retain(|claim| claim.identity != member_identity.identity);
+        self.claims.push(member_identity);
         true
     }
 
-    /// Claims a founder's seat once all founders' folders are known. The others may start then.
+    /// Claims a founder's member identity once all founders' folders are known. The others may
+    /// start then.
     pub(crate) fn claim_as_founder(&mut self, own: Endpoint) {
         if self.founders.is_complete() && self.founders.folder_of(own.host) == Some(own.folder) {
-            self.claim(Seat { member: own.host.as_founder(), identity: self.founders.identity() });
+            self.claim(MemberIdentity {
+                member: own.host.as_founder(),
+                identity: self.founders.identity(),
+            });
         }
     }
 
-    /// Whether this folder has had this seat or a later one.
-    pub(crate) fn has_left(&self, seat: Seat) -> bool {
-        self.tombstones.iter().any(|old| old.is_at_least(seat))
+    /// Whether this folder has had this member identity or a later one.
+    pub(crate) fn has_left(&self, member_identity: MemberIdentity) -> bool {
+        self.tombstones.iter().any(|old| old.is_at_least(member_identity))
     }
 }
 
@@ -51,18 +58,26 @@ mod tests {
     use super::*;
     use crate::engine::ids::{GroupIdentity, MemberId};
 
-    const fn seat(member: u64, identity: u64) -> Seat {
-        Seat { member: MemberId(member), identity: GroupIdentity(identity) }
+    const fn member_identity(member: u64, identity: u64) -> MemberIdentity {
+        MemberIdentity { member: MemberId(member), identity: GroupIdentity(identity) }
     }
 
     #[test]
     fn a_late_invitation_neither_displaces_a_claim_nor_gives_an_old_seat_back() {
-        let mut records = GroupRecords { tombstones: vec![seat(3, 1)], ..GroupRecords::default() };
-        let invitations = [seat(3, 1), seat(4, 1), seat(5, 1), seat(4, 1), seat(5, 1), seat(2, 9)];
+        let mut records =
+            GroupRecords { tombstones: vec![member_identity(3, 1)], ..GroupRecords::default() };
+        let invitations = [
+            member_identity(3, 1),
+            member_identity(4, 1),
+            member_identity(5, 1),
+            member_identity(4, 1),
+            member_identity(5, 1),
+            member_identity(2, 9),
+        ];
         assert_eq!(
             invitations.map(|it| records.claim(it)),
             [false, true, true, false, false, true]
         );
-        assert_eq!(records.claims, [seat(5, 1), seat(2, 9)]);
+        assert_eq!(records.claims, [member_identity(5, 1), member_identity(2, 9)]);
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::engine::formats::founding::{Answer, Standing, View};
-use crate::engine::formats::records::{Founders, Seat};
+use crate::engine::formats::records::{Founders, MemberIdentity};
 use crate::engine::ids::{Endpoint, GroupId, HostId};
 use crate::engine::state::members::Members;
 
@@ -72,7 +72,8 @@ impl fmt::Display for Objection {
 }
 
 impl Objection {
-    /// What follows for `host` if the group has started, and `host` has no claim to a seat in it.
+    /// What follows for `host` if the group has started, and `host` has no claim to a member
+    /// identity in it.
     const fn of_started_group(standing: Standing, witness: HostId, host: HostId) -> Self {
         match standing {
             Standing::Member(_) => Self::Forgotten { witness, host },
@@ -233,10 +234,11 @@ impl Founding {
         }
     }
 
-    /// The seat of this host, once all founders have confirmed and nobody objects.
-    pub(crate) fn seat(&self) -> Option<Seat> {
-        let seat = || Seat { member: self.own.as_founder(), identity: self.founders.identity() };
-        self.undecided().next().is_none().then(seat)
+    /// The member identity of this host, once all founders have confirmed and nobody objects.
+    pub(crate) fn member_identity(&self) -> Option<MemberIdentity> {
+        let member_identity =
+            || MemberIdentity { member: self.own.as_founder(), identity: self.founders.identity() };
+        self.undecided().next().is_none().then(member_identity)
     }
 }
 
@@ -309,9 +311,10 @@ mod tests {
         let [mut one, mut two, mut three] =
             [1, 2, 3].map(|host| founder(host, host.into(), &[1, 2, 3]));
         talk(&mut [&mut one, &mut founder(2, 99, &[1, 2, 3])]);
-        assert_eq!((one.1.seat(), one.1.missing()), (None, vec![3]));
+        assert_eq!((one.1.member_identity(), one.1.missing()), (None, vec![3]));
         talk(&mut [&mut one, &mut two, &mut three]);
-        let identities = [one, two, three].map(|founder| founder.1.seat().unwrap().identity);
+        let identities =
+            [one, two, three].map(|founder| founder.1.member_identity().unwrap().identity);
         assert_eq!(identities, [identities[0]; 3]);
     }
 
@@ -320,7 +323,7 @@ mod tests {
         let (mut one, mut wiped) = (founder(1, 1, &[1, 2]), founder(2, 99, &[1, 2]));
         talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
         talk(&mut [&mut one, &mut wiped]);
-        assert_eq!(wiped.1.seat(), None);
+        assert_eq!(wiped.1.member_identity(), None);
         assert_eq!(wiped.1.objection(), Some(&Objection::FolderChanged(HostId(2))));
     }
 
@@ -329,15 +332,18 @@ mod tests {
         let (mut one, mut two) = (founder(1, 1, &[1, 2, 3]), founder(2, 2, &[1, 2]));
         talk(&mut [&mut one, &mut two]);
         let objection = two.1.objection().unwrap().to_string();
-        assert!(two.1.seat().is_none() && objection.contains("[1, 2, 3]"), "{objection}");
+        assert!(
+            two.1.member_identity().is_none() && objection.contains("[1, 2, 3]"),
+            "{objection}"
+        );
     }
 
     #[test]
     fn a_founder_waits_while_a_host_that_it_does_not_name_counts_on_it() {
         let mut one = founder(1, 1, &[1]);
         talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
-        assert_eq!(one.1.seat(), None);
+        assert_eq!(one.1.member_identity(), None);
         talk(&mut [&mut one, &mut founder(2, 2, &[2, 3])]);
-        assert!(one.1.seat().is_some());
+        assert!(one.1.member_identity().is_some());
     }
 }

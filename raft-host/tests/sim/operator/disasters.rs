@@ -21,7 +21,7 @@ const LATE_GROUP: usize = 1;
 #[derive(Clone, Copy, Debug)]
 enum Stage {
     /// It has its member number, and may have no log.
-    Seated,
+    Admitted,
     /// It has a part of the log, which may not name it.
     HasEntries,
     /// It knows that it is a member. Its promotion may be under way.
@@ -114,7 +114,7 @@ impl Simulator {
 
     fn strike_during_joining(&mut self, group: usize) {
         let Some(new) = self.outsider(group) else { return };
-        let stages = [Stage::Seated, Stage::HasEntries, Stage::Learner, Stage::Promoted];
+        let stages = [Stage::Admitted, Stage::HasEntries, Stage::Learner, Stage::Promoted];
         let (stage, until) = (self.random.pick(&stages), self.world.now + 4 * self.plan.timeout);
         self.add_member(group, new);
         self.watch_joiner(group, new, stage, until);
@@ -123,7 +123,7 @@ impl Simulator {
     fn watch_joiner(&mut self, group: usize, host: usize, stage: Stage, until: u64) {
         let status = self.hosts[host].status(group).filter(|it| it.stopped.is_none());
         let has_arrived = status.filter(|it| it.member != 0).is_some_and(|status| match stage {
-            Stage::Seated => true,
+            Stage::Admitted => true,
             Stage::HasEntries => status.last > 0,
             Stage::Learner => status.members.iter().any(|it| it.member == status.member),
             Stage::Promoted => self.rosters[group].voters().any(|it| place(it) == host),

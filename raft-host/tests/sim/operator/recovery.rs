@@ -130,7 +130,7 @@ impl Simulator {
     }
 
     /// Whether a stopped host's folder has a member of the group.
-    fn is_seated(&self, host: usize, group: usize) -> bool {
+    fn stores_member(&self, host: usize, group: usize) -> bool {
         repair::member(&self.open_folder(host), group as u64 + 1).is_ok_and(|it| it.is_some())
     }
 
@@ -148,29 +148,29 @@ impl Simulator {
         survivors: Survivors,
         recovered: Option<&Continued>,
     ) {
-        let seated = hosts_in(survivors.hosts).filter(|&host| self.is_seated(host, group));
-        let mut seated = seated.fold(0, |set, host| set | 1 << host);
+        let members = hosts_in(survivors.hosts).filter(|&host| self.stores_member(host, group));
+        let mut members = members.fold(0, |set, host| set | 1 << host);
         let damaged = survivors.hosts & !survivors.intact_in(group);
-        if seated == damaged && recovered.is_none() {
+        if members == damaged && recovered.is_none() {
             // The recovery leaves the last copy of a group alone, however damaged it is.
             hosts_in(damaged).for_each(|host| self.hosts[host].folder.must_delete[group] = true);
-            seated = 0;
+            members = 0;
         }
-        hosts_in(survivors.hosts & !seated).for_each(|host| self.note_leaving(host, group));
-        let last = hosts_in(seated).map(|host| self.last_entry(host, group)).max();
+        hosts_in(survivors.hosts & !members).for_each(|host| self.note_leaving(host, group));
+        let last = hosts_in(members).map(|host| self.last_entry(host, group)).max();
         if !before.has_majority {
             self.allow_loss(group, before.commands);
         }
         match (recovered, last) {
             (Some(recovered), _) => {
-                let is_alone = seated == 1 << recovered.host;
-                check!(is_alone, "recovery", "{recovered:?}, but the members are {seated:#b}");
-                self.begin_anew(group, seated, recovered.last);
+                let is_alone = members == 1 << recovered.host;
+                check!(is_alone, "recovery", "{recovered:?}, but the members are {members:#b}");
+                self.begin_anew(group, members, recovered.last);
             }
             (None, Some(_)) if before.has_majority => {}
             (None, Some(last)) => {
                 // The survivors are a quorum of the members that they know of.
-                self.rosters[group].go_back(last, !seated, self.world.now);
+                self.rosters[group].go_back(last, !members, self.world.now);
                 self.forget_statuses(group);
             }
             (None, None) => {
@@ -191,7 +191,7 @@ impl Simulator {
         self.clients.forget_sessions(group);
     }
 
-    /// The member of a stopped host has lost its seat and its data.
+    /// The member of a stopped host has lost its member identity and its data.
     fn note_leaving(&mut self, host: usize, group: usize) {
         self.mark_lost_in(host, group);
         let state = &mut self.hosts[host];

@@ -33,7 +33,7 @@ pub(super) struct MachineWork {
     pub(super) to_digest: Vec<u64>,
     pub(super) replaying: Option<Box<Replaying>>,
     /// Whether the stored mark has the member's former number. It is replaced after the next sync,
-    /// which stores the new seat.
+    /// which stores the new member identity.
     pub(super) has_former_mark: bool,
 }
 

@@ -8,8 +8,8 @@ use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::formats::frame::{Frame, GroupFrame};
-use crate::engine::formats::records::{GroupRecords, Seat};
-use crate::engine::group::applicant::{Applicant, addressed_seat};
+use crate::engine::formats::records::{GroupRecords, MemberIdentity};
+use crate::engine::group::applicant::{Applicant, addressed_member};
 use crate::engine::ids::{Endpoint, GroupTag, MemberId};
 use crate::engine::state::members::Member;
 
@@ -31,7 +31,7 @@ impl Running {
         context: &mut Context,
     ) -> Result<(), Failure> {
         let mut records = GroupRecords::read(&self.storage)?;
-        if records.claim(Seat { member, identity: self.tag.identity }) {
+        if records.claim(MemberIdentity { member, identity: self.tag.identity }) {
             records.write(&self.storage)?;
             context.disk.request_sync();
         }
@@ -40,8 +40,8 @@ impl Running {
         Ok(())
     }
 
-    /// Returns the records if a leader addresses the seat that this member has claimed, and nothing
-    /// is under way for the old one. Otherwise a later message will do.
+    /// Returns the records if a leader addresses the member identity that this member has claimed,
+    /// and nothing is under way for the old one. Otherwise a later message will do.
     pub(in crate::engine::group) fn records_to_rejoin(
         &self,
         tag: GroupTag,
@@ -56,8 +56,9 @@ impl Running {
             && !self.has_work()
             && self.replication.is_synced()
             && !context.out.has_jobs(self.tag.group);
-        let seat = addressed_seat(tag, message).filter(|_| is_idle && tag == self.tag)?;
-        GroupRecords::read(&self.storage).ok().filter(|records| records.may_take(seat))
+        let member_identity =
+            addressed_member(tag, message).filter(|_| is_idle && tag == self.tag)?;
+        GroupRecords::read(&self.storage).ok().filter(|records| records.may_take(member_identity))
     }
 
     /// Ends the old member. The new one continues from this state, as after a durable one.

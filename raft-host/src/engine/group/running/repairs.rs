@@ -154,7 +154,7 @@ impl Running {
     }
 
     pub(super) fn may_send(&self, message: &Message, route: Route, context: &mut Context) -> bool {
-        // A new member can answer only after a heartbeat has given it its seat.
+        // A new member can answer only after a heartbeat has given it its member identity.
         let is_first_heartbeat = || {
             matches!(&message.body, Body::Heartbeat(heartbeat) if heartbeat.commit == Index::ZERO)
                 && self.applied.configuration.is_learner(message.to)

@@ -13,7 +13,7 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::command::Origin;
 use crate::engine::formats::founding::Answer;
 use crate::engine::formats::frame::Frame;
-use crate::engine::formats::records::{Founders, GroupRecords, Seat};
+use crate::engine::formats::records::{Founders, GroupRecords, MemberIdentity};
 use crate::engine::formats::recovery::Continued;
 use crate::engine::formats::repairs::Repairs;
 use crate::engine::group::skips::Skips;
@@ -32,7 +32,7 @@ const TICKS_BETWEEN_FOUNDERS: u32 = 4;
 /// The mark of a durable state machine, if its state is at least as new as the snapshot.
 fn usable_mark(
     machine: &mut Machine,
-    (folder, seat): (FolderId, Seat),
+    (folder, member_identity): (FolderId, MemberIdentity),
     storage: &GroupStorage,
     snapshot: &Snapshot,
 ) -> Result<Option<Mark>, Failure> {
@@ -43,10 +43,11 @@ fn usable_mark(
     if let Some(group) = mark.group.filter(|group| group.0 != storage.id()) {
         return Err(Failure::StateOfGroup(group));
     }
-    let is_own = mark.owner == Owner::new(folder, seat.member);
+    let is_own = mark.owner == Owner::new(folder, member_identity.member);
     // A member that has taken a new number has kept its log. Any other has an empty one.
-    let is_former =
-        |old: &Seat| old.identity == seat.identity && mark.owner == Owner::new(folder, old.member);
+    let is_former = |old: &MemberIdentity| {
+        old.identity == member_identity.identity && mark.owner == Owner::new(folder, old.member)
+    };
     if !is_own && !GroupRecords::read(storage)?.tombstones.iter().any(is_former) {
         return Err(Failure::ForeignState);
     }
@@ -71,7 +72,7 @@ impl Running {
     /// the state machine if it succeeds.
     pub(in crate::engine::group) fn start(
         storage: GroupStorage,
-        seat: Seat,
+        member_identity: MemberIdentity,
         founders: Founders,
         machine: &mut Option<Machine>,
         context: &mut Context,
@@ -81,10 +82,10 @@ impl Running {
         if storage.membership_index()? < snapshot.index() {
             storage.set_conf_state(snapshot.index(), snapshot.conf_state.clone())?;
         }
-        let owner = (context.disk.id(), seat);
+        let owner = (context.disk.id(), member_identity);
         let mark = machine.as_mut().map(|machine| usable_mark(machine, owner, &storage, &snapshot));
         let mark = mark.transpose()?.flatten();
-        let mut config = Config::new(seat.member.0, context.random());
+        let mut config = Config::new(member_identity.member.0, context.random());
         config.election_timeout_ticks = TICKS_PER_ELECTION;
         config.applied = mark.as_ref().map_or(snapshot.index(), |mark| mark.position.index);
         config.membership_index = Some(storage.membership_index()?);
@@ -106,8 +107,8 @@ impl Running {
         let Repairs { skipped, failed } = Repairs::read(&storage)?;
         let work = MachineWork::after_start(&storage, node.hard_state().commit, context)?;
         let mut running = Box::new(Self {
-            tag: GroupTag { group: GroupId(storage.id()), identity: seat.identity },
-            own: seat.member,
+            tag: GroupTag { group: GroupId(storage.id()), identity: member_identity.identity },
+            own: member_identity.member,
             recovered_at: Continued::read(&storage)?.map(|it| it.appended).unwrap_or_default(),
             storage,
             node,
@@ -176,10 +177,10 @@ impl Running {
     }
 
     pub(in crate::engine::group) fn answer_founding_query(&self, asker: Endpoint) -> Answer {
-        let seat = Seat { member: self.own, identity: self.tag.identity };
+        let member_identity = MemberIdentity { member: self.own, identity: self.tag.identity };
         started_answer(
             self.tag.group,
-            seat,
+            member_identity,
             asker,
             &self.applied.state.members,
             &self.routes.founders,
@@ -196,8 +197,8 @@ impl Running {
         self.list_members(context);
     }
 
-    /// This host has taken its seat. Which founder calls the first election depends on the group,
-    /// so that the leaders are spread.
+    /// This host has taken its member identity. Which founder calls the first election depends on
+    /// the group, so that the leaders are spread.
     pub(in crate::engine::group) fn on_founded(&mut self) {
         let founders = &self.routes.founders;
         let place = founders.hosts().position(|host| host.as_founder() == self.own);
