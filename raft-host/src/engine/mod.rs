@@ -18,10 +18,10 @@ mod ids;
 
 mod formats;
 
-mod board;
 pub(crate) mod buffers;
 mod health;
 mod pages;
+mod shared_status;
 mod space;
 mod state;
 mod turns;
@@ -56,7 +56,6 @@ pub(crate) use self::backups::source::Source;
 #[doc(hidden)]
 pub use self::backups::stored_groups;
 pub(crate) use self::backups::{Opened, Unread, raised_term};
-pub(crate) use self::board::Board;
 pub(crate) use self::disk::open_group;
 pub use self::environment::{Ask, Environment, Operation, OperationKind, Request};
 #[doc(hidden)]
@@ -74,3 +73,4 @@ pub(crate) use self::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, M
 pub use self::jobs::{Done, Job};
 pub use self::machine::read::Reader;
 pub(crate) use self::replay::Replay;
+pub(crate) use self::shared_status::SharedStatus;

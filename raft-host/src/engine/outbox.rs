@@ -3,12 +3,12 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::board::{Board, Contacts};
 use super::buffers::KEPT_ITEMS;
 use super::environment::Environment;
 use super::id_map::IdMap;
 use super::ids::{CallId, Caller, GroupId};
 use super::jobs::{Done, Job, Work};
+use super::shared_status::{Contacts, SharedStatus};
 use crate::calls::Answer;
 use crate::error::ErrorKind;
 use crate::event::Event;
@@ -36,8 +36,8 @@ pub(crate) struct Outbox {
     /// The latest reading of the clock, to measure how long work takes. Everything else uses the
     /// time at which the turn began.
     pub(crate) stopwatch: Duration,
-    pub(crate) board: Board,
-    has_board_changed: bool,
+    pub(crate) shared_status: SharedStatus,
+    has_shared_status_changed: bool,
     /// The members of a status that was replaced. The next status uses their memory.
     spare_members: Vec<MemberStatus>,
 }
@@ -104,8 +104,8 @@ impl Outbox {
     }
 
     pub(crate) fn publish(&mut self, status: Status, now: Duration) {
-        self.has_board_changed = true;
-        if let Some(old) = self.board.set_status(status, now) {
+        self.has_shared_status_changed = true;
+        if let Some(old) = self.shared_status.set_status(status, now) {
             self.spare_members = old.members;
         }
     }
@@ -124,24 +124,24 @@ impl Outbox {
 
     /// Publishes the last applied entry and command, before their callers get the answers.
     pub(crate) fn publish_applied(&mut self, group: GroupId, applied: u64, commands: u64) {
-        self.has_board_changed = true;
-        self.board.set_applied(group.0, applied, commands);
+        self.has_shared_status_changed = true;
+        self.shared_status.set_applied(group.0, applied, commands);
     }
 
     pub(crate) fn publish_closed(&mut self, group: GroupId) {
-        self.has_board_changed = true;
-        self.board.remove(group.0);
+        self.has_shared_status_changed = true;
+        self.shared_status.remove(group.0);
     }
 
     pub(crate) fn publish_host(&mut self, contacts: Contacts) {
-        self.has_board_changed = true;
-        self.board.set_host(self.metrics.clone(), contacts);
+        self.has_shared_status_changed = true;
+        self.shared_status.set_host(self.metrics.clone(), contacts);
     }
 
-    /// Copies the board for an environment that does not share it, if it has changed.
-    pub(crate) fn copy_board(&mut self, env: &mut dyn Environment) {
-        if std::mem::take(&mut self.has_board_changed) {
-            env.publish(&self.board.metrics());
+    /// Copies the shared status for an environment that does not share it, if it has changed.
+    pub(crate) fn copy_shared_status(&mut self, env: &mut dyn Environment) {
+        if std::mem::take(&mut self.has_shared_status_changed) {
+            env.publish(&self.shared_status.metrics());
         }
     }
 

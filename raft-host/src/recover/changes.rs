@@ -143,7 +143,7 @@ impl<'a> Changes<'a> {
         }
         for Decision { group, term, .. } in &self.continuing {
             let (storage, member) = (self.folder.group(*group)?, &self.own.groups[group]);
-            let appended = go_on_alone(&storage, (self.own, member), *term, random_and_time())?;
+            let appended = continue_alone(&storage, (self.own, member), *term, random_and_time())?;
             Continued { kept: member.last.index, appended, starts }.write(&storage)?;
         }
         Ok(())
@@ -184,7 +184,7 @@ pub(super) fn carry_out(
 
 /// Makes this the only member, in a term far above `known`, with the next sync. Returns the last
 /// entry then.
-fn go_on_alone(
+fn continue_alone(
     storage: &GroupStorage,
     (survey, member): (&Survey, &Survivor),
     known: Term,

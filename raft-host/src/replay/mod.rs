@@ -106,7 +106,7 @@ impl ReplayFile {
             span == suspect.span || span.entries().0 > suspect.span.entries().1
         });
         if has_passed {
-            state.acquit(group);
+            state.clear_suspect(group);
         } else {
             state.write(group);
         }
@@ -118,8 +118,8 @@ impl ReplayFile {
     }
 
     /// Forgets the suspect of a group that has got past it, or has stopped before it.
-    pub(crate) fn acquit(&self, group: u64) {
-        lock(&self.state).acquit(group);
+    pub(crate) fn clear_suspect(&self, group: u64) {
+        lock(&self.state).clear_suspect(group);
     }
 }
 
@@ -147,7 +147,7 @@ impl State {
         let _ = sought.and_then(|_| self.file.write_all(&slot.encode(group)));
     }
 
-    fn acquit(&mut self, group: u64) {
+    fn clear_suspect(&mut self, group: u64) {
         if self.slot(group).suspect.take().is_none() {
             return;
         }

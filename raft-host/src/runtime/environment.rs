@@ -105,6 +105,6 @@ impl Environment for System {
         self.link.report(event);
     }
 
-    /// The link shares the engine's board.
+    /// The link shares the engine's shared status.
     fn publish(&mut self, _: &Metrics) {}
 }

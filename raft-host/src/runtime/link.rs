@@ -17,7 +17,7 @@ use super::single::Single;
 use super::task::Task;
 use super::tls::Expiry;
 use crate::calls::{Call, Callback, Calls, FORKED, lock};
-use crate::engine::{Ask, Board, Done, Operation, OperationKind, Request};
+use crate::engine::{Ask, Done, Operation, OperationKind, Request, SharedStatus};
 use crate::error::Error;
 use crate::event::Event;
 use crate::histogram::Histogram;
@@ -55,7 +55,7 @@ pub(crate) struct Link {
     pub(super) events: Events,
     #[cfg(unix)]
     pub(super) troubles: Mutex<super::control::Troubles>,
-    pub(super) board: Board,
+    pub(super) shared_status: SharedStatus,
     /// How many turns the engine has begun. The watch thread sees progress in it.
     pub(super) turns: AtomicU64,
     /// The two metrics that the engine cannot know: it neither runs jobs nor reads certificates.
@@ -79,7 +79,7 @@ impl Link {
     pub(crate) fn new(
         options: &Options,
         (address, own_address): (String, &str),
-        board: Board,
+        shared_status: SharedStatus,
         waker: Option<Waker>,
     ) -> Self {
         let mut first_addresses = options.members.clone();
@@ -108,7 +108,7 @@ impl Link {
             events: Events::default(),
             #[cfg(unix)]
             troubles: Mutex::default(),
-            board,
+            shared_status,
             turns: AtomicU64::new(0),
             apply_times: Mutex::default(),
             expiry: Mutex::default(),
@@ -215,7 +215,7 @@ impl Link {
 
     /// Reports that the engine has failed.
     pub(crate) fn report_failure(&self, reason: &str) {
-        self.board.set_failure(reason);
+        self.shared_status.set_failure(reason);
         self.report(Event::Stopped { group: 0, reason: reason.to_owned() });
     }
 
@@ -245,7 +245,7 @@ impl Link {
         if self.process != this_process() {
             return stopped(FORKED);
         }
-        self.board.status(group).unwrap_or_else(|| stopped("the group is closed"))
+        self.shared_status.status(group).unwrap_or_else(|| stopped("the group is closed"))
     }
 
     /// A group has new handles, which share this flag. Its earlier handles are outdated.
@@ -256,7 +256,7 @@ impl Link {
     }
 
     pub(crate) fn index(&self, group: u64) -> u64 {
-        if self.process == this_process() { self.board.index(group) } else { 0 }
+        if self.process == this_process() { self.shared_status.index(group) } else { 0 }
     }
 
     /// Empty in a forked process, where a thread of the parent may have left the lock held.
@@ -266,7 +266,7 @@ impl Link {
         }
         let apply_times = lock(&self.apply_times).clone();
         let (certificate_days, authority_days) = lock(&self.expiry).days_left();
-        Metrics { apply_times, certificate_days, authority_days, ..self.board.metrics() }
+        Metrics { apply_times, certificate_days, authority_days, ..self.shared_status.metrics() }
     }
 }
 

@@ -71,7 +71,7 @@ impl Runtime {
         let mut engine = Engine::new(&options, folder, &own_address, random())?;
         engine.keep_replay_file(path);
         let addresses = (address.to_string(), &*own_address);
-        let link = Arc::new(Link::new(&options, addresses, engine.board(), Some(waker)));
+        let link = Arc::new(Link::new(&options, addresses, engine.shared_status(), Some(waker)));
         let names = Names::new(options.election_timeout);
         let sockets = Sockets::new(poll, listener, identity, names, Arc::clone(&link));
         let mut sockets = sockets.map_err(text)?;

@@ -123,8 +123,8 @@ impl Cluster {
         // A member that was away for a few commands then needs a snapshot.
         options.snapshot_entries = self.world.random.between(4, 40);
         (options.log.segment_bytes, options.log.reserve_bytes) = (64 << 10, 64 << 10);
-        let board = self.world.start(host_of(id), &options)?.board();
-        let mut link = Link::new(&options, (address_text(id), ""), board, None);
+        let shared_status = self.world.start(host_of(id), &options)?.shared_status();
+        let mut link = Link::new(&options, (address_text(id), ""), shared_status, None);
         link.port = Some(port);
         let (link, replies) = (Arc::new(link), BTreeMap::new());
         let member = Member { link: Arc::clone(&link), last_job: 0, last_call: 0, replies };

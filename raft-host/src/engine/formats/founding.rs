@@ -24,12 +24,12 @@ pub(crate) enum View {
     /// objected to that start.
     Founding { founders: Founders, is_refused: bool },
     /// It is a member. `founders` is empty if it joined later.
-    Started { identity: GroupIdentity, founders: Founders, standing: Standing },
+    Started { identity: GroupIdentity, founders: Founders, membership_state: MembershipState },
 }
 
 /// What a group that has started knows of the host that asks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Standing {
+pub(crate) enum MembershipState {
     /// Its folder is that of this member.
     Member(MemberId),
     /// The group knows the host under another folder.
@@ -52,11 +52,11 @@ impl Answer {
                 out.put_bytes(&founders.encode());
                 out.put_u8((*is_refused).into());
             }
-            Some(View::Started { identity, founders, standing }) => {
+            Some(View::Started { identity, founders, membership_state }) => {
                 out.put_u8(4);
                 out.put_u64(identity.0);
                 out.put_bytes(&founders.encode());
-                standing.put(out);
+                membership_state.put(out);
             }
         }
     }
@@ -73,7 +73,7 @@ impl Answer {
             4 => View::Started {
                 identity: GroupIdentity(from.u64()?),
                 founders: Founders::decode(from.bytes()?),
-                standing: Standing::take(from)?,
+                membership_state: MembershipState::take(from)?,
             },
             _ => View::NotOpen,
         };
@@ -81,7 +81,7 @@ impl Answer {
     }
 }
 
-impl Standing {
+impl MembershipState {
     fn put(self, out: &mut impl Put) {
         match self {
             Self::Member(member) => {

@@ -11,10 +11,10 @@ use raftcore::{Message, wire};
 
 use super::command::Origin;
 use super::founding::Answer;
+use super::health_report::HealthReport;
 use super::hello::Hello;
 use super::records::Incarnation;
 use super::report::{History, Report};
-use super::vitals::Vitals;
 use super::{put_text, take_text};
 use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupId, GroupTag, MemberId};
@@ -152,9 +152,9 @@ pub(crate) enum GroupFrame {
         is_answer: bool,
     },
     /// A member tells its leader how it is.
-    Vitals {
+    HealthReport {
         member: MemberId,
-        vitals: Vitals,
+        health_report: HealthReport,
     },
     /// The leader's commit index, ahead of a heartbeat that must name a lower one.
     Committed {
@@ -190,7 +190,7 @@ const APPLIED: u8 = 25;
 const INQUIRY: u8 = 26;
 const REPORT: u8 = 27;
 const SKIPS: u8 = 28;
-const VITALS: u8 = 29;
+const HEALTH_REPORT: u8 = 29;
 const COMMITTED: u8 = 30;
 
 /// Appends a frame with the body that `put` writes.
@@ -338,7 +338,7 @@ impl GroupFrame {
             Self::Inquiry { .. } => INQUIRY,
             Self::Report(_) => REPORT,
             Self::Skips { .. } => SKIPS,
-            Self::Vitals { .. } => VITALS,
+            Self::HealthReport { .. } => HEALTH_REPORT,
             Self::Committed { .. } => COMMITTED,
         }
     }
@@ -378,9 +378,9 @@ impl GroupFrame {
                 history.put(out);
                 out.put_u8((*is_answer).into());
             }
-            Self::Vitals { member, vitals } => {
+            Self::HealthReport { member, health_report } => {
                 out.put_u64(member.0);
-                vitals.put(out);
+                health_report.put(out);
             }
             Self::DialForSnapshot | Self::SnapshotWanted | Self::Wake => {}
         }
@@ -411,9 +411,10 @@ impl GroupFrame {
             INQUIRY => Self::Inquiry { nonce: from.u64()? },
             REPORT => Self::Report(Box::new(Report::take(&mut from)?)),
             SKIPS => Self::Skips { history: History::take(&mut from)?, is_answer: from.u8()? == 1 },
-            VITALS => {
-                Self::Vitals { member: MemberId(from.u64()?), vitals: Vitals::take(&mut from)? }
-            }
+            HEALTH_REPORT => Self::HealthReport {
+                member: MemberId(from.u64()?),
+                health_report: HealthReport::take(&mut from)?,
+            },
             COMMITTED => Self::Committed { index: from.u64()? },
             _ => return None,
         })
@@ -423,7 +424,7 @@ impl GroupFrame {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::formats::founding::{Standing, View};
+    use crate::engine::formats::founding::{MembershipState, View};
     use crate::engine::formats::records::Founders;
     use crate::engine::formats::report::Digest;
     use crate::engine::ids::{FolderId, GroupIdentity, HostId};
@@ -434,15 +435,19 @@ mod tests {
         let hello = Hello { time: Some(5), groups: vec![tag], ..Hello::example() };
         let incarnation = hello.incarnation;
         let founders = Founders(vec![(HostId(1), None), (HostId(2), Some(FolderId(3)))]);
-        let started = |standing| View::Started { identity, founders: founders.clone(), standing };
+        let started = |membership_state| View::Started {
+            identity,
+            founders: founders.clone(),
+            membership_state,
+        };
         let views = [
             None,
             Some(View::NotOpen),
             Some(View::Joining),
             Some(View::Founding { founders: founders.clone(), is_refused: true }),
-            Some(started(Standing::Member(member))),
-            Some(started(Standing::AnotherFolder)),
-            Some(started(Standing::NoFounder)),
+            Some(started(MembershipState::Member(member))),
+            Some(started(MembershipState::AnotherFolder)),
+            Some(started(MembershipState::NoFounder)),
         ];
         let bytes = || Bytes::from_static(b"some bytes");
         let reason = || Some("a reason".to_owned());
@@ -456,10 +461,13 @@ mod tests {
             digest: Some(Digest { entry: 23, commands: 24, value: Some(25) }),
             history: history.clone(),
         };
-        let vitals =
-            Vitals { applied: raftcore::Index(26), has_backlog: true, ..Vitals::default() };
+        let health_report = HealthReport {
+            applied: raftcore::Index(26),
+            has_backlog: true,
+            ..HealthReport::default()
+        };
         let of_group = [
-            GroupFrame::Vitals { member, vitals },
+            GroupFrame::HealthReport { member, health_report },
             GroupFrame::Committed { index: 27 },
             GroupFrame::Inquiry { nonce: 21 },
             GroupFrame::Report(Box::new(report)),

@@ -5,12 +5,12 @@ pub(crate) mod command;
 pub(crate) mod decision;
 pub(crate) mod founding;
 pub(crate) mod frame;
+pub(crate) mod health_report;
 pub(crate) mod hello;
 pub(crate) mod records;
 pub(crate) mod recovery;
 pub(crate) mod repairs;
 pub(crate) mod report;
-pub(crate) mod vitals;
 
 use super::ids::{FolderId, GroupId, GroupIdentity, GroupTag};
 use crate::codec::{Put, Take};

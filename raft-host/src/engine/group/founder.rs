@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::applicant::{Admission, Applicant};
+use super::pending_member::{Admission, PendingMember};
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
@@ -20,7 +20,7 @@ pub(super) struct Founder {
     founding: Founding,
     /// The connected hosts that are no founders, with the time until which each may still object.
     /// Only a host of version 1 may stay silent, so the others have no limit until they answer.
-    bystanders: BTreeMap<Endpoint, Duration>,
+    non_founders: BTreeMap<Endpoint, Duration>,
     /// Identifies the first members and their addresses.
     members_hash: u64,
     next_query: Duration,
@@ -43,21 +43,21 @@ fn is_current(sender: Endpoint, context: &Context) -> bool {
 impl Founder {
     /// Begins with the founders in `members`. They may differ from those of an earlier start.
     pub(super) fn new(
-        applicant: &mut Applicant,
+        pending_member: &mut PendingMember,
         members: &BTreeMap<u64, String>,
         context: &Context,
     ) -> Result<Self, Failure> {
-        let (members_hash, records) = (hash_of(members), &mut applicant.records);
+        let (members_hash, records) = (hash_of(members), &mut pending_member.records);
         let hosts = members.keys().copied().map(HostId);
         let founding = Founding::new(context.endpoint(), hosts, &records.founders);
         records.founders = founding.founders().clone();
         records.claim_as_founder(context.endpoint());
         records.objection.take_if(|objection| objection.members_hash != members_hash);
-        records.write(&applicant.storage)?;
-        let (bystanders, reported_missing) = (BTreeMap::new(), Vec::new());
+        records.write(&pending_member.storage)?;
+        let (non_founders, reported_missing) = (BTreeMap::new(), Vec::new());
         Ok(Self {
             founding,
-            bystanders,
+            non_founders,
             members_hash,
             next_query: Duration::ZERO,
             reported_missing,
@@ -69,33 +69,33 @@ impl Founder {
     }
 
     /// Why this host cannot found the group, if another host has objected.
-    pub(super) fn objection(&self, applicant: &Applicant) -> Option<String> {
-        let stored = applicant.records.objection.as_ref().map(|stored| stored.reason.clone());
+    pub(super) fn objection(&self, pending_member: &PendingMember) -> Option<String> {
+        let stored = pending_member.records.objection.as_ref().map(|stored| stored.reason.clone());
         stored.or_else(|| self.founding.objection().map(ToString::to_string))
     }
 
     /// The same, unless the mistake may be the other host's: different lists of founders are fixed
     /// by restarting either side.
-    pub(super) fn final_objection(&self, applicant: &Applicant) -> Option<String> {
+    pub(super) fn final_objection(&self, pending_member: &PendingMember) -> Option<String> {
         let is_about_lists =
             matches!(self.founding.objection(), Some(Objection::OtherFounders { .. }));
-        self.objection(applicant)
-            .filter(|_| !is_about_lists || applicant.records.objection.is_some())
+        self.objection(pending_member)
+            .filter(|_| !is_about_lists || pending_member.records.objection.is_some())
     }
 
     pub(super) fn tick(
         &mut self,
-        applicant: &mut Applicant,
+        pending_member: &mut PendingMember,
         context: &mut Context,
     ) -> Option<Admission> {
-        self.ask(applicant, context);
+        self.ask(pending_member, context);
         let missing = self.missing();
         if missing != self.reported_missing && !missing.is_empty() {
-            let (group, hosts) = (applicant.group().0, missing.clone());
+            let (group, hosts) = (pending_member.group().0, missing.clone());
             context.out.event(Event::WaitsForFounders { group, hosts });
         }
         self.reported_missing = missing;
-        let objection = self.objection(applicant);
+        let objection = self.objection(pending_member);
         let reason = objection.as_deref().unwrap_or(if self.reported_missing.is_empty() {
             "no leader: the first start waits for hosts of an earlier group to connect"
         } else {
@@ -103,21 +103,21 @@ impl Founder {
         });
         let Context { peers, out, clocks, .. } = context;
         let explain = |kind| peers.timeout_error(kind, reason, self.reported_missing.clone());
-        applicant.calls.expire(clocks.now, peers, out, explain);
-        self.complete(applicant, context)
+        pending_member.calls.expire(clocks.now, peers, out, explain);
+        self.complete(pending_member, context)
     }
 
     /// Asks the hosts that are undecided, and each other connected host until it answers.
-    fn ask(&mut self, applicant: &Applicant, context: &mut Context) {
+    fn ask(&mut self, pending_member: &PendingMember, context: &mut Context) {
         let (now, timeout) = (context.now(), context.election_timeout());
-        let query = Frame::FoundingQuery { group: applicant.group() };
+        let query = Frame::FoundingQuery { group: pending_member.group() };
         let directory = &context.peers.directory;
-        self.bystanders.retain(|other, _| directory.is_connected((*other).into()));
+        self.non_founders.retain(|other, _| directory.is_connected((*other).into()));
         let connected = directory.links().map(|(endpoint, link)| (endpoint, link.version));
         let others = connected.filter(|(other, _)| !self.founding.founders().contains(other.host));
         for (other, version) in others.collect::<Vec<_>>() {
             let limit = if version < Version::TWO { now + timeout } else { Duration::MAX };
-            if *self.bystanders.entry(other).or_insert(limit) > now {
+            if *self.non_founders.entry(other).or_insert(limit) > now {
                 context.peers.send(other, &query);
             }
         }
@@ -134,14 +134,16 @@ impl Founder {
     }
 
     /// Completes the first start, if all founders have confirmed and nobody may still object.
-    fn complete(&mut self, applicant: &Applicant, context: &Context) -> Option<Admission> {
-        let member_identity =
-            self.founding.member_identity().filter(|_| applicant.records.objection.is_none())?;
+    fn complete(&mut self, pending_member: &PendingMember, context: &Context) -> Option<Admission> {
+        let member_identity = self
+            .founding
+            .member_identity()
+            .filter(|_| pending_member.records.objection.is_none())?;
         let founders = self.founding.founders();
         if let Some(wait_ends) = context.settings.founding_wait_ends {
             let is_heard = |(other, _): (Endpoint, _)| {
                 founders.contains(other.host)
-                    || self.bystanders.get(&other).is_some_and(|until| *until <= context.now())
+                    || self.non_founders.get(&other).is_some_and(|until| *until <= context.now())
             };
             if context.now() < wait_ends || !context.peers.directory.links().all(is_heard) {
                 return None;
@@ -151,11 +153,15 @@ impl Founder {
     }
 
     /// Stores the founders' folders, if one has changed. Answers wait for the sync.
-    fn store(&mut self, applicant: &mut Applicant, context: &mut Context) -> Result<(), Failure> {
-        if applicant.records.founders != *self.founding.founders() {
-            applicant.records.founders = self.founding.founders().clone();
-            applicant.records.claim_as_founder(context.endpoint());
-            applicant.records.write(&applicant.storage)?;
+    fn store(
+        &mut self,
+        pending_member: &mut PendingMember,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        if pending_member.records.founders != *self.founding.founders() {
+            pending_member.records.founders = self.founding.founders().clone();
+            pending_member.records.claim_as_founder(context.endpoint());
+            pending_member.records.write(&pending_member.storage)?;
             context.disk.request_sync_for_promise();
             self.next_query = Duration::ZERO;
         }
@@ -166,13 +172,13 @@ impl Founder {
     fn store_objection(
         &self,
         objection: &Objection,
-        applicant: &mut Applicant,
+        pending_member: &mut PendingMember,
         context: &mut Context,
     ) -> Result<(), Failure> {
-        if applicant.records.objection.is_none() {
+        if pending_member.records.objection.is_none() {
             let (members_hash, reason) = (self.members_hash, objection.to_string());
-            applicant.records.objection = Some(StoredObjection { members_hash, reason });
-            applicant.records.write(&applicant.storage)?;
+            pending_member.records.objection = Some(StoredObjection { members_hash, reason });
+            pending_member.records.write(&pending_member.storage)?;
             context.disk.request_sync();
         }
         Ok(())
@@ -181,46 +187,46 @@ impl Founder {
     pub(super) fn on_query(
         &mut self,
         Sender { endpoint: sender, version, .. }: Sender,
-        applicant: &mut Applicant,
+        pending_member: &mut PendingMember,
         context: &mut Context,
     ) -> Result<Answer, Failure> {
         if !self.founding.founders().contains(sender.host) {
             // It may have opened the group since it has answered.
-            self.bystanders.remove(&sender);
+            self.non_founders.remove(&sender);
         } else if is_current(sender, context) {
             self.next_query = self.next_query.min(context.now() + context.tick());
             // Later versions also ask when they join. Only their answer shows that they found.
             if version < Version::TWO {
                 self.founding.meet(sender);
-                self.store(applicant, context)?;
+                self.store(pending_member, context)?;
             }
         }
-        let is_refused = self.final_objection(applicant).is_some();
-        Ok(self.founding.answer(sender, applicant.group(), is_refused))
+        let is_refused = self.final_objection(pending_member).is_some();
+        Ok(self.founding.answer(sender, pending_member.group(), is_refused))
     }
 
     pub(super) fn on_answer(
         &mut self,
         sender: Endpoint,
         answer: Answer,
-        applicant: &mut Applicant,
+        pending_member: &mut PendingMember,
         context: &mut Context,
     ) -> Result<Option<Admission>, Failure> {
         if answer.view != Some(View::NotOpen) {
             self.next_query = self.next_query.min(context.now() + context.tick());
         }
         if !self.founding.founders().contains(sender.host) {
-            self.bystanders.insert(sender, Duration::ZERO);
+            self.non_founders.insert(sender, Duration::ZERO);
             if let Some(objection) = self.founding.on_other_answer(sender.host, answer) {
-                self.store_objection(&objection, applicant, context)?;
+                self.store_objection(&objection, pending_member, context)?;
             }
         } else if is_current(sender, context) {
             self.founding.on_founder_answer(sender, answer);
-            self.store(applicant, context)?;
+            self.store(pending_member, context)?;
         }
-        if let Some(objection) = self.objection(applicant) {
-            context.warn(applicant.group(), objection);
+        if let Some(objection) = self.objection(pending_member) {
+            context.warn(pending_member.group(), objection);
         }
-        Ok(self.complete(applicant, context))
+        Ok(self.complete(pending_member, context))
     }
 }

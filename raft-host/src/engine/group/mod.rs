@@ -5,11 +5,11 @@
 //!         ──▶ joining  ──▶
 //! ```
 
-mod applicant;
 mod closing;
 mod founder;
 mod inquiries;
 mod opening;
+mod pending_member;
 mod running;
 mod skips;
 mod stopped;
@@ -23,7 +23,7 @@ use super::backups::is_stored;
 use super::commands::Calls;
 use super::context::Context;
 use super::failure::Failure;
-use super::formats::founding::{Answer, Standing, View};
+use super::formats::founding::{Answer, MembershipState, View};
 use super::formats::frame::{Frame, GroupFrame};
 use super::formats::records::{Founders, GroupRecords, MemberIdentity};
 use super::ids::{Endpoint, GroupId, GroupTag};
@@ -34,12 +34,12 @@ use super::state::members::Members;
 use crate::error::Error;
 use crate::event::Event;
 use crate::status::Status;
-use applicant::{Admission, Applicant};
 use closing::Closing;
 use founder::Founder;
 use inquiries::Inquiry;
 pub(crate) use inquiries::Purpose;
 use opening::Opening;
+use pending_member::{Admission, PendingMember};
 pub(crate) use running::Running;
 use stopped::Stopped;
 
@@ -56,9 +56,9 @@ pub(crate) struct Group {
 enum Phase {
     Opening(Box<Opening>),
     /// This host waits for the other founders. It can also be invited.
-    Founding(Box<Applicant>, Box<Founder>),
+    Founding(Box<PendingMember>, Box<Founder>),
     /// This host waits to be invited.
-    Joining(Box<Applicant>),
+    Joining(Box<PendingMember>),
     Running(Box<Running>),
     /// This host cannot continue in the group, was removed from it, or closes it.
     Ended(Box<Ended>),
@@ -80,7 +80,9 @@ impl Phase {
     fn calls(&mut self) -> Result<&mut Calls, Error> {
         match self {
             Self::Opening(opening) => Ok(&mut opening.calls),
-            Self::Founding(applicant, _) | Self::Joining(applicant) => Ok(&mut applicant.calls),
+            Self::Founding(pending_member, _) | Self::Joining(pending_member) => {
+                Ok(&mut pending_member.calls)
+            }
             Self::Running(running) => Ok(&mut running.calls),
             Self::Ended(ended) => Err(Error::stopped(&*ended.reason)),
         }
@@ -166,7 +168,7 @@ impl Group {
             || !self.inquiries.is_empty()
             || match &self.phase {
                 Phase::Founding(..) => true,
-                Phase::Joining(applicant) => !applicant.calls.is_empty(),
+                Phase::Joining(pending_member) => !pending_member.calls.is_empty(),
                 Phase::Running(running) => running.needs_ticks(),
                 Phase::Opening(_) | Phase::Ended(_) => false,
             }
@@ -180,9 +182,9 @@ impl Group {
     pub(crate) fn tick(&mut self, context: &mut Context) {
         self.tick_closing(context);
         let admission = match &mut self.phase {
-            Phase::Founding(applicant, founder) => founder.tick(applicant, context),
-            Phase::Joining(applicant) => {
-                applicant.tick(context);
+            Phase::Founding(pending_member, founder) => founder.tick(pending_member, context),
+            Phase::Joining(pending_member) => {
+                pending_member.tick(context);
                 None
             }
             _ => return self.with_running(context, Running::tick),
@@ -201,9 +203,9 @@ impl Group {
     fn status(&self, context: &Context) -> Option<Status> {
         let empty = Status { group: self.id.0, host: context.host().0, ..Status::default() };
         match &self.phase {
-            Phase::Founding(applicant, founder) => Some(Status {
+            Phase::Founding(pending_member, founder) => Some(Status {
                 waits_for: founder.missing(),
-                stopped: founder.final_objection(applicant),
+                stopped: founder.final_objection(pending_member),
                 ..empty
             }),
             Phase::Opening(_) | Phase::Joining(_) => Some(empty),
@@ -225,10 +227,10 @@ impl Group {
     ) -> Result<(), String> {
         match (&mut self.phase, frame) {
             (
-                Phase::Founding(applicant, _) | Phase::Joining(applicant),
+                Phase::Founding(pending_member, _) | Phase::Joining(pending_member),
                 GroupFrame::Invite { member },
             ) => {
-                if let Err(failure) = applicant.on_invite(sender, tag, member, context) {
+                if let Err(failure) = pending_member.on_invite(sender, tag, member, context) {
                     self.end(&failure, context);
                 }
             }
@@ -243,8 +245,8 @@ impl Group {
                     stopped.on_skips(sender.endpoint, (&history, is_answer), context);
                 }
             }
-            (Phase::Joining(applicant), GroupFrame::Skips { .. }) => {
-                applicant.on_skips(sender.endpoint, tag, context);
+            (Phase::Joining(pending_member), GroupFrame::Skips { .. }) => {
+                pending_member.on_skips(sender.endpoint, tag, context);
             }
             (_, GroupFrame::Inquiry { nonce }) => {
                 self.on_inquiry(sender.endpoint, (tag, nonce), context);
@@ -279,10 +281,10 @@ impl Group {
             && let Some(records) = running.records_to_rejoin(tag, message, context)
             && let Phase::Running(running) = self.take_phase()
         {
-            self.phase = Phase::Joining(Box::new(running.into_applicant(records, context)));
+            self.phase = Phase::Joining(Box::new(running.into_pending_member(records, context)));
         }
-        if let Phase::Founding(applicant, _) | Phase::Joining(applicant) = &self.phase {
-            let admission = applicant.on_message(sender, tag, message, context);
+        if let Phase::Founding(pending_member, _) | Phase::Joining(pending_member) = &self.phase {
+            let admission = pending_member.on_message(sender, tag, message, context);
             self.admit(Ok(admission), context);
         }
     }
@@ -290,15 +292,15 @@ impl Group {
     /// A host that is no member asks what this one knows of the group.
     pub(crate) fn on_founding_query(&mut self, sender: Sender, context: &mut Context) {
         let answer = match &mut self.phase {
-            Phase::Founding(applicant, founder) => {
-                match founder.on_query(sender, applicant, context) {
+            Phase::Founding(pending_member, founder) => {
+                match founder.on_query(sender, pending_member, context) {
                     Ok(answer) => answer,
                     Err(failure) => return self.end(&failure, context),
                 }
             }
             Phase::Joining(_) => {
                 let refusal = founding::refusal_for_version_one(
-                    Standing::NoFounder,
+                    MembershipState::NoFounder,
                     sender.endpoint.host,
                     self.id,
                 );
@@ -319,14 +321,14 @@ impl Group {
         context: &mut Context,
     ) {
         let admission = match &mut self.phase {
-            Phase::Founding(applicant, founder) => {
-                applicant.on_reference(sender, &answer);
-                match applicant.on_started(&answer, context.host()) {
+            Phase::Founding(pending_member, founder) => {
+                pending_member.on_reference(sender, &answer);
+                match pending_member.on_started(&answer, context.host()) {
                     Some(admission) => Ok(Some(admission)),
-                    None => founder.on_answer(sender, answer, applicant, context),
+                    None => founder.on_answer(sender, answer, pending_member, context),
                 }
             }
-            Phase::Joining(applicant) => return applicant.on_reference(sender, &answer),
+            Phase::Joining(pending_member) => return pending_member.on_reference(sender, &answer),
             _ => return,
         };
         self.admit(admission, context);
@@ -334,11 +336,12 @@ impl Group {
 
     /// Makes this host a member, if it was admitted.
     fn admit(&mut self, admission: Result<Option<Admission>, Failure>, context: &mut Context) {
-        let (Phase::Founding(applicant, _) | Phase::Joining(applicant)) = &mut self.phase else {
+        let (Phase::Founding(pending_member, _) | Phase::Joining(pending_member)) = &mut self.phase
+        else {
             return;
         };
         let started = admission.and_then(|admission| {
-            admission.map(|admission| applicant.become_member(admission, context)).transpose()
+            admission.map(|admission| pending_member.become_member(admission, context)).transpose()
         });
         match started {
             Ok(Some(running)) => self.phase = Phase::Running(running),
@@ -358,7 +361,10 @@ impl Group {
             if let Err(error) = GroupRecords::leave_after_removal(&context.disk.folder, self.id) {
                 reason = error.to_string();
             }
-            context.out.board.set_stored(self.id.0, is_stored(&context.disk.folder, self.id.0));
+            context
+                .out
+                .shared_status
+                .set_stored(self.id.0, is_stored(&context.disk.folder, self.id.0));
         }
         let opener = self.take_opener();
         let stopped = match (&mut self.phase, failure) {
@@ -372,7 +378,9 @@ impl Group {
         };
         let (mut calls, machine) = match self.take_phase() {
             Phase::Opening(opening) => (opening.calls, opening.machine),
-            Phase::Founding(applicant, _) | Phase::Joining(applicant) => applicant.into_parts(),
+            Phase::Founding(pending_member, _) | Phase::Joining(pending_member) => {
+                pending_member.into_parts()
+            }
             Phase::Running(running) => running.into_parts(is_removed, context),
             Phase::Ended(_) => return,
         };
@@ -409,13 +417,18 @@ fn started_answer(
     members: &Members,
     founders: &Founders,
 ) -> Answer {
-    let standing = founding::standing(asker, members, founders);
-    let view =
-        View::Started { identity: member_identity.identity, founders: founders.clone(), standing };
+    let membership_state = founding::membership_state(asker, members, founders);
+    let view = View::Started {
+        identity: member_identity.identity,
+        founders: founders.clone(),
+        membership_state,
+    };
     // A founder of version 1 would count the member identity of a later member as a confirmation.
-    let as_founder = match standing {
-        Standing::Member(_) if founders.folder_of(asker.host).is_none() => Standing::NoFounder,
-        standing => standing,
+    let as_founder = match membership_state {
+        MembershipState::Member(_) if founders.folder_of(asker.host).is_none() => {
+            MembershipState::NoFounder
+        }
+        membership_state => membership_state,
     };
     Answer {
         refusal: founding::refusal_for_version_one(as_founder, asker.host, group),

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use raftcore::Storage;
 
-use super::applicant::Applicant;
 use super::founder::Founder;
+use super::pending_member::PendingMember;
 use super::{Ended, Group, Phase};
 use crate::engine::commands::{Calls, Until, Wait};
 use crate::engine::context::Context;
@@ -75,15 +75,15 @@ impl Group {
         if records.is_restoring {
             return Err(Failure::RestoreInterrupted);
         }
-        context.out.board.set_stored(self.id.0, !records.is_gone());
+        context.out.shared_status.set_stored(self.id.0, !records.is_gone());
         if records.member_identity.is_none() {
             // Earlier releases have stored only the founders.
             records.claim_as_founder(context.endpoint());
         }
         let calls = std::mem::replace(&mut opening.calls, Calls::new(Origin(0)));
-        let applicant = Applicant::new(storage, records, opening.machine.take(), calls);
+        let pending_member = PendingMember::new(storage, records, opening.machine.take(), calls);
         let members = opening.members.take();
-        self.phase = Phase::Joining(Box::new(applicant));
+        self.phase = Phase::Joining(Box::new(pending_member));
         self.choose_phase(members, context)?;
         self.publish(context);
         if !self.running().is_some_and(|running| running.is_restoring()) {
@@ -100,23 +100,23 @@ impl Group {
         members: Option<BTreeMap<u64, String>>,
         context: &mut Context,
     ) -> Result<(), Failure> {
-        let Phase::Joining(applicant) = &mut self.phase else { return Ok(()) };
+        let Phase::Joining(pending_member) = &mut self.phase else { return Ok(()) };
         // A member needs them too, if it has stopped before the addresses were replicated.
-        members.iter().for_each(|members| applicant.list(members, context));
-        if let Some(member_identity) = applicant.records.member_identity {
-            self.phase = Phase::Running(applicant.start(member_identity, context)?);
+        members.iter().for_each(|members| pending_member.list(members, context));
+        if let Some(member_identity) = pending_member.records.member_identity {
+            self.phase = Phase::Running(pending_member.start(member_identity, context)?);
             return Ok(());
         }
         let options = &context.settings.options;
         let members = members.as_ref().unwrap_or(&options.members);
         let is_founder =
             members.contains_key(&options.id) && options.first_start != FirstStart::Join;
-        if !applicant.records.may_found() || !is_founder {
-            return applicant.forget_founders();
+        if !pending_member.records.may_found() || !is_founder {
+            return pending_member.forget_founders();
         }
-        let founder = Box::new(Founder::new(applicant, members, context)?);
-        if let Phase::Joining(applicant) = self.take_phase() {
-            self.phase = Phase::Founding(applicant, founder);
+        let founder = Box::new(Founder::new(pending_member, members, context)?);
+        if let Phase::Joining(pending_member) = self.take_phase() {
+            self.phase = Phase::Founding(pending_member, founder);
         }
         Ok(())
     }

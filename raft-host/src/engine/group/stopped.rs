@@ -69,7 +69,7 @@ impl Stopped {
     }
 
     fn publish_skips(&self, context: &mut Context) {
-        let Some(mut status) = context.out.board.status(self.tag.group.0) else { return };
+        let Some(mut status) = context.out.shared_status.status(self.tag.group.0) else { return };
         status.skipped_commands = self.skips.commands().to_vec();
         if let Some(command) = self.failed_command.filter(|it| self.skips.commands().contains(it)) {
             status.stopped = Some(format!(

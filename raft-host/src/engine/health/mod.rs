@@ -5,7 +5,7 @@ mod lag;
 
 use std::time::Duration;
 
-use super::formats::vitals::Vitals;
+use super::formats::health_report::HealthReport;
 use crate::status::Health;
 pub(crate) use lag::Lag;
 
@@ -25,7 +25,7 @@ pub(crate) struct Observation {
     pub(crate) lag: Lag,
     /// What it has reported last. A host before version 3 reports nothing: the end of its log
     /// stands for what it has applied.
-    pub(crate) vitals: Vitals,
+    pub(crate) health_report: HealthReport,
 }
 
 impl Observation {
@@ -36,7 +36,7 @@ impl Observation {
             Health::Down
         } else if !self.is_running {
             Health::NotRunning
-        } else if self.vitals.is_disk_full {
+        } else if self.health_report.is_disk_full {
             Health::DiskFull
         } else if !self.lag.keeps_up() {
             Health::Behind
@@ -48,7 +48,7 @@ impl Observation {
     }
 
     fn is_disk_slow(&self, election_timeout: Duration) -> bool {
-        self.vitals.sync_time * SYNCS_PER_ELECTION > election_timeout
+        self.health_report.sync_time * SYNCS_PER_ELECTION > election_timeout
     }
 
     /// Whether this member would clearly lead better. Two members on different sides of a limit may
@@ -58,13 +58,13 @@ impl Observation {
         // A leader with a slow disk is also behind now and then. The disk counts all the time.
         let has_quicker_disk = leader.is_disk_slow(election_timeout)
             && health == Health::Healthy
-            && self.vitals.sync_time * 2 <= leader.vitals.sync_time;
+            && self.health_report.sync_time * 2 <= leader.health_report.sync_time;
         match leader.health(election_timeout) {
             Health::DiskFull => health.can_store(),
             Health::SlowDisk | Health::Behind if has_quicker_disk => true,
             Health::Behind => {
                 health.is_ready()
-                    && self.vitals.applied > leader.vitals.applied
+                    && self.health_report.applied > leader.health_report.applied
                     && self.lag.delay() * 2 <= leader.lag.delay()
             }
             _ => false,
@@ -103,8 +103,8 @@ mod tests {
             lag.update(Index(0), Index(latest), now, TIMEOUT);
         }
         let (applied, sync_time) = (Index(9999 - wait_millis), Duration::from_millis(sync_millis));
-        let vitals = Vitals { applied, sync_time, ..Vitals::default() };
-        Observation { is_lost: false, is_host_live: true, is_running: true, lag, vitals }
+        let health_report = HealthReport { applied, sync_time, ..HealthReport::default() };
+        Observation { is_lost: false, is_host_live: true, is_running: true, lag, health_report }
     }
 
     #[test]
@@ -115,7 +115,7 @@ mod tests {
             (|_| {}, Health::Healthy),
             (|it| *it = member(400, 0), Health::SlowDisk),
             (|it| *it = member(400, 1100), Health::Behind),
-            (|it| it.vitals.is_disk_full = true, Health::DiskFull),
+            (|it| it.health_report.is_disk_full = true, Health::DiskFull),
             (|it| it.is_running = false, Health::NotRunning),
             (|it| it.is_host_live = false, Health::Down),
             (|it| it.is_lost = true, Health::Lost),
@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn a_quicker_disk_is_better_also_while_the_leader_is_behind() {
         let (mut follower, leader) = (member(0, 0), member(400, 1100));
-        follower.vitals.applied = leader.vitals.applied;
+        follower.health_report.applied = leader.health_report.applied;
         assert!(follower.is_better_than(&leader, TIMEOUT));
     }
 }

@@ -22,7 +22,7 @@ pub(super) struct Balance {
 }
 
 /// A host that is to get groups.
-struct Taker {
+struct Recipient {
     leads: u64,
     quota: u64,
 }
@@ -39,9 +39,9 @@ impl Engine {
         let now = self.context.now();
         let Some(mut own) = self.leads().filter(|_| now >= self.balance.next_round) else { return };
         self.balance.next_round = now + self.context.election_timeout() * ROUND_ELECTION_TIMEOUTS;
-        let mut takers = self.takers(own);
+        let mut recipients = self.recipients(own);
         let (led, first) = (&self.context.led, GroupId(self.balance.next_group));
-        let visited = if takers.is_empty() { 0 } else { MAX_VISITED };
+        let visited = if recipients.is_empty() { 0 } else { MAX_VISITED };
         let ids: Vec<_> =
             led.range(first..).chain(led.range(..first)).take(visited).copied().collect();
         for id in ids {
@@ -49,12 +49,14 @@ impl Engine {
             let group = self.groups.get(id).and_then(Group::running);
             let successors = group.into_iter().flat_map(|group| group.successors(&self.context));
             let open = successors.filter_map(|member| {
-                let taker =
-                    takers.get(&member.host).filter(|it| it.quota > 0 && it.leads + 2 <= own);
-                Some((taker?.leads, member.host, member.id))
+                let recipient =
+                    recipients.get(&member.host).filter(|it| it.quota > 0 && it.leads + 2 <= own);
+                Some((recipient?.leads, member.host, member.id))
             });
             let Some((_, host, member)) = open.min() else { continue };
-            takers.entry(host).and_modify(|it| (it.leads, it.quota) = (it.leads + 1, it.quota - 1));
+            recipients
+                .entry(host)
+                .and_modify(|it| (it.leads, it.quota) = (it.leads + 1, it.quota - 1));
             own -= 1;
             self.with_running(id, |group, context| {
                 group.offer_leadership(member, context);
@@ -64,12 +66,12 @@ impl Engine {
     }
 
     /// The other hosts give at the same time, so this one makes up only its share of a difference.
-    fn takers(&self, own: u64) -> BTreeMap<HostId, Taker> {
+    fn recipients(&self, own: u64) -> BTreeMap<HostId, Recipient> {
         let links = self.context.peers.directory.links().filter(|(_, link)| !link.is_silent);
         let counts: Vec<_> = links.filter_map(|(it, link)| Some((it.host, link.leads?))).collect();
         let hosts = counts.len() as u64 + 1;
         let behind = counts.into_iter().filter(|(_, leads)| own.saturating_sub(*leads) >= 2);
         let quota = |leads| u64::clamp((own - leads) / hosts, 1, MAX_GIVEN);
-        behind.map(|(host, leads)| (host, Taker { leads, quota: quota(leads) })).collect()
+        behind.map(|(host, leads)| (host, Recipient { leads, quota: quota(leads) })).collect()
     }
 }

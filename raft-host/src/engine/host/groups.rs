@@ -130,7 +130,7 @@ impl Groups {
                 slot.alarm = alarm;
             }
             if is_closed {
-                context.out.board.set_stored(id.0, is_stored(&context.disk.folder, id.0));
+                context.out.shared_status.set_stored(id.0, is_stored(&context.disk.folder, id.0));
                 context.out.publish_closed(id);
                 self.ticked.remove(&id);
                 self.all.remove(&id);

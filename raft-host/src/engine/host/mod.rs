@@ -16,7 +16,6 @@ use std::time::Duration;
 use raftcore_log::Folder;
 
 use super::backups::stored_groups;
-use super::board::Board;
 use super::context::{Context, Settings};
 use super::disk::Disk;
 use super::environment::{Operation, Request};
@@ -30,6 +29,7 @@ use super::peers::directory::Directory;
 use super::peers::handshake::Local;
 use super::peers::known::Known;
 use super::peers::{Clocks, Peers};
+use super::shared_status::SharedStatus;
 use super::snapshots::incoming::Incoming;
 use crate::error::Error;
 use crate::event::Event;
@@ -196,7 +196,7 @@ impl Engine {
             seed,
         };
         for group in stored_groups(&context.disk.folder) {
-            context.out.board.set_stored(group, true);
+            context.out.shared_status.set_stored(group, true);
         }
         Ok(Self {
             context,
@@ -255,8 +255,8 @@ impl Engine {
     }
 
     /// The statuses and counters, for an environment that reads them where they are.
-    pub(crate) fn board(&self) -> Board {
-        self.context.out.board.clone()
+    pub(crate) fn shared_status(&self) -> SharedStatus {
+        self.context.out.shared_status.clone()
     }
 
     /// Calls a function for each group that runs and takes part in this turn.
@@ -279,7 +279,7 @@ impl Engine {
     fn stop(&mut self, failure: &Failure) {
         if self.stopped.is_none() {
             let reason = self.stopped.insert(failure.to_string()).clone();
-            self.context.out.board.set_failure(&reason);
+            self.context.out.shared_status.set_failure(&reason);
             self.context.out.event(Event::Stopped { group: 0, reason });
             for id in self.groups.ids() {
                 let Some(group) = self.groups.touch(id) else { continue };

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use super::Engine;
 use super::groups::GROUPS_PER_TURN;
-use crate::engine::board::Contacts;
 use crate::engine::buffers::KEPT_ITEMS;
 use crate::engine::commands::clock;
 use crate::engine::context::Context;
@@ -12,6 +11,7 @@ use crate::engine::environment::Environment;
 use crate::engine::failure::Failure;
 use crate::engine::group::Running;
 use crate::engine::peers::Clocks;
+use crate::engine::shared_status::Contacts;
 
 /// A snapshot whose sender has not come back is dropped after this many election timeouts.
 const ABANDONED_ELECTION_TIMEOUTS: u32 = 10;
@@ -38,7 +38,7 @@ impl Engine {
             stage(self, env);
             self.run_jobs(env);
             // Callers must find their commands in the status.
-            self.context.out.copy_board(env);
+            self.context.out.copy_shared_status(env);
             self.exchange(env);
         }
     }

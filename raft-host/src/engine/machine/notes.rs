@@ -71,7 +71,7 @@ impl Notes {
             self.replay.leave(self.group);
         }
         if has_failed {
-            self.replay.acquit(self.group);
+            self.replay.clear_suspect(self.group);
         }
     }
 }

@@ -23,7 +23,7 @@ pub(crate) struct Facts {
     /// Its folder, from the table or from the first start, and the version that it supports.
     pub(crate) supports: Option<(FolderId, Version)>,
     /// A folder of its host that has accepted an invitation.
-    pub(crate) volunteer: Option<FolderId>,
+    pub(crate) invitee: Option<FolderId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -143,14 +143,14 @@ impl Situation<'_> {
         if member.may_be_replaced && facts.has_last_step {
             return Some(Step::Decide(Decision::Keep(member.id)));
         }
-        if member.may_be_replaced && !facts.is_connected && facts.volunteer.is_some() {
+        if member.may_be_replaced && !facts.is_connected && facts.invitee.is_some() {
             return Some(Step::Decide(Decision::Replace(member.id)));
         }
         if member.votes_in(self.configuration) {
             return None;
         }
         if member.folder.is_none() {
-            return facts.volunteer.map(|folder| Step::Bind(vec![(member.id, folder)]));
+            return facts.invitee.map(|folder| Step::Bind(vec![(member.id, folder)]));
         }
         if !member.is_in(self.configuration) {
             return Some(Step::Change(ConfChangeKind::AddLearner, member.id));
@@ -160,7 +160,7 @@ impl Situation<'_> {
     }
 
     /// Whether the leader looks for a folder that would join for this member.
-    pub(crate) fn needs_volunteer(&self, member: &Member) -> bool {
+    pub(crate) fn needs_invitee(&self, member: &Member) -> bool {
         let is_unbound = member.folder.is_none() && !member.votes_in(self.configuration);
         (is_unbound || member.may_be_replaced && !(self.facts)(member).is_connected)
             && member.leaving.is_none()
@@ -190,7 +190,7 @@ mod tests {
                 has_last_step: is_up,
                 is_connected: is_up,
                 supports: None,
-                volunteer: None,
+                invitee: None,
             }
         };
         let (members, configuration, facts) = (&members, &configuration, &facts);

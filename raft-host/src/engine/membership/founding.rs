@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::engine::formats::founding::{Answer, Standing, View};
+use crate::engine::formats::founding::{Answer, MembershipState, View};
 use crate::engine::formats::records::{Founders, MemberIdentity};
 use crate::engine::ids::{Endpoint, GroupId, HostId};
 use crate::engine::state::members::Members;
@@ -19,13 +19,13 @@ const ANOTHER_FOLDER: &str = "had another folder";
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Objection {
     /// The group has started, and knows the host under another folder.
-    AnotherFolder { witness: HostId, host: HostId },
+    AnotherFolder { reporter: HostId, host: HostId },
     /// The group has started without the host.
-    NoFounder { witness: HostId, host: HostId },
+    NoFounder { reporter: HostId, host: HostId },
     /// The group counts this folder as a member, and the folder does not know of that.
-    Forgotten { witness: HostId, host: HostId },
+    Forgotten { reporter: HostId, host: HostId },
     /// Two hosts were given different founders.
-    OtherFounders { witness: HostId, founders: Vec<u64> },
+    OtherFounders { reporter: HostId, founders: Vec<u64> },
     /// A founder's folder changed while the others were starting.
     FolderChanged(HostId),
     /// The text of a host of version 1.
@@ -35,30 +35,30 @@ pub(crate) enum Objection {
 impl fmt::Display for Objection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::AnotherFolder { witness, host } => write!(
+            Self::AnotherFolder { reporter, host } => write!(
                 f,
-                "host {host} {ANOTHER_FOLDER} in this group, as host {witness} knows. If its disk \
+                "host {host} {ANOTHER_FOLDER} in this group, as host {reporter} knows. If its disk \
                  was lost, keep it running and add it again with add_member. If this is a new \
                  cluster, stop the old one's hosts, and start with an empty folder"
             ),
-            Self::NoFounder { witness, host } => write!(
+            Self::NoFounder { reporter, host } => write!(
                 f,
-                "the group has started without host {host}, as host {witness} knows. To join it, \
+                "the group has started without host {host}, as host {reporter} knows. To join it, \
                  keep the host running and add it with add_member"
             ),
-            Self::Forgotten { witness, host } => write!(
+            Self::Forgotten { reporter, host } => write!(
                 f,
-                "host {host} is a member of this group, as host {witness} knows, but its folder \
+                "host {host} is a member of this group, as host {reporter} knows, but its folder \
                  no longer has the group's data. Keep it running and add it again with add_member"
             ),
-            Self::OtherFounders { witness, founders } if founders.is_empty() => write!(
+            Self::OtherFounders { reporter, founders } if founders.is_empty() => write!(
                 f,
-                "host {witness} waits to be added, and does not found the group: give all founders \
+                "host {reporter} waits to be added, and does not found the group: give all founders \
                  the same `members`"
             ),
-            Self::OtherFounders { witness, founders } => write!(
+            Self::OtherFounders { reporter, founders } => write!(
                 f,
-                "host {witness} founds the group with hosts {founders:?}: give all founders the \
+                "host {reporter} founds the group with hosts {founders:?}: give all founders the \
                  same `members`"
             ),
             Self::FolderChanged(host) => write!(
@@ -74,16 +74,22 @@ impl fmt::Display for Objection {
 impl Objection {
     /// What follows for `host` if the group has started, and `host` has no claim to a member
     /// identity in it.
-    const fn of_started_group(standing: Standing, witness: HostId, host: HostId) -> Self {
-        match standing {
-            Standing::Member(_) => Self::Forgotten { witness, host },
-            Standing::AnotherFolder => Self::AnotherFolder { witness, host },
-            Standing::NoFounder | Standing::MayBeInvited => Self::NoFounder { witness, host },
+    const fn of_started_group(
+        membership_state: MembershipState,
+        reporter: HostId,
+        host: HostId,
+    ) -> Self {
+        match membership_state {
+            MembershipState::Member(_) => Self::Forgotten { reporter, host },
+            MembershipState::AnotherFolder => Self::AnotherFolder { reporter, host },
+            MembershipState::NoFounder | MembershipState::MayBeInvited => {
+                Self::NoFounder { reporter, host }
+            }
         }
     }
 
-    fn other_founders(witness: HostId, theirs: &Founders) -> Self {
-        Self::OtherFounders { witness, founders: theirs.hosts().map(|host| host.0).collect() }
+    fn other_founders(reporter: HostId, theirs: &Founders) -> Self {
+        Self::OtherFounders { reporter, founders: theirs.hosts().map(|host| host.0).collect() }
     }
 }
 
@@ -167,41 +173,47 @@ impl Founding {
 
     /// This host's answer to a query.
     pub(crate) fn answer(&self, asker: Endpoint, group: GroupId, is_refused: bool) -> Answer {
-        let standing = standing(asker, &Members::default(), &self.founders);
+        let membership_state = membership_state(asker, &Members::default(), &self.founders);
         let view = Some(View::Founding { founders: self.founders.clone(), is_refused });
-        Answer { refusal: refusal_for_version_one(standing, asker.host, group), view }
+        Answer { refusal: refusal_for_version_one(membership_state, asker.host, group), view }
     }
 
     pub(crate) fn on_founder_answer(&mut self, sender: Endpoint, answer: Answer) {
-        let witness = sender.host;
+        let reporter = sender.host;
         let reply = match answer.view {
             Some(View::NotOpen) => return,
             Some(View::Joining) => {
-                Reply::Objects(Objection::other_founders(witness, &Founders::default()))
+                Reply::Objects(Objection::other_founders(reporter, &Founders::default()))
             }
             Some(View::Founding { founders, .. }) => self.compare(sender, &founders),
-            Some(View::Started { standing: Standing::MayBeInvited, .. }) => Reply::Waits,
-            Some(View::Started { standing, .. }) => {
-                Reply::Objects(Objection::of_started_group(standing, witness, self.own))
+            Some(View::Started { membership_state: MembershipState::MayBeInvited, .. }) => {
+                Reply::Waits
+            }
+            Some(View::Started { membership_state, .. }) => {
+                Reply::Objects(Objection::of_started_group(membership_state, reporter, self.own))
             }
             None => self.on_version_one_answer(sender, answer.refusal),
         };
-        self.replies.insert(witness, reply);
+        self.replies.insert(reporter, reply);
     }
 
     /// The answer of a host that is no founder. Returns its objection if it knows an earlier group.
     /// That must be stored, because the host may not be there at the next start.
-    pub(crate) fn on_other_answer(&mut self, witness: HostId, answer: Answer) -> Option<Objection> {
+    pub(crate) fn on_other_answer(
+        &mut self,
+        reporter: HostId,
+        answer: Answer,
+    ) -> Option<Objection> {
         if answer.view != Some(View::NotOpen) {
-            self.replies.remove(&witness);
+            self.replies.remove(&reporter);
         }
         match answer.view {
-            Some(View::Started { standing, .. }) => {
-                Some(Objection::of_started_group(standing, witness, self.own))
+            Some(View::Started { membership_state, .. }) => {
+                Some(Objection::of_started_group(membership_state, reporter, self.own))
             }
             Some(View::Founding { founders, .. }) if founders.contains(self.own) => {
-                let objection = Objection::other_founders(witness, &founders);
-                self.replies.insert(witness, Reply::Objects(objection));
+                let objection = Objection::other_founders(reporter, &founders);
+                self.replies.insert(reporter, Reply::Objects(objection));
                 None
             }
             Some(_) => None,
@@ -243,31 +255,37 @@ impl Founding {
 }
 
 /// What a group knows of a host that asks about it. `members` may be behind, or empty.
-pub(crate) fn standing(asker: Endpoint, members: &Members, founders: &Founders) -> Standing {
+pub(crate) fn membership_state(
+    asker: Endpoint,
+    members: &Members,
+    founders: &Founders,
+) -> MembershipState {
     let of_host = || members.iter().filter(|member| member.host == asker.host);
     if let Some(member) = of_host().rfind(|member| member.folder == Some(asker.folder)) {
-        return Standing::Member(member.id);
+        return MembershipState::Member(member.id);
     }
     let as_founder = asker.host.as_founder();
     match founders.folder_of(asker.host) {
-        Some(folder) if folder != asker.folder => Standing::AnotherFolder,
-        Some(_) if !members.was_removed(as_founder) => Standing::Member(as_founder),
-        _ if of_host().any(|member| member.folder.is_some()) => Standing::AnotherFolder,
-        _ if members.staying(asker.host).is_some() => Standing::MayBeInvited,
-        _ if members.iter().next().is_none() && founders.0.is_empty() => Standing::MayBeInvited,
-        _ => Standing::NoFounder,
+        Some(folder) if folder != asker.folder => MembershipState::AnotherFolder,
+        Some(_) if !members.was_removed(as_founder) => MembershipState::Member(as_founder),
+        _ if of_host().any(|member| member.folder.is_some()) => MembershipState::AnotherFolder,
+        _ if members.staying(asker.host).is_some() => MembershipState::MayBeInvited,
+        _ if members.iter().next().is_none() && founders.0.is_empty() => {
+            MembershipState::MayBeInvited
+        }
+        _ => MembershipState::NoFounder,
     }
 }
 
 /// The answer that a founder of version 1 understands: `None` confirms it as a founder.
 pub(crate) fn refusal_for_version_one(
-    standing: Standing,
+    membership_state: MembershipState,
     host: HostId,
     group: GroupId,
 ) -> Option<String> {
-    match standing {
-        Standing::Member(member) if member == host.as_founder() => None,
-        Standing::AnotherFolder => Some(format!(
+    match membership_state {
+        MembershipState::Member(member) if member == host.as_founder() => None,
+        MembershipState::AnotherFolder => Some(format!(
             "host {host} {ANOTHER_FOLDER} in group {group}. If its disk was lost, remove it from \
              the group and add it again"
         )),

@@ -262,7 +262,7 @@ impl Directory {
 
     /// The link by which a host could join on another folder than the route's: preferably the one
     /// at this address, or else the one that connected last.
-    pub(crate) fn newcomer(&self, route: Route, address: Option<&str>) -> Option<&Link> {
+    pub(crate) fn joining_link(&self, route: Route, address: Option<&str>) -> Option<&Link> {
         let peer = self.peers.get(&route.host)?;
         let at_address = peer.addresses.iter().find(|known| Some(&*known.text) == address);
         let others = peer.links.iter().rev().filter(|link| link.connection.is_some());

@@ -68,7 +68,7 @@ fn status(link: &Link, wanted: &[u64]) -> String {
     let is_wanted = |group| wanted.is_empty() || wanted.contains(&group);
     groups.retain(|status| is_wanted(status.group));
     let is_open = |group: &u64| groups.binary_search_by_key(group, |it| it.group).is_ok();
-    let stored = link.board.stored();
+    let stored = link.shared_status.stored();
     let unopened: Vec<_> = stored.iter().filter(|it| is_wanted(**it) && !is_open(it)).collect();
     let left: Vec<_> = groups.iter().map(|it| it.group).filter(|it| !stored.contains(it)).collect();
     // A host that was removed stays unconnected. Before a group has members, any host may be one.
@@ -85,9 +85,9 @@ fn status(link: &Link, wanted: &[u64]) -> String {
     json::object(&[
         ("host", &link.host),
         ("address", &address),
-        ("stopped", &json::optional(link.board.failure().as_deref().map(json::string))),
+        ("stopped", &json::optional(link.shared_status.failure().as_deref().map(json::string))),
         ("is_space_short", &is_space_short),
-        ("is_stalled", &link.board.is_stalled()),
+        ("is_stalled", &link.shared_status.is_stalled()),
         ("certificate_days", &json::optional(certificate_days.map(f64::floor))),
         ("authority_days", &json::optional(authority_days.map(f64::floor))),
         ("warnings", &warnings),

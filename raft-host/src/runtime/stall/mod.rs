@@ -37,7 +37,7 @@ impl Stall {
         let was_stalled = self.is_stalled;
         self.observe(link.turns.load(Ordering::Relaxed));
         if self.is_stalled != was_stalled {
-            link.board.set_stalled(self.is_stalled);
+            link.shared_status.set_stalled(self.is_stalled);
             // A host that closes has no more turns, and `close` reports what hangs.
             if !link.is_closing() {
                 link.report(Event::Warning { group: 0, reason: self.news(link) });

@@ -78,7 +78,7 @@ impl Running {
     /// On the leader: whether new commands must wait for its backlog. They need not if a voter
     /// without one is going to take over.
     pub(super) fn is_overloaded(&self, context: &Context) -> bool {
-        let is_free = |voter: &Member| !self.observe(voter, context).vitals.has_backlog;
+        let is_free = |voter: &Member| !self.observe(voter, context).health_report.has_backlog;
         self.backlog.is_blocked
             || self.backlog.is_too_long && !self.successors(context).any(is_free)
     }

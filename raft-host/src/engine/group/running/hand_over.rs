@@ -8,7 +8,7 @@ use raftcore::progress::State as ProgressState;
 use raftcore::{Index, PeerStatus};
 
 use super::Running;
-use super::health::reports_vitals;
+use super::health::reports_health;
 use super::lead::progress_of;
 use crate::engine::commands::Until;
 use crate::engine::context::Context;
@@ -58,8 +58,8 @@ impl Running {
         leadership.hand_over.offer.take_if(|(.., until)| context.now() > *until);
         if let Some((offered, commit, _)) = leadership.hand_over.offer {
             let offered = self.successors(context).filter(|voter| voter.id == offered).collect();
-            let taker = self.having_applied(offered, commit, context);
-            self.hand_over_among(|member| taker.contains(&member), context);
+            let recipient = self.having_applied(offered, commit, context);
+            self.hand_over_among(|member| recipient.contains(&member), context);
         }
         self.hand_over_if_unwell(context);
     }
@@ -100,14 +100,15 @@ impl Running {
     pub(super) fn can_commit(&self, context: &Context) -> bool {
         self.is_majority(|voter| {
             let seen = self.observe(voter, context);
-            seen.health(context.election_timeout()).can_store() && !seen.vitals.has_backlog
+            seen.health(context.election_timeout()).can_store() && !seen.health_report.has_backlog
         })
     }
 
     /// The healthy voters that reach more voters than this member.
     fn better_connected_voters(&self, context: &Context) -> Vec<MemberId> {
-        let own = self.observe_self(context).vitals.live_voters;
-        let reaches_more = |voter: &&Member| self.observe(voter, context).vitals.live_voters > own;
+        let own = self.observe_self(context).health_report.live_voters;
+        let reaches_more =
+            |voter: &&Member| self.observe(voter, context).health_report.live_voters > own;
         self.successors(context).filter(reaches_more).map(|voter| voter.id).collect()
     }
 
@@ -137,8 +138,8 @@ impl Running {
     ) -> Vec<MemberId> {
         let lately = context.now().saturating_sub(context.election_timeout());
         let has_applied = |voter: &&Member| {
-            if reports_vitals(self.route_of(voter), context) {
-                return self.observe(voter, context).vitals.applied >= index;
+            if reports_health(self.route_of(voter), context) {
+                return self.observe(voter, context).health_report.applied >= index;
             }
             self.ask_for_confirmation(voter, context);
             self.has_confirmed(voter, (index, lately), context)
@@ -184,8 +185,8 @@ impl Running {
                 voter.leaving.is_none(),
                 Reverse(health),
                 self.may_transfer_to(voter.id, context),
-                reports_vitals(self.route_of(voter), context),
-                seen.vitals.applied,
+                reports_health(self.route_of(voter), context),
+                seen.health_report.applied,
                 mix(self.tag.group.0 ^ mix(voter.id.0)),
             );
             Some((rank, voter.id))

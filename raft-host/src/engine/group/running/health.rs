@@ -9,7 +9,7 @@ use super::Running;
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
 use crate::engine::formats::Version;
 use crate::engine::formats::frame::GroupFrame;
-use crate::engine::formats::vitals::Vitals;
+use crate::engine::formats::health_report::HealthReport;
 use crate::engine::health::{Lag, Observation};
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::state::members::Member;
@@ -24,7 +24,7 @@ pub(super) struct OwnHealth {
     /// `None` until the member has had a leader for a tick.
     lag: Option<Lag>,
     /// Its last report, and whether the next one goes with the next answer to a heartbeat.
-    reported: Vitals,
+    reported: HealthReport,
     is_report_due: bool,
     /// Until when its disk counts as full for this group, because a snapshot did not fit.
     lacks_room_until: Duration,
@@ -55,7 +55,7 @@ pub(super) struct Contact {
     /// The last entry that it has acknowledged.
     stored: Index,
     lag: Lag,
-    pub(super) vitals: Vitals,
+    pub(super) health_report: HealthReport,
 }
 
 impl Running {
@@ -64,8 +64,8 @@ impl Running {
         self.tick_own_lag(context);
         self.tick_contacts(context);
         self.health.is_report_due = true;
-        if self.rest.is_resting && self.vitals(context) != self.health.reported {
-            self.send_vitals(context);
+        if self.rest.is_resting && self.health_report(context) != self.health.reported {
+            self.send_health_report(context);
         }
     }
 
@@ -120,11 +120,16 @@ impl Running {
             let contact = leadership.contact_mut(member.id);
             let missed = contact.missed_heartbeats.saturating_add((!self.rest.is_resting).into());
             contact.missed_heartbeats = missed;
-            if !reports_vitals(route, context) {
+            if !reports_health(route, context) {
                 let applied = self.match_index(member.id);
-                contact.vitals = Vitals { applied, ..Vitals::default() };
+                contact.health_report = HealthReport { applied, ..HealthReport::default() };
             }
-            contact.lag.update(contact.vitals.applied, commit, clock, context.election_timeout());
+            contact.lag.update(
+                contact.health_report.applied,
+                commit,
+                clock,
+                context.election_timeout(),
+            );
             if missed > TICKS_PER_ELECTION || !context.peers.directory.is_live(route) {
                 contact.lag = Lag::default();
             }
@@ -132,12 +137,12 @@ impl Running {
         self.leadership = Some(leadership);
     }
 
-    fn vitals(&self, context: &Context) -> Vitals {
+    fn health_report(&self, context: &Context) -> HealthReport {
         let sync_time = context.disk.sync_times.current(context.now(), context.election_timeout());
         let is_live = |voter: &&Member| {
             voter.id == self.own || context.peers.directory.is_live(self.route_of(voter))
         };
-        Vitals {
+        HealthReport {
             applied: if self.work.is_restoring { Index::ZERO } else { self.applied.position.index },
             sync_time: if sync_time < context.tick() { Duration::ZERO } else { sync_time },
             is_disk_full: context.disk.is_space_short
@@ -149,24 +154,24 @@ impl Running {
     }
 
     /// Called with each answer to a heartbeat, so that a report needs no packet of its own.
-    pub(super) fn send_vitals_if_due(&mut self, context: &mut Context) {
+    pub(super) fn send_health_report_if_due(&mut self, context: &mut Context) {
         if self.health.is_report_due {
-            self.send_vitals(context);
+            self.send_health_report(context);
         }
     }
 
-    fn send_vitals(&mut self, context: &mut Context) {
-        (self.health.reported, self.health.is_report_due) = (self.vitals(context), false);
+    fn send_health_report(&mut self, context: &mut Context) {
+        (self.health.reported, self.health.is_report_due) = (self.health_report(context), false);
         self.tell_leader(self.health.reported, context);
     }
 
-    pub(super) fn send_last_vitals(&self, context: &mut Context) {
-        self.tell_leader(Vitals { has_ended: true, ..Vitals::default() }, context);
+    pub(super) fn send_last_health_report(&self, context: &mut Context) {
+        self.tell_leader(HealthReport { has_ended: true, ..HealthReport::default() }, context);
     }
 
-    fn tell_leader(&self, vitals: Vitals, context: &mut Context) {
-        if let Some(leader) = self.leader().filter(|leader| reports_vitals(*leader, context)) {
-            let frame = GroupFrame::Vitals { member: self.own, vitals };
+    fn tell_leader(&self, health_report: HealthReport, context: &mut Context) {
+        if let Some(leader) = self.leader().filter(|leader| reports_health(*leader, context)) {
+            let frame = GroupFrame::HealthReport { member: self.own, health_report };
             context.peers.send_to_group(leader, self.tag, frame);
         }
     }
@@ -174,25 +179,30 @@ impl Running {
     /// A heartbeat names no entry that the member lacks, so it does not show a lag.
     pub(super) fn tell_commit(&self, heartbeat: &Heartbeat, route: Route, context: &mut Context) {
         let index = self.node.hard_state().commit;
-        if heartbeat.commit < index && reports_vitals(route, context) {
+        if heartbeat.commit < index && reports_health(route, context) {
             context.peers.send_to_group(route, self.tag, GroupFrame::Committed { index: index.0 });
         }
     }
 
-    pub(super) fn on_vitals(&mut self, sender: Endpoint, id: MemberId, vitals: Vitals) {
+    pub(super) fn on_health_report(
+        &mut self,
+        sender: Endpoint,
+        id: MemberId,
+        health_report: HealthReport,
+    ) {
         let member = self.applied.state.members.get(id);
         let is_sender = member.is_some_and(|member| self.route_of(member).leads_to(sender));
         let Some(leadership) = self.leadership.as_mut().filter(|_| is_sender) else { return };
         let contact = leadership.contact_mut(id);
-        if vitals.applied < contact.vitals.applied {
+        if health_report.applied < contact.health_report.applied {
             // It has restarted, or restores a snapshot.
             contact.lag = Lag::default();
         }
-        contact.vitals = vitals;
-        if vitals.has_ended {
+        contact.health_report = health_report;
+        if health_report.has_ended {
             contact.missed_heartbeats = u32::MAX;
         }
-        if vitals.has_backlog {
+        if health_report.has_backlog {
             // It may never catch up, and this log would grow without end.
             self.snapshots.release(id);
         }
@@ -234,7 +244,7 @@ impl Running {
             is_host_live: true,
             is_running: true,
             lag: self.health.lag.filter(|_| self.is_following()).unwrap_or_default(),
-            vitals: self.vitals(context),
+            health_report: self.health_report(context),
         }
     }
 
@@ -250,7 +260,7 @@ impl Running {
             is_host_live: context.peers.directory.is_live(self.route_of(member)),
             is_running: contact.missed_heartbeats <= TICKS_PER_ELECTION,
             lag: contact.lag,
-            vitals: contact.vitals,
+            health_report: contact.health_report,
         }
     }
 
@@ -279,6 +289,6 @@ impl Running {
     }
 }
 
-pub(super) fn reports_vitals(route: Route, context: &Context) -> bool {
+pub(super) fn reports_health(route: Route, context: &Context) -> bool {
     context.peers.directory.link(route).is_some_and(|link| link.version >= Version::THREE)
 }

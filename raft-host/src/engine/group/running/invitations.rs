@@ -23,12 +23,11 @@ impl Running {
         for member in
             members.iter().filter(|member| member.id != self.own && member.leaving.is_none())
         {
-            let newcomer =
-                context.peers.directory.newcomer(member.route(), member.address.as_deref());
-            let Some(link) = newcomer.copied() else { continue };
+            let joining_link =
+                context.peers.directory.joining_link(member.route(), member.address.as_deref());
+            let Some(link) = joining_link.copied() else { continue };
             let (host, group) = (member.host, self.tag.group);
-            if !self.with_situation(&status, context, |situation| situation.needs_volunteer(member))
-            {
+            if !self.with_situation(&status, context, |situation| situation.needs_invitee(member)) {
                 if self.is_lost(member, context) {
                     let cure = self.cure_for_lost();
                     let reason = format!(
@@ -49,7 +48,7 @@ impl Running {
                 context.warn(group, format!("host {host} cannot join: {reason}"));
             } else if let Some(leadership) = &mut self.leadership {
                 // Version 1 knows no invitations.
-                leadership.volunteers.insert(member.id, link.folder);
+                leadership.invitees.insert(member.id, link.folder);
             }
         }
     }
@@ -64,10 +63,10 @@ impl Running {
         let member = self.applied.state.members.get(id).filter(|member| member.host == sender.host);
         let (Some(leadership), Some(_)) = (&mut self.leadership, member) else { return };
         if let Some(reason) = refusal {
-            leadership.volunteers.remove(&id);
+            leadership.invitees.remove(&id);
             context.warn(self.tag.group, format!("host {} cannot join: {reason}", sender.host));
         } else {
-            leadership.volunteers.insert(id, sender.folder);
+            leadership.invitees.insert(id, sender.folder);
             leadership.should_plan = true;
         }
     }

@@ -37,7 +37,7 @@ pub(super) struct Leadership {
     /// The first pending removal, and since when it is the first.
     removal: Option<(MemberId, Duration)>,
     /// Folders that have accepted an invitation.
-    pub(super) volunteers: BTreeMap<MemberId, FolderId>,
+    pub(super) invitees: BTreeMap<MemberId, FolderId>,
     /// Members whose own folder has deleted their data.
     pub(super) emptied: Vec<MemberId>,
     pub(super) hand_over: HandOver,
@@ -135,14 +135,14 @@ impl Running {
         Ok(())
     }
 
-    /// Updates the timer and the volunteers that the next step depends on.
+    /// Updates the timer and the invitees that the next step depends on.
     fn prepare_plan(&mut self, context: &Context) {
         let Some(leadership) = &mut self.leadership else { return };
         let (now, members) = (context.now(), &self.applied.state.members);
         let first = members.leaving().first().map(|member| member.id);
         let since = leadership.removal.filter(|(member, _)| Some(*member) == first);
         leadership.removal = since.or(first.map(|member| (member, now)));
-        leadership.volunteers.retain(|member, _| {
+        leadership.invitees.retain(|member, _| {
             members.get(*member).is_some_and(|it| it.folder.is_none() || it.may_be_replaced)
         });
     }
@@ -194,7 +194,7 @@ impl Running {
                 has_last_step: true,
                 is_connected: true,
                 supports,
-                volunteer: None,
+                invitee: None,
             };
         };
         let (route, directory) = (self.route_of(member), &context.peers.directory);
@@ -206,7 +206,7 @@ impl Running {
         let is_offered = |folder: &FolderId| {
             directory.is_connected(Route { host: member.host, folder: Some(*folder) })
         };
-        let volunteer = leadership.volunteers.get(&member.id).copied();
+        let invitee = leadership.invitees.get(&member.id).copied();
         Facts {
             health,
             has_last_step: is_connected
@@ -214,7 +214,7 @@ impl Running {
                 && progress_of(status, member.id).is_some_and(has_last_step),
             is_connected,
             supports: link.map(|link| (link.folder, link.version)),
-            volunteer: volunteer.or(route.folder.filter(|_| is_emptied)).filter(is_offered),
+            invitee: invitee.or(route.folder.filter(|_| is_emptied)).filter(is_offered),
         }
     }
 

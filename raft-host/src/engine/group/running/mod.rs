@@ -9,7 +9,7 @@
 //! | `machine` | the next task of the state machine |
 //! | `paging` | committed entries that wait for memory |
 //! | `apply` | committed entries |
-//! | `timer` | the state machine's deadline |
+//! | `deadline_timer` | the state machine's deadline |
 //! | `lead` | the leader's own work: members and the agreed time |
 //! | `hand_over` | when a leader hands over, and to whom |
 //! | `resign` | ending a term whose leader task has ended |
@@ -30,6 +30,7 @@ mod apply;
 mod backlog;
 mod confirmations;
 mod damage;
+mod deadline_timer;
 mod hand_over;
 mod health;
 mod invitations;
@@ -48,7 +49,6 @@ mod resign;
 mod rest;
 mod snapshots;
 mod start;
-mod timer;
 mod waits;
 
 use std::time::Duration;
@@ -73,6 +73,7 @@ use crate::engine::state::State;
 use crate::engine::state::members::Member;
 use backlog::Backlog;
 use confirmations::Confirmation;
+use deadline_timer::DeadlineTimer;
 use health::OwnHealth;
 use lead::Leadership;
 use log::NodeLog;
@@ -82,7 +83,6 @@ use ready::Replication;
 use report::Reported;
 use resign::Resignation;
 use rest::Rest;
-use timer::Timer;
 
 pub(crate) struct Running {
     tag: GroupTag,
@@ -107,7 +107,7 @@ pub(crate) struct Running {
     pub(super) calls: Calls,
     snapshots: Schedule,
     timers: Timers,
-    timer: Timer,
+    deadline_timer: DeadlineTimer,
     rest: Rest,
     health: OwnHealth,
     backlog: Backlog,
@@ -189,7 +189,7 @@ impl Running {
         // A state machine that is busy persists when it is back.
         let next_probe = self.rest.next_probe.filter(|_| !is_ticked);
         let persist = self.work.persist_at.filter(|_| self.machine.is_some());
-        [self.timer.alarm, persist, first_deadline, next_probe].into_iter().flatten().min()
+        [self.deadline_timer.alarm, persist, first_deadline, next_probe].into_iter().flatten().min()
     }
 
     pub(crate) fn is_leader(&self) -> bool {
@@ -360,7 +360,7 @@ impl Running {
     ) -> (Calls, Option<Machine>) {
         context.led.remove(&self.tag.group);
         self.backlog.clear(context);
-        self.send_last_vitals(context);
+        self.send_last_health_report(context);
         self.give_back_pages(context);
         self.wake_others(context);
         if is_removed {

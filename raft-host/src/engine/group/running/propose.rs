@@ -107,7 +107,7 @@ impl Running {
     /// full, commands wait for its successor.
     fn refusal(&self, context: &Context) -> Option<&'static str> {
         let is_full =
-            |voter: &Member| self.contact(voter.id).is_some_and(|it| it.vitals.is_disk_full);
+            |voter: &Member| self.contact(voter.id).is_some_and(|it| it.health_report.is_disk_full);
         if !context.disk.is_space_short && !self.voters().any(is_full)
             || self.is_majority(|voter| self.health_of(voter, context).can_store())
         {

@@ -208,7 +208,7 @@ impl Running {
                 return Ok(self.node.report_unreachable(message.to)?);
             }
             Body::Heartbeat(heartbeat) => self.tell_commit(heartbeat, route, context),
-            Body::HeartbeatResponse { .. } => self.send_vitals_if_due(context),
+            Body::HeartbeatResponse { .. } => self.send_health_report_if_due(context),
             _ => {}
         }
         context.peers.send_raft(route, self.tag, message);
@@ -217,6 +217,6 @@ impl Running {
 
     fn takes_entries(&self, member: MemberId, route: Route, context: &Context) -> bool {
         context.peers.has_room(route, MAX_UNSENT_BEFORE_ENTRIES)
-            && self.contact(member).is_none_or(|contact| !contact.vitals.has_backlog)
+            && self.contact(member).is_none_or(|contact| !contact.health_report.has_backlog)
     }
 }

@@ -57,8 +57,8 @@ impl Running {
                 self.on_confirmation(sender.endpoint, asked, index);
                 self.finish_waits(context);
             }
-            GroupFrame::Vitals { member, vitals } => {
-                self.on_vitals(sender.endpoint, member, vitals);
+            GroupFrame::HealthReport { member, health_report } => {
+                self.on_health_report(sender.endpoint, member, health_report);
             }
             GroupFrame::Committed { index } => self.health.on_leader_commit(Index(index)),
             GroupFrame::Removed { member: Some(member) } if member == self.own => {

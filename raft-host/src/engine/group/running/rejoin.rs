@@ -9,7 +9,7 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::formats::frame::{Frame, GroupFrame};
 use crate::engine::formats::records::{GroupRecords, MemberIdentity};
-use crate::engine::group::applicant::{Applicant, addressed_member};
+use crate::engine::group::pending_member::{PendingMember, addressed_member};
 use crate::engine::ids::{Endpoint, GroupTag, MemberId};
 use crate::engine::state::members::Member;
 
@@ -62,11 +62,11 @@ impl Running {
     }
 
     /// Ends the old member. The new one continues from this state, as after a durable one.
-    pub(in crate::engine::group) fn into_applicant(
+    pub(in crate::engine::group) fn into_pending_member(
         self,
         records: GroupRecords,
         context: &mut Context,
-    ) -> Applicant {
+    ) -> PendingMember {
         let (storage, mark) = (self.storage.clone(), self.mark(context));
         context.saves.end(self.tag.group);
         context.restores.end(self.tag.group);
@@ -74,6 +74,6 @@ impl Running {
         if let Some(machine) = &mut machine {
             machine.stored_mark = Some(Box::new(Ok(mark)));
         }
-        Applicant::new(storage, records, machine, calls)
+        PendingMember::new(storage, records, machine, calls)
     }
 }

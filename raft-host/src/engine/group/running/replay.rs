@@ -91,7 +91,7 @@ impl Running {
         let is_over = self.machine.is_some() && self.health.keeps_up();
         let applied = self.applied.position.index;
         if let Some(replaying) = self.work.replaying.take_if(|it| is_over && applied >= it.last) {
-            replaying.file.acquit(self.tag.group.0);
+            replaying.file.clear_suspect(self.tag.group.0);
         }
     }
 }

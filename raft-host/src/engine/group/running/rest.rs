@@ -245,7 +245,7 @@ impl Running {
         health.is_running()
             && contact.answered.is_some_and(|at| at > self.rest.since)
             && peer.is_some_and(|peer| peer.progress.match_index() == status.last_index)
-            && (contact.vitals.applied == status.last_index || !health.is_ready())
+            && (contact.health_report.applied == status.last_index || !health.is_ready())
     }
 
     /// Whether the leader must keep looking at the member, to invite, promote or remove it.

@@ -129,7 +129,7 @@ impl Running {
             calls: Calls::new(Origin(context.random())),
             snapshots: Default::default(),
             timers: Timers { muted_until, ..Timers::default() },
-            timer: Default::default(),
+            deadline_timer: Default::default(),
             rest: Default::default(),
             health: Default::default(),
             backlog: Default::default(),

@@ -14,7 +14,7 @@ const MAX_ALARM: Duration = Duration::from_secs(60);
 const STUCK_ATTEMPTS: u32 = 10;
 
 #[derive(Default)]
-pub(super) struct Timer {
+pub(super) struct DeadlineTimer {
     /// The state machine's next deadline, in microseconds since 1970.
     deadline: Option<u64>,
     /// The entry for a deadline that has not moved is not repeated before this moment.
@@ -29,16 +29,20 @@ impl Running {
     pub(super) fn set_deadline(&mut self, deadline: Option<Duration>) {
         let micros = |time: Duration| time.as_nanos().div_ceil(1000).try_into().unwrap_or(u64::MAX);
         let deadline = deadline.map(micros);
-        if deadline != self.timer.deadline {
+        if deadline != self.deadline_timer.deadline {
             let now = Duration::ZERO;
-            self.timer =
-                Timer { deadline, repeat_after: now, attempts: 0, alarm: deadline.and(Some(now)) };
+            self.deadline_timer = DeadlineTimer {
+                deadline,
+                repeat_after: now,
+                attempts: 0,
+                alarm: deadline.and(Some(now)),
+            };
         }
     }
 
     pub(super) fn on_timer_applied(&mut self, context: &mut Context) {
-        self.timer.attempts = self.timer.attempts.saturating_add(1);
-        if self.timer.attempts == STUCK_ATTEMPTS {
+        self.deadline_timer.attempts = self.deadline_timer.attempts.saturating_add(1);
+        if self.deadline_timer.attempts == STUCK_ATTEMPTS {
             let reason = "the state machine's deadline does not move, so each tick writes an \
                           entry: let on_deadline deal with all that is due";
             context.warn(self.tag.group, reason.to_owned());
@@ -47,22 +51,23 @@ impl Running {
 
     /// Proposes the entry if the deadline has come, and else sets the alarm.
     pub(super) fn check_deadline(&mut self, context: &mut Context) {
-        self.timer.alarm = None;
+        self.deadline_timer.alarm = None;
         let is_due_here = self.leading_term() > 0 && self.calls.proposals.has_version_two;
-        let Some(deadline) = self.timer.deadline.filter(|_| is_due_here) else { return };
+        let Some(deadline) = self.deadline_timer.deadline.filter(|_| is_due_here) else { return };
         let (now, time) = (context.now(), self.next_time(context));
         if time < deadline {
-            self.timer.alarm = Some(now + Duration::from_micros(deadline - time).min(MAX_ALARM));
+            self.deadline_timer.alarm =
+                Some(now + Duration::from_micros(deadline - time).min(MAX_ALARM));
             return;
         }
-        if now >= self.timer.repeat_after {
-            self.timer.repeat_after = now + context.tick();
+        if now >= self.deadline_timer.repeat_after {
+            self.deadline_timer.repeat_after = now + context.tick();
             if !self.calls.proposals.has(Kind::Timer) {
                 let timeout = now.saturating_add(context.settings.options.timeout);
                 let entry = Proposal::new(None, Kind::Timer, Vec::new(), timeout);
                 self.calls.proposals.push_front(entry);
             }
         }
-        self.timer.alarm = Some(self.timer.repeat_after);
+        self.deadline_timer.alarm = Some(self.deadline_timer.repeat_after);
     }
 }

@@ -10,7 +10,7 @@ use crate::metrics::Metrics;
 use crate::status::Status;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Board(Arc<Mutex<Contents>>);
+pub(crate) struct SharedStatus(Arc<Mutex<Contents>>);
 
 #[derive(Debug, Default)]
 struct Contents {
@@ -70,7 +70,7 @@ impl Entry {
     }
 }
 
-impl Board {
+impl SharedStatus {
     /// Returns the status that it replaces, unless a reader is copying that.
     pub(super) fn set_status(&self, status: Status, published: Duration) -> Option<Status> {
         let Status { group, applied, commands, .. } = status;

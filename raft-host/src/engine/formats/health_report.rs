@@ -7,7 +7,7 @@ use raftcore::Index;
 use crate::codec::{Put, Take};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Vitals {
+pub(crate) struct HealthReport {
     /// The last entry that its state contains.
     pub(crate) applied: Index,
     /// How long its syncs take at present; zero if that is less than a tick.
@@ -21,7 +21,7 @@ pub(crate) struct Vitals {
     pub(crate) live_voters: u32,
 }
 
-impl Vitals {
+impl HealthReport {
     pub(super) fn put(&self, out: &mut impl Put) {
         out.put_u64(self.applied.0);
         out.put_u32(self.sync_time.as_millis().try_into().unwrap_or(u32::MAX));

@@ -11,7 +11,7 @@ use crate::engine::commands::Calls;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
-use crate::engine::formats::founding::{Answer, Standing, View};
+use crate::engine::formats::founding::{Answer, MembershipState, View};
 use crate::engine::formats::frame::{Frame, GroupFrame};
 use crate::engine::formats::records::{Founders, GroupRecords, MemberIdentity};
 use crate::engine::ids::{Endpoint, GroupId, GroupTag, HostId, MemberId, Route};
@@ -39,7 +39,7 @@ pub(super) fn addressed_member(tag: GroupTag, message: &Message) -> Option<Membe
         .then(|| MemberIdentity { member: message.to.into(), identity: tag.identity })
 }
 
-pub(super) struct Applicant {
+pub(super) struct PendingMember {
     pub(super) storage: GroupStorage,
     pub(super) records: GroupRecords,
     pub(super) calls: Calls,
@@ -54,7 +54,7 @@ pub(super) struct Applicant {
     first_invited: Option<Duration>,
 }
 
-impl Applicant {
+impl PendingMember {
     pub(super) fn new(
         storage: GroupStorage,
         records: GroupRecords,
@@ -132,8 +132,11 @@ impl Applicant {
 
     /// A member says that the group has started, and counts this folder.
     pub(super) fn on_started(&self, answer: &Answer, own: HostId) -> Option<Admission> {
-        let Some(View::Started { identity, founders, standing: Standing::Member(member) }) =
-            &answer.view
+        let Some(View::Started {
+            identity,
+            founders,
+            membership_state: MembershipState::Member(member),
+        }) = &answer.view
         else {
             return None;
         };
@@ -171,7 +174,7 @@ impl Applicant {
                 if self.records.claim(MemberIdentity { member, identity: tag.identity }) {
                     self.records.write(&self.storage)?;
                     context.disk.request_sync();
-                    context.out.board.set_stored(tag.group.0, true);
+                    context.out.shared_status.set_stored(tag.group.0, true);
                 }
                 None
             }
@@ -271,7 +274,7 @@ impl Applicant {
         } else {
             context.disk.request_sync_for_promise();
         }
-        context.out.board.set_stored(self.group().0, true);
+        context.out.shared_status.set_stored(self.group().0, true);
         context.peers.local.groups.insert(self.group(), member_identity.identity);
         let mut running = self.start(member_identity, context)?;
         running.on_founded();
