@@ -15,20 +15,20 @@ use crate::runtime::Link;
 /// change something go on, and so does the function of a linearizable read.
 pub struct Pending<T = Vec<u8>> {
     shared: Arc<Shared<T>>,
-    place: Place,
+    cancel_guard: CancelGuard,
 }
 
 /// The host and the number of a call that is cancelled when this is dropped.
-struct Place(AssertUnwindSafe<Option<(Arc<Link>, u64)>>);
+struct CancelGuard(AssertUnwindSafe<Option<(Arc<Link>, u64)>>);
 
-impl Place {
+impl CancelGuard {
     /// The call has its answer.
     fn forget(&mut self) {
         *self.0 = None;
     }
 }
 
-impl Drop for Place {
+impl Drop for CancelGuard {
     fn drop(&mut self) {
         if let Some((link, call)) = &*self.0 {
             link.cancel(*call);
@@ -64,7 +64,8 @@ impl<T: Send + 'static> Pending<T> {
         let state = Mutex::new(State { answer: None, waker: None, undo: None });
         let process = raftcore_log::this_process();
         let shared = Arc::new(Shared { process, state, answered: Condvar::new() });
-        let pending = Self { shared: shared.clone(), place: Place(AssertUnwindSafe(None)) };
+        let pending =
+            Self { shared: shared.clone(), cancel_guard: CancelGuard(AssertUnwindSafe(None)) };
         let callback = move |answer| {
             let mut state = lock(&shared.state);
             state.answer = Some(answer);
@@ -89,7 +90,7 @@ impl<T: Send + 'static> Pending<T> {
     pub(crate) fn cancellable(link: &Arc<Link>, start: impl FnOnce(Callback<T>)) -> Self {
         let (mut pending, callback) = Self::new();
         let call = number_of(|| for_pending(|| start(callback)));
-        *pending.place.0 = Some((Arc::clone(link), call));
+        *pending.cancel_guard.0 = Some((Arc::clone(link), call));
         pending
     }
 
@@ -112,7 +113,7 @@ impl<T: Send + 'static> Pending<T> {
         }
         loop {
             if let Some(answer) = state.answer.take() {
-                self.place.forget();
+                self.cancel_guard.forget();
                 return answer;
             }
             state = self.shared.answered.wait(state).unwrap_or_else(PoisonError::into_inner);
@@ -132,12 +133,12 @@ impl<T> Future for Pending<T> {
     type Output = Answer<T>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Answer<T>> {
-        let Self { shared, place } = self.get_mut();
+        let Self { shared, cancel_guard } = self.get_mut();
         check_process(shared.process)?;
         let mut state = lock(&shared.state);
         match state.answer.take() {
             Some(answer) => {
-                place.forget();
+                cancel_guard.forget();
                 Poll::Ready(answer)
             }
             None => {

@@ -34,14 +34,14 @@ const DAMAGES: [(Snapshot, &str); 3] = [
 
 /// Why a text is no usable report.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Flaw {
+pub(super) enum Defect {
     NoReport,
     LaterFormat(u32),
     Cut,
     Changed,
 }
 
-impl fmt::Display for Flaw {
+impl fmt::Display for Defect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let cause = match self {
             Self::LaterFormat(format) => {
@@ -103,24 +103,24 @@ fn list(numbers: &[u64]) -> String {
 }
 
 /// Reads a text with one report or several.
-pub(super) fn read(text: &str) -> Result<Vec<Survey>, Flaw> {
+pub(super) fn read(text: &str) -> Result<Vec<Survey>, Defect> {
     let words = words(text);
     let (mut rest, mut surveys) = (&words[..], Vec::new());
     while surveys.is_empty() || !rest.is_empty() {
         let format = match rest {
-            [MAGIC, format, ..] => format.parse().map_err(|_| Flaw::Changed)?,
-            [MAGIC] => return Err(Flaw::Cut),
-            _ => return Err(Flaw::NoReport),
+            [MAGIC, format, ..] => format.parse().map_err(|_| Defect::Changed)?,
+            [MAGIC] => return Err(Defect::Cut),
+            _ => return Err(Defect::NoReport),
         };
         if format > FORMAT {
-            return Err(Flaw::LaterFormat(format));
+            return Err(Defect::LaterFormat(format));
         }
-        let end = rest.iter().position(|word| *word == END).ok_or(Flaw::Cut)?;
-        let (expected, found) = (checksum(&rest[..end]), rest.get(end + 1).ok_or(Flaw::Cut)?);
+        let end = rest.iter().position(|word| *word == END).ok_or(Defect::Cut)?;
+        let (expected, found) = (checksum(&rest[..end]), rest.get(end + 1).ok_or(Defect::Cut)?);
         if expected != *found {
-            return Err(if expected.starts_with(found) { Flaw::Cut } else { Flaw::Changed });
+            return Err(if expected.starts_with(found) { Defect::Cut } else { Defect::Changed });
         }
-        surveys.push(Fields(&rest[2..end]).survey().ok_or(Flaw::Changed)?);
+        surveys.push(Fields(&rest[2..end]).survey().ok_or(Defect::Changed)?);
         rest = &rest[end + 2..];
     }
     Ok(surveys)
@@ -231,8 +231,8 @@ mod tests {
             let text = write(&survey(seed));
             let text = text.trim();
             for place in 0..text.len() {
-                let flaw = if place < MAGIC.len() { Flaw::NoReport } else { Flaw::Cut };
-                assert_eq!(read(&text[..place]), Err(flaw), "{}", &text[..place]);
+                let defect = if place < MAGIC.len() { Defect::NoReport } else { Defect::Cut };
+                assert_eq!(read(&text[..place]), Err(defect), "{}", &text[..place]);
                 for other in ["0", "ä"].into_iter().filter(|it| **it != text[place..=place]) {
                     let changed = [&text[..place], other, &text[place + 1..]].concat();
                     assert!(read(&changed).is_err(), "{changed}");

@@ -270,7 +270,7 @@ fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
     let mut surveys: Vec<Survey> = Vec::new();
     for (number, text) in (1..).zip(reports) {
         let read = report::read(text);
-        for survey in read.map_err(|flaw| Error::misuse(format!("report {number} {flaw}")))? {
+        for survey in read.map_err(|defect| Error::misuse(format!("report {number} {defect}")))? {
             match surveys.iter().find(|known| known.folder == survey.folder) {
                 None => surveys.push(survey),
                 Some(known) if *known == survey => {}

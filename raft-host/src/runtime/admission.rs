@@ -9,8 +9,8 @@ use std::net::IpAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// A host keeps this many strangers even when descriptors are scarce: each member begins as one.
-const MIN_STRANGERS: usize = 8;
-const MAX_STRANGERS: usize = 256;
+const MIN_UNIDENTIFIED: usize = 8;
+const MAX_UNIDENTIFIED: usize = 256;
 const MAX_MEMBERS: usize = 1024;
 
 /// The hosts of this process. They share its descriptors.
@@ -30,7 +30,7 @@ pub(super) enum Stage {
 
 /// An accepted connection. Older ones have lower numbers.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Guest {
+pub(super) struct Client {
     pub(super) connection: u64,
     pub(super) ip: IpAddr,
     pub(super) stage: Stage,
@@ -70,7 +70,7 @@ const fn descriptor_limit() -> usize {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
-    strangers: usize,
+    unidentified: usize,
     members: usize,
     /// The system gives out the lowest free number, so from this one on few descriptors are left.
     first_scarce_descriptor: usize,
@@ -79,7 +79,8 @@ pub(super) struct Limits {
 impl Limits {
     fn new(descriptors: usize, hosts: usize) -> Self {
         Self {
-            strangers: (descriptors / 8 / hosts.max(1)).clamp(MIN_STRANGERS, MAX_STRANGERS),
+            unidentified: (descriptors / 8 / hosts.max(1))
+                .clamp(MIN_UNIDENTIFIED, MAX_UNIDENTIFIED),
             members: (descriptors / 2).min(MAX_MEMBERS),
             first_scarce_descriptor: descriptors - descriptors / 4,
         }
@@ -88,37 +89,37 @@ impl Limits {
     /// How many connections are accepted between two reads. A member that arrives in a flood is
     /// then heard before the connections behind it can displace it.
     pub(super) const fn accepts_per_turn(self) -> usize {
-        self.strangers / 8
+        self.unidentified / 8
     }
 
-    /// The connections to close, after the newest guest has got this descriptor.
-    pub(super) fn surplus(self, guests: Vec<Guest>, descriptor: usize) -> Vec<Guest> {
-        let (mut members, mut strangers): (Vec<_>, Vec<_>) =
-            guests.into_iter().partition(|guest| guest.stage == Stage::Member);
-        let mut allowed = self.strangers;
+    /// The connections to close, after the newest client has got this descriptor.
+    pub(super) fn surplus(self, clients: Vec<Client>, descriptor: usize) -> Vec<Client> {
+        let (mut members, mut unidentified): (Vec<_>, Vec<_>) =
+            clients.into_iter().partition(|client| client.stage == Stage::Member);
+        let mut allowed = self.unidentified;
         if descriptor >= self.first_scarce_descriptor {
             // Two are closed for each new one, so that the number of strangers falls.
-            allowed = allowed.min(strangers.len().saturating_sub(2).max(MIN_STRANGERS));
+            allowed = allowed.min(unidentified.len().saturating_sub(2).max(MIN_UNIDENTIFIED));
         }
         let mut surplus = Vec::new();
-        for (guests, allowed) in [(&mut strangers, allowed), (&mut members, self.members)] {
-            while guests.len() > allowed {
-                surplus.extend(take_victim(guests));
+        for (clients, allowed) in [(&mut unidentified, allowed), (&mut members, self.members)] {
+            while clients.len() > allowed {
+                surplus.extend(take_victim(clients));
             }
         }
         surplus
     }
 }
 
-/// Takes the oldest guest from the most frequent IP address in the most frequent stage.
-pub(super) fn take_victim(guests: &mut Vec<Guest>) -> Option<Guest> {
-    let stage = most_frequent(guests.iter().map(|guest| guest.stage))?;
-    let in_stage = || guests.iter().enumerate().filter(|(_, guest)| guest.stage == stage);
+/// Takes the oldest client from the most frequent IP address in the most frequent stage.
+pub(super) fn take_victim(clients: &mut Vec<Client>) -> Option<Client> {
+    let stage = most_frequent(clients.iter().map(|client| client.stage))?;
+    let in_stage = || clients.iter().enumerate().filter(|(_, client)| client.stage == stage);
     let mut from_ip: BTreeMap<IpAddr, usize> = BTreeMap::new();
-    in_stage().for_each(|(_, guest)| *from_ip.entry(guest.ip).or_default() += 1);
-    let rank = |guest: &Guest| (std::cmp::Reverse(from_ip[&guest.ip]), guest.connection);
-    let (place, _) = in_stage().min_by_key(|(_, guest)| rank(guest))?;
-    Some(guests.swap_remove(place))
+    in_stage().for_each(|(_, client)| *from_ip.entry(client.ip).or_default() += 1);
+    let rank = |client: &Client| (std::cmp::Reverse(from_ip[&client.ip]), client.connection);
+    let (place, _) = in_stage().min_by_key(|(_, client)| rank(client))?;
+    Some(clients.swap_remove(place))
 }
 
 /// Of equally frequent stages, the earliest.
@@ -132,16 +133,16 @@ fn most_frequent(stages: impl Iterator<Item = Stage>) -> Option<Stage> {
 mod tests {
     use super::*;
 
-    /// Guests from the oldest to the newest, each with its stage and the last byte of its IP.
-    fn closed(guests: &[(Stage, u8)], descriptor: usize) -> Vec<u64> {
-        let guest = |(connection, &(stage, ip))| Guest {
+    /// Clients from the oldest to the newest, each with its stage and the last byte of its IP.
+    fn closed(clients: &[(Stage, u8)], descriptor: usize) -> Vec<u64> {
+        let client = |(connection, &(stage, ip))| Client {
             connection,
             ip: IpAddr::from([10, 0, 0, ip]),
             stage,
         };
         let surplus =
-            Limits::new(256, 2).surplus((0..).zip(guests).map(guest).collect(), descriptor);
-        surplus.iter().map(|guest| guest.connection).collect()
+            Limits::new(256, 2).surplus((0..).zip(clients).map(client).collect(), descriptor);
+        surplus.iter().map(|client| client.connection).collect()
     }
 
     #[test]
@@ -152,17 +153,17 @@ mod tests {
             ((Stage::Talking, 1), (Stage::Talking, 2)),
             ((Stage::Unlisted, 1), (Stage::Certified, 1)),
         ] {
-            let guests = [&[(Stage::Member, flood.1), early][..], &[flood; 16]].concat();
-            assert_eq!(closed(&guests[..17], 0), []);
-            assert_eq!(closed(&guests, 0), [2], "{early:?} in a flood of {flood:?}");
+            let clients = [&[(Stage::Member, flood.1), early][..], &[flood; 16]].concat();
+            assert_eq!(closed(&clients[..17], 0), []);
+            assert_eq!(closed(&clients, 0), [2], "{early:?} in a flood of {flood:?}");
         }
     }
 
     #[test]
     fn strangers_give_descriptors_back_when_few_are_left() {
-        let guests = [(Stage::Silent, 1); 12];
-        assert_eq!(closed(&guests, 191), []);
-        assert_eq!(closed(&guests, 192), [0, 1]);
-        assert_eq!(closed(&guests[..MIN_STRANGERS], 255), []);
+        let clients = [(Stage::Silent, 1); 12];
+        assert_eq!(closed(&clients, 191), []);
+        assert_eq!(closed(&clients, 192), [0, 1]);
+        assert_eq!(closed(&clients[..MIN_UNIDENTIFIED], 255), []);
     }
 }

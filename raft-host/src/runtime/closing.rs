@@ -23,7 +23,7 @@ const HAND_OVER_GRACE: Duration = Duration::from_secs(1);
 
 /// What a thread does.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Duty {
+pub(super) enum ThreadKind {
     Pool,
     Single,
     Files,
@@ -34,7 +34,7 @@ pub(super) enum Duty {
     Backup,
 }
 
-impl Duty {
+impl ThreadKind {
     const fn thread_name(self) -> &'static str {
         match self {
             Self::Pool => "raftcore-host",
@@ -73,21 +73,21 @@ impl Duty {
 /// The threads that have not been joined.
 #[derive(Default)]
 pub(super) struct Threads {
-    running: Mutex<Vec<(Duty, JoinHandle<()>)>>,
+    running: Mutex<Vec<(ThreadKind, JoinHandle<()>)>>,
     /// Held while threads are joined, so that none is missed, and starting one need not wait.
     joining: Mutex<()>,
 }
 
 impl Threads {
-    /// Joins the threads that have ended, and returns the duties of the others.
-    pub(super) fn reap(&self) -> Vec<Duty> {
+    /// Joins the threads that have ended, and returns the kinds of the others.
+    pub(super) fn reap(&self) -> Vec<ThreadKind> {
         let (_joining, mut running) = (lock(&self.joining), lock(&self.running));
         let ended: Vec<_> = running.extract_if(.., |(_, thread)| thread.is_finished()).collect();
-        let duties = running.iter().map(|(duty, _)| *duty).collect();
+        let kinds = running.iter().map(|(kind, _)| *kind).collect();
         drop(running);
         // The panic hook has reported a panic.
         ended.into_iter().for_each(|(_, thread)| drop(thread.join()));
-        duties
+        kinds
     }
 }
 
@@ -95,11 +95,11 @@ impl Link {
     /// Starts a thread that closing waits for.
     pub(super) fn spawn(
         self: &Arc<Self>,
-        duty: Duty,
+        kind: ThreadKind,
         work: impl FnOnce(&Arc<Self>) + Send + 'static,
     ) -> io::Result<()> {
         let link = Arc::clone(self);
-        let thread = duty.builder().spawn(move || {
+        let thread = kind.builder().spawn(move || {
             enter_host_thread();
             work(&link);
         });
@@ -107,7 +107,7 @@ impl Link {
             let cure = "allow more threads and memory, or lower the stack size (`ulimit -s`)";
             io::Error::new(error.kind(), format!("{error}: {cure}"))
         })?;
-        lock(&self.threads.running).push((duty, thread));
+        lock(&self.threads.running).push((kind, thread));
         Ok(())
     }
 
@@ -122,7 +122,7 @@ impl Link {
             return Ok(());
         }
         self.threads.reap();
-        self.spawn(Duty::Backup, work)
+        self.spawn(ThreadKind::Backup, work)
     }
 
     /// A closing host delivers its last events, but a slow receiver must not keep it open.
@@ -142,13 +142,13 @@ impl Link {
         self.wake();
     }
 
-    fn blocker(&self, duty: Duty) -> &'static str {
-        if duty == Duty::Pool && self.pool.is_saving_or_restoring()
-            || duty == Duty::Single && self.single.is_saving_or_restoring()
+    fn blocker(&self, kind: ThreadKind) -> &'static str {
+        if kind == ThreadKind::Pool && self.pool.is_saving_or_restoring()
+            || kind == ThreadKind::Single && self.single.is_saving_or_restoring()
         {
             return "a state machine that saves or restores";
         }
-        duty.blocker()
+        kind.blocker()
     }
 
     fn wait_for_threads(&self) -> Result<(), Error> {
@@ -158,15 +158,15 @@ impl Link {
             let running = self.threads.reap();
             // The other threads wait for the engine, and the one for events ends last.
             let order = [
-                Duty::Pool,
-                Duty::Files,
-                Duty::Backup,
-                Duty::Watch,
-                Duty::Single,
-                Duty::Control,
-                Duty::Events,
+                ThreadKind::Pool,
+                ThreadKind::Files,
+                ThreadKind::Backup,
+                ThreadKind::Watch,
+                ThreadKind::Single,
+                ThreadKind::Control,
+                ThreadKind::Events,
             ];
-            let Some(duty) = order.into_iter().find(|duty| running.contains(duty)) else { break };
+            let Some(kind) = order.into_iter().find(|kind| running.contains(kind)) else { break };
             if seen != delivered() {
                 (seen, last_progress) = (delivered(), Instant::now());
             }
@@ -175,7 +175,7 @@ impl Link {
                 return Err(Error::stopped(format!(
                     "the host is not closed yet: {} hangs for more than {HANG_TIMEOUT:?}. The host \
                      closes when that call returns: keep what the callbacks use until then",
-                    self.blocker(duty)
+                    self.blocker(kind)
                 )));
             }
             thread::sleep(Duration::from_millis(1));

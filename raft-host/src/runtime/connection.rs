@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use bytes::BytesMut;
 
-use super::admission::{Guest, Stage};
+use super::admission::{Client, Stage};
 use super::stream::{Broken, Stream};
 use super::tls;
 
@@ -162,7 +162,7 @@ impl Connection {
     }
 
     /// `None` for a connection that this host has dialed.
-    pub(super) fn as_guest(&self, connection: u64) -> Option<Guest> {
+    pub(super) fn as_client(&self, connection: u64) -> Option<Client> {
         let Origin::Accepted { ip } = self.origin else { return None };
         let stage = match &self.stream.tls {
             _ if self.is_identified && self.is_listed => Stage::Member,
@@ -171,6 +171,6 @@ impl Connection {
             _ if self.stream.has_received => Stage::Talking,
             _ => Stage::Silent,
         };
-        Some(Guest { connection, ip, stage })
+        Some(Client { connection, ip, stage })
     }
 }

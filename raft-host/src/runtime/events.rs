@@ -9,7 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use super::Link;
-use super::closing::Duty;
+use super::closing::ThreadKind;
 use crate::calls::lock;
 use crate::event::{Event, Subject};
 use crate::options::OnEvent;
@@ -76,7 +76,7 @@ impl Events {
 }
 
 pub(super) fn start(link: &Arc<Link>, on_event: Option<OnEvent>) -> io::Result<()> {
-    link.spawn(Duty::Events, move |link| {
+    link.spawn(ThreadKind::Events, move |link| {
         loop {
             let (has_ended, events) = (link.has_ended(), &link.events);
             for event in events.take().take_while(|_| link.may_deliver_events()) {

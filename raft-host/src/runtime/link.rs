@@ -54,7 +54,7 @@ pub(crate) struct Link {
     pub(super) single: Single,
     pub(super) events: Events,
     #[cfg(unix)]
-    pub(super) troubles: Mutex<super::control::Troubles>,
+    pub(super) problems: Mutex<super::control::Problems>,
     pub(super) shared_status: SharedStatus,
     /// How many turns the engine has begun. The watch thread sees progress in it.
     pub(super) turns: AtomicU64,
@@ -107,7 +107,7 @@ impl Link {
             single: Single::default(),
             events: Events::default(),
             #[cfg(unix)]
-            troubles: Mutex::default(),
+            problems: Mutex::default(),
             shared_status,
             turns: AtomicU64::new(0),
             apply_times: Mutex::default(),
@@ -208,7 +208,7 @@ impl Link {
         #[cfg(unix)]
         if matches!(event, Event::Warning { .. } | Event::Connection { .. }) {
             let now = self.now();
-            lock(&self.troubles).note(&event, now);
+            lock(&self.problems).note(&event, now);
         }
         self.events.push(event);
     }

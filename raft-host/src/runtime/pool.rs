@@ -14,7 +14,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::Link;
-use super::closing::Duty;
+use super::closing::ThreadKind;
 use super::driver::Driver;
 use super::task::{Lane, Purpose, Task};
 use crate::calls::lock;
@@ -66,7 +66,7 @@ struct State {
     idle: usize,
     busy: usize,
     /// Whether a thread was woken or started, and has not looked for work yet.
-    is_summoned: bool,
+    is_worker_starting: bool,
     is_watch_asleep: bool,
 }
 
@@ -95,7 +95,7 @@ struct SlowLane {
 
 /// What the watch thread has seen at its last look.
 #[derive(Default)]
-pub(super) struct Look {
+pub(super) struct WatchState {
     loan: Option<Loan>,
     loans: u64,
 }
@@ -154,30 +154,30 @@ impl Pool {
         let mut state = lock(&self.state);
         state.parked = Some(Box::new(driver));
         // The driver refers to the link, so it must not stay here.
-        self.summon(&mut state, link).inspect_err(|_| state.parked = None)
+        self.wake_worker(&mut state, link).inspect_err(|_| state.parked = None)
     }
 
     /// Wakes or starts one thread if work waits. That thread does the same, so a queue of quick
     /// tasks is empty before many threads have started.
-    fn summon(&self, state: &mut State, link: &Arc<Link>) -> io::Result<()> {
-        if state.is_summoned || !state.has_free_driver() && !state.has_free_lane() {
+    fn wake_worker(&self, state: &mut State, link: &Arc<Link>) -> io::Result<()> {
+        if state.is_worker_starting || !state.has_free_driver() && !state.has_free_lane() {
             return Ok(());
         }
         if state.idle > 0 {
             self.has_work.notify_one();
         } else if state.threads < MAX_THREADS {
-            link.spawn(Duty::Pool, |link| link.pool.work(link))?;
+            link.spawn(ThreadKind::Pool, |link| link.pool.work(link))?;
             state.threads += 1;
         } else {
             return Ok(());
         }
-        state.is_summoned = true;
+        state.is_worker_starting = true;
         Ok(())
     }
 
     /// If no thread can be started, the watch thread tries again.
-    fn try_summon(&self, state: &mut State, link: &Arc<Link>) {
-        let _ = self.summon(state, link);
+    fn try_wake_worker(&self, state: &mut State, link: &Arc<Link>) {
+        let _ = self.wake_worker(state, link);
     }
 
     /// Runs tasks on other threads than the engine's.
@@ -190,7 +190,7 @@ impl Pool {
         for task in tasks.into_iter().filter_map(|task| link.single.take(task)) {
             if state.loan.is_some() { state.inline.push_back(task) } else { state.enqueue(task) }
         }
-        self.try_summon(&mut state, link);
+        self.try_wake_worker(&mut state, link);
     }
 
     /// Runs the driver's tasks on this thread. Returns the driver, unless another thread has it.
@@ -223,7 +223,7 @@ impl Pool {
         }
         state.loan = None;
         let driver = state.take_driver();
-        self.try_summon(&mut state, link);
+        self.try_wake_worker(&mut state, link);
         driver
     }
 
@@ -231,11 +231,11 @@ impl Pool {
     fn work(&self, link: &Arc<Link>) {
         let (mut state, mut has_timed_out) = (lock(&self.state), false);
         loop {
-            state.is_summoned = false;
+            state.is_worker_starting = false;
             if state.has_free_driver()
                 && let Some(driver) = state.take_driver()
             {
-                self.try_summon(&mut state, link);
+                self.try_wake_worker(&mut state, link);
                 drop(state);
                 driver.drive(link);
                 (state, has_timed_out) = (lock(&self.state), false);
@@ -243,7 +243,7 @@ impl Pool {
                 && let Some(lane) = state.ready.pop_front()
             {
                 state.busy += 1;
-                self.try_summon(&mut state, link);
+                self.try_wake_worker(&mut state, link);
                 (state, has_timed_out) = (self.run_lane(state, lane, link), false);
             } else if has_timed_out || link.has_ended() {
                 state.threads -= 1;
@@ -287,13 +287,13 @@ impl Pool {
 
     /// For the watch thread: takes the engine away from a thread that has had it on loan since the
     /// last look. Then it sleeps: for [`SLOW`] while there are loans, and else for `pause` at most.
-    pub(super) fn watch(&self, last: &mut Look, pause: Duration, link: &Arc<Link>) {
+    pub(super) fn watch(&self, last: &mut WatchState, pause: Duration, link: &Arc<Link>) {
         let mut state = lock(&self.state);
         let same_loan = |loan: &Loan| last.loan.is_some_and(|seen| seen.number == loan.number);
         if let Some(loan) = state.loan.filter(same_loan).filter(|_| state.busy + 1 < MAX_THREADS) {
             take_over(&mut state, loan, last.loan == Some(loan));
         }
-        self.try_summon(&mut state, link);
+        self.try_wake_worker(&mut state, link);
         let is_quiet = state.loans == last.loans && state.parked.is_none();
         (last.loan, last.loans, state.is_watch_asleep) = (state.loan, state.loans, is_quiet);
         if !link.has_ended() {

@@ -1,8 +1,8 @@
 //! What is checked before a host touches its folder: addresses and certificates.
 //!
-//! An input that cannot work is an error. A flaw is an input that can work by luck, such as a wrong
-//! address of a host that connects by itself. Earlier releases accepted flaws, so they are errors
-//! only for a new folder, and warnings for an existing one.
+//! An input that cannot work is an error. A defect is an input that can work by luck, such as a
+//! wrong address of a host that connects by itself. Earlier releases accepted defects, so they are
+//! errors only for a new folder, and warnings for an existing one.
 
 use std::net::SocketAddr;
 
@@ -30,15 +30,15 @@ impl Setup {
             *address = address.trim().to_owned();
         }
         let (listen, loopback_warning) = resolve_listen(&options)?;
-        let mut flaws = address_flaws(&options);
+        let mut defects = address_defects(&options);
         let load = |files| Identity::load(files, &own_names(&options));
         let identity = options.tls.as_ref().map(load).transpose()?;
-        flaws.extend(identity.as_ref().and_then(Identity::flaw));
-        if is_new_folder && !flaws.is_empty() {
-            return Err(Error::misuse(flaws.swap_remove(0)));
+        defects.extend(identity.as_ref().and_then(Identity::defect));
+        if is_new_folder && !defects.is_empty() {
+            return Err(Error::misuse(defects.swap_remove(0)));
         }
-        flaws.extend(loopback_warning);
-        Ok(Self { options, listen, identity, warnings: flaws })
+        defects.extend(loopback_warning);
+        Ok(Self { options, listen, identity, warnings: defects })
     }
 }
 
@@ -78,8 +78,8 @@ fn resolve_listen(options: &Options) -> Result<(Vec<SocketAddr>, Option<String>)
     Ok((resolved.into_iter().filter(|found| check(found).is_ok()).collect(), warning))
 }
 
-fn address_flaws(options: &Options) -> Vec<String> {
-    let mut flaws = Vec::new();
+fn address_defects(options: &Options) -> Vec<String> {
+    let mut defects = Vec::new();
     let mut seen: Vec<(u64, Address<'_>)> = Vec::new();
     for (&host, text) in &options.members {
         let parsed = if host == options.id {
@@ -91,20 +91,20 @@ fn address_flaws(options: &Options) -> Vec<String> {
             Ok(address) => {
                 if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
                     let cause = format!("host {other} has it too: give each host its own address");
-                    flaws.push(in_members(host, text, &cause));
+                    defects.push(in_members(host, text, &cause));
                 }
                 seen.push((host, address));
             }
-            Err(cause) => flaws.push(in_members(host, text, &cause)),
+            Err(cause) => defects.push(in_members(host, text, &cause)),
         }
     }
     // An empty `address` lets the groups keep the one that they have.
     if let Some(text) = options.address.as_ref().filter(|text| !text.is_empty())
         && let Err(cause) = Address::parse_reachable(text)
     {
-        flaws.push(format!("the address \"{text}\" in `address`: {cause}"));
+        defects.push(format!("the address \"{text}\" in `address`: {cause}"));
     }
-    flaws
+    defects
 }
 
 /// The addresses under which others may know this host. Its certificate must fit one of them.

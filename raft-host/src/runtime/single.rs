@@ -11,7 +11,7 @@ use std::time::Instant;
 use raftcore_log::this_process;
 
 use super::Link;
-use super::closing::Duty;
+use super::closing::ThreadKind;
 use super::pool::{LONG, REPORT_PAUSE};
 use super::task::{Lane, Purpose, Task};
 use crate::calls::{Callback, lock};
@@ -56,7 +56,7 @@ struct Progress {
 
 pub(super) fn start(link: &Arc<Link>, binding: ForBinding) -> io::Result<Queue> {
     let (sender, queued) = channel();
-    link.spawn(Duty::Single, move |link| {
+    link.spawn(ThreadKind::Single, move |link| {
         link.single.id.get_or_init(|| thread::current().id());
         let mut run = || queued.iter().for_each(|work| link.single.run(work, link));
         match binding.around {

@@ -10,8 +10,8 @@ use bytes::BytesMut;
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
 
-use super::admission::{Guest, Share, Stage, take_victim};
-use super::closing::Duty;
+use super::admission::{Client, Share, Stage, take_victim};
+use super::closing::ThreadKind;
 use super::connection::{Connection, Origin};
 use super::listener::Listener;
 use super::names::{self, Dial, Names, Resolved};
@@ -177,7 +177,7 @@ impl Sockets {
                 self.add(number, Stream::new(socket, tls), origin)
             });
             self.ended.extend(added.err().map(|reason| (number, reason)));
-            limits.surplus(self.guests(), descriptor).into_iter().for_each(|it| self.displace(it));
+            limits.surplus(self.clients(), descriptor).into_iter().for_each(|it| self.displace(it));
         }
     }
 
@@ -189,9 +189,9 @@ impl Sockets {
             // only once.
             _ => {
                 self.next_accept = Some(self.link.now() + ACCEPT_PAUSE);
-                let mut strangers = self.guests();
-                strangers.retain(|guest| guest.stage < Stage::Unlisted);
-                take_victim(&mut strangers).into_iter().for_each(|guest| self.displace(guest));
+                let mut unidentified = self.clients();
+                unidentified.retain(|client| client.stage < Stage::Unlisted);
+                take_victim(&mut unidentified).into_iter().for_each(|client| self.displace(client));
                 self.warn(&format!(
                     "a connection cannot be accepted: {error}: check the limit of open files"
                 ));
@@ -199,16 +199,16 @@ impl Sockets {
         }
     }
 
-    fn guests(&self) -> Vec<Guest> {
-        self.connections.iter().filter_map(|(&number, it)| it.as_guest(number)).collect()
+    fn clients(&self) -> Vec<Client> {
+        self.connections.iter().filter_map(|(&number, it)| it.as_client(number)).collect()
     }
 
-    fn displace(&mut self, guest: Guest) {
+    fn displace(&mut self, client: Client) {
         const CAUSE: &str = "closed to make room, because too many clients are connected: keep \
                              other programs off the host's port, or raise the limit of open files";
-        if let Some(connection) = self.connections.remove(&guest.connection) {
+        if let Some(connection) = self.connections.remove(&client.connection) {
             self.warn_of(&connection.origin, CAUSE);
-            self.ended.push((guest.connection, CAUSE.to_owned()));
+            self.ended.push((client.connection, CAUSE.to_owned()));
         }
     }
 
@@ -235,7 +235,7 @@ impl Sockets {
         }
         if asked.must_start_lookup {
             let owned = name.to_owned();
-            let started = self.link.spawn(Duty::Lookup, move |link| {
+            let started = self.link.spawn(ThreadKind::Lookup, move |link| {
                 let answer = names::lookup(&owned);
                 link.send(Input::Resolved(owned, answer));
             });

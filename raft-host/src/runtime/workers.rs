@@ -7,8 +7,8 @@ use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
 
 use super::Link;
-use super::closing::Duty;
-use super::pool::Look;
+use super::closing::ThreadKind;
+use super::pool::WatchState;
 use super::single::Queue;
 use super::stall::Stall;
 use super::task::Task;
@@ -30,7 +30,7 @@ pub(crate) fn random() -> u64 {
 /// Runs jobs that only use files, in order. The thread ends with the sender.
 pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
     let (sender, jobs) = channel::<Job>();
-    link.spawn(Duty::Files, move |link| {
+    link.spawn(ThreadKind::Files, move |link| {
         // A closing host drops the jobs that have not begun. The next start repeats them.
         for job in jobs.into_iter().filter(|_| !link.is_closing()) {
             link.send_done(job.run());
@@ -48,8 +48,8 @@ pub(super) fn start_watch(
     single: Option<Queue>,
 ) -> io::Result<()> {
     let reason = overdue_reason(election_timeout);
-    link.spawn(Duty::Watch, move |link| {
-        let (mut look, mut next_check) = (Look::default(), Duration::ZERO);
+    link.spawn(ThreadKind::Watch, move |link| {
+        let (mut watch_state, mut next_check) = (WatchState::default(), Duration::ZERO);
         let mut stall = Stall::new(election_timeout);
         while !link.has_ended() {
             let now = link.now();
@@ -57,13 +57,13 @@ pub(super) fn start_watch(
                 next_check = now + WATCH_INTERVAL;
                 link.pool.report_long_tasks(link);
                 link.single.report_long_task(link);
-                stall.look(link);
+                stall.check(link);
                 let overdue = link.calls.expire(now.saturating_sub(GRACE), &reason);
                 if !overdue.is_empty() {
                     link.pool.run_aside(overdue.into_iter().map(Task::from), link);
                 }
             }
-            link.pool.watch(&mut look, next_check - now, link);
+            link.pool.watch(&mut watch_state, next_check - now, link);
         }
         drop(single);
     })

@@ -64,9 +64,9 @@ fn verifying_replaces_the_damaged_snapshot_of_another_member() {
 }
 
 /// Damages the end of the snapshots in a folder when the backup begins.
-struct Vandal(Option<std::path::PathBuf>);
+struct SnapshotCorruptor(Option<std::path::PathBuf>);
 
-impl Write for Vandal {
+impl Write for SnapshotCorruptor {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         for file in self.0.take().into_iter().flat_map(|folder| folder.read_dir().unwrap()) {
             let path = file?.path();
@@ -88,7 +88,7 @@ impl Write for Vandal {
 fn damage_that_the_copy_of_a_backup_finds_is_reported_and_repaired() {
     let cluster = Cluster::started(&[1]);
     cluster.write(1, &"a".repeat(3_000_000));
-    let error = cluster.group(1).backup(&mut Vandal(Some(cluster.path(1)))).unwrap_err();
+    let error = cluster.group(1).backup(&mut SnapshotCorruptor(Some(cluster.path(1)))).unwrap_err();
     assert!(error.reason.contains("repeat the backup"), "{error}");
     cluster.wait_for_event(WARNING);
     let mut backup = Vec::new();

@@ -13,7 +13,7 @@ use crate::failure::check;
 use crate::machine::{is_rejected, read_state};
 use crate::operator::{BackupCall, Order};
 use crate::plan::{Feature, Plan};
-use crate::simulator::{Event, GROUPS, HOSTS, STRANGERS, Simulator};
+use crate::simulator::{Event, FOREIGN_HOSTS, GROUPS, HOSTS, Simulator};
 
 /// A command in a session.
 #[derive(Clone, Copy, Debug)]
@@ -229,7 +229,7 @@ impl Simulator {
             return;
         }
         let group = self.random.index(GROUPS);
-        let has_sessions = !STRANGERS.contains(&host);
+        let has_sessions = !FOREIGN_HOSTS.contains(&host);
         match if self.clients.only_reads { 1 } else { self.random.next() % 20 } {
             0 if has_sessions => {
                 let ask = Ask::Propose(CommandKind::OpenSession, Vec::new());

@@ -13,7 +13,7 @@ use raftcore_host::testing::parts::{FIRST_DATE, Referee, SECONDS};
 
 use crate::failure::{check, report};
 use crate::host::MAX_SKEW;
-use crate::simulator::{GROUPS, STRANGERS};
+use crate::simulator::{FOREIGN_HOSTS, GROUPS};
 
 /// How far the time of a command may be from the span between its call and its first `apply`.
 const TIME_TOLERANCE: u64 = MAX_SKEW + 20 * SECONDS;
@@ -44,7 +44,7 @@ impl Histories {
     }
 
     pub(crate) fn share(&self, host: usize, group: usize) -> &Arc<Mutex<History>> {
-        &self.0[usize::from(STRANGERS.contains(&host))][group]
+        &self.0[usize::from(FOREIGN_HOSTS.contains(&host))][group]
     }
 }
 

@@ -15,7 +15,7 @@ use crate::failure::{self, check};
 use crate::machine::{Databases, Machine, new_databases};
 use crate::operator::FolderState;
 use crate::plan::{Feature, Plan};
-use crate::simulator::{CLONE, Event, GROUPS, HOSTS, STRANGERS, Simulator, trace};
+use crate::simulator::{CLONE, Event, FOREIGN_HOSTS, GROUPS, HOSTS, Simulator, trace};
 
 /// The wall clock of a host that counts as right is ahead by less than this.
 pub(crate) const MAX_SKEW: u64 = 10 * SECONDS;
@@ -150,7 +150,7 @@ impl Simulator {
         let mut options = Options::new(state.id, members);
         options.election_timeout = Duration::from_micros(self.plan.timeout);
         if self.plan.has(Feature::ClusterNames) {
-            let name = if STRANGERS.contains(&host) { "second" } else { "first" };
+            let name = if FOREIGN_HOSTS.contains(&host) { "second" } else { "first" };
             options.cluster = Some(name.to_owned());
         }
         options.timeout = 20 * options.election_timeout;

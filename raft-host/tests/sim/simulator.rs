@@ -21,7 +21,7 @@ pub(crate) const HOSTS: usize = 5;
 /// The place of the process that runs a clone.
 pub(crate) const CLONE: usize = HOSTS;
 /// The places of the hosts of the second cluster.
-pub(crate) const STRANGERS: std::ops::Range<usize> = CLONE + 1..CLONE + 4;
+pub(crate) const FOREIGN_HOSTS: std::ops::Range<usize> = CLONE + 1..CLONE + 4;
 /// Groups are counted from zero here. Group `n` has id `n + 1`.
 pub(crate) const GROUPS: usize = 2;
 
@@ -99,7 +99,7 @@ impl Simulator {
     /// New hosts that begin at this moment.
     pub(crate) fn new(now: u64, seed: u64, plan: Plan, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
-        let mut world = World::new(random.next(), STRANGERS.end);
+        let mut world = World::new(random.next(), FOREIGN_HOSTS.end);
         world.now = now;
         let hosts = world.hosts.iter_mut().zip(0..);
         let hosts =

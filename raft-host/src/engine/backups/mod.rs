@@ -9,7 +9,7 @@ use std::io::{self, Read};
 use raftcore::Term;
 use raftcore_log::Folder;
 
-use super::formats::backup::{Flaw, Header, Reader};
+use super::formats::backup::{Defect, Header, Reader};
 use super::formats::records::{GroupRecords, HOST_GROUP};
 use super::state::{State, prefix};
 use crate::error::{Error, ErrorKind};
@@ -84,12 +84,12 @@ impl Opened<'_> {
 
 /// Reads the host's state from the start of a snapshot.
 fn read_state(snapshot: &mut dyn Read) -> io::Result<State> {
-    Ok(prefix::read(snapshot)?.ok_or(Flaw::UnknownContents)?)
+    Ok(prefix::read(snapshot)?.ok_or(Defect::UnknownContents)?)
 }
 
 fn unreadable(error: io::Error) -> Error {
-    match Flaw::of(&error) {
-        Some(flaw) => Error::misuse(flaw.to_string()),
+    match Defect::of(&error) {
+        Some(defect) => Error::misuse(defect.to_string()),
         None => Error::new(ErrorKind::NotAccepted, format!("the backup cannot be read: {error}")),
     }
 }

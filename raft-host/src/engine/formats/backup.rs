@@ -57,7 +57,7 @@ impl Header {
 
 /// Why bytes are no usable backup. Offsets count from the start of the backup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Flaw {
+pub(crate) enum Defect {
     NoBackup,
     LaterFormat(u32),
     Cut {
@@ -75,14 +75,14 @@ pub(crate) enum Flaw {
     UnknownContents,
 }
 
-impl Flaw {
-    /// The flaw that has caused an error of a [`Reader`]. `None` if its source has failed.
+impl Defect {
+    /// The defect that has caused an error of a [`Reader`]. `None` if its source has failed.
     pub(crate) fn of(error: &io::Error) -> Option<Self> {
         error.get_ref()?.downcast_ref().copied()
     }
 }
 
-impl fmt::Display for Flaw {
+impl fmt::Display for Defect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const ANOTHER: &str = "copy it again, or use another backup";
         match self {
@@ -113,11 +113,11 @@ impl fmt::Display for Flaw {
     }
 }
 
-impl error::Error for Flaw {}
+impl error::Error for Defect {}
 
-impl From<Flaw> for io::Error {
-    fn from(flaw: Flaw) -> Self {
-        Self::new(io::ErrorKind::InvalidData, flaw)
+impl From<Defect> for io::Error {
+    fn from(defect: Defect) -> Self {
+        Self::new(io::ErrorKind::InvalidData, defect)
     }
 }
 
@@ -179,16 +179,16 @@ impl<'a> Reader<'a> {
         let start = reader.take_part(MAGIC.len() + size_of::<u32>());
         let is_backup = reader.part.iter().zip(MAGIC).all(|(found, expected)| found == expected);
         if !is_backup {
-            return Err(Flaw::NoBackup.into());
+            return Err(Defect::NoBackup.into());
         }
         start?;
         match Take(&reader.part[MAGIC.len()..]).u32() {
             Some(FORMAT) => {}
-            Some(format) if format > FORMAT => return Err(Flaw::LaterFormat(format).into()),
-            _ => return Err(Flaw::NoBackup.into()),
+            Some(format) if format > FORMAT => return Err(Defect::LaterFormat(format).into()),
+            _ => return Err(Defect::NoBackup.into()),
         }
         reader.take_part(HEADER_BYTES)?;
-        let header = Header::decode(&mut Take(&reader.part)).ok_or(Flaw::UnknownContents)?;
+        let header = Header::decode(&mut Take(&reader.part)).ok_or(Defect::UnknownContents)?;
         (reader.passed, reader.left) = (HEADER_BYTES, Some(header.bytes));
         Ok((header, reader))
     }
@@ -206,13 +206,13 @@ impl<'a> Reader<'a> {
     fn take_part(&mut self, bytes: usize) -> io::Result<()> {
         let (from, with_checksum) = (self.offset, bytes + size_of::<u32>());
         if self.fill(with_checksum)? < with_checksum {
-            return Err(Flaw::Cut { bytes: self.offset }.into());
+            return Err(Defect::Cut { bytes: self.offset }.into());
         }
         let stored = Take(&self.part[bytes..]).u32();
         self.part.truncate(bytes);
         self.checksum = crc32c::crc32c_append(self.checksum, &self.part);
         if stored != Some(self.checksum) {
-            return Err(Flaw::Damaged { from, to: self.offset }.into());
+            return Err(Defect::Damaged { from, to: self.offset }.into());
         }
         Ok(())
     }
@@ -220,10 +220,10 @@ impl<'a> Reader<'a> {
     fn take_trailer(&mut self) -> io::Result<()> {
         self.take_part(TRAILER.len())?;
         if self.part != TRAILER {
-            return Err(Flaw::UnknownContents.into());
+            return Err(Defect::UnknownContents.into());
         }
         let end = self.offset;
-        if self.fill(1)? > 0 { Err(Flaw::TooLong { end }.into()) } else { Ok(()) }
+        if self.fill(1)? > 0 { Err(Defect::TooLong { end }.into()) } else { Ok(()) }
     }
 
     /// Returns what is left of the current block, or the next one. It is empty at the end.
@@ -278,11 +278,11 @@ mod tests {
         (0..bytes).map(|_| random.u8(..)).collect()
     }
 
-    fn read(mut backup: &[u8]) -> Result<(Header, Vec<u8>), Flaw> {
+    fn read(mut backup: &[u8]) -> Result<(Header, Vec<u8>), Defect> {
         let mut snapshot = Vec::new();
         let header = Reader::new(&mut backup)
             .and_then(|(header, mut reader)| reader.read_to_end(&mut snapshot).map(|_| header));
-        header.map(|header| (header, snapshot)).map_err(|error| Flaw::of(&error).unwrap())
+        header.map(|header| (header, snapshot)).map_err(|error| Defect::of(&error).unwrap())
     }
 
     #[test]
@@ -296,18 +296,20 @@ mod tests {
     fn every_cut_every_flipped_bit_and_every_addition_is_refused() {
         let whole = backup(&noise(40));
         for bytes in 0..whole.len() {
-            assert_eq!(read(&whole[..bytes]), Err(Flaw::Cut { bytes: bytes as u64 }));
+            assert_eq!(read(&whole[..bytes]), Err(Defect::Cut { bytes: bytes as u64 }));
         }
         for bit in 0..8 * whole.len() {
             let mut flipped = whole.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
             match read(&flipped) {
-                Err(Flaw::Damaged { from, to }) => assert!((from..to).contains(&(bit as u64 / 8))),
-                other => assert!(other == Err(Flaw::NoBackup) && bit / 8 < MAGIC.len(), "{bit}"),
+                Err(Defect::Damaged { from, to }) => {
+                    assert!((from..to).contains(&(bit as u64 / 8)))
+                }
+                other => assert!(other == Err(Defect::NoBackup) && bit / 8 < MAGIC.len(), "{bit}"),
             }
         }
         let end = whole.len() as u64;
-        assert_eq!(read(&[&whole[..], &[0]].concat()), Err(Flaw::TooLong { end }));
+        assert_eq!(read(&[&whole[..], &[0]].concat()), Err(Defect::TooLong { end }));
     }
 
     #[test]
@@ -315,14 +317,14 @@ mod tests {
         let mut whole = backup(&noise(2 * BLOCK_BYTES));
         let (start, block) = (MAGIC.len() + HEADER_BYTES + 12, BLOCK_BYTES + 4);
         whole[start..start + 2 * block].rotate_left(block);
-        assert!(matches!(read(&whole), Err(Flaw::Damaged { .. })));
+        assert!(matches!(read(&whole), Err(Defect::Damaged { .. })));
     }
 
     #[test]
     fn a_later_format_is_told_from_damage() {
         let mut start = [&MAGIC[..], &2u32.to_le_bytes()].concat();
         start.put_u32(crc32c::crc32c(&start));
-        assert_eq!(read(&start), Err(Flaw::LaterFormat(2)));
+        assert_eq!(read(&start), Err(Defect::LaterFormat(2)));
     }
 
     #[test]
@@ -337,7 +339,7 @@ mod tests {
         ] {
             let mut out = Vec::new();
             write(&wrong, &mut io::empty(), &mut out).unwrap();
-            assert_eq!(read(&out), Err(Flaw::UnknownContents), "{wrong:?}");
+            assert_eq!(read(&out), Err(Defect::UnknownContents), "{wrong:?}");
         }
     }
 }

@@ -4,8 +4,8 @@
 //! a thread. None of them is the engine's, so the tool also reaches a host whose disk hangs.
 
 mod contact;
+mod problems;
 mod session;
-mod troubles;
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -20,18 +20,18 @@ use raftcore_log::CloseOnFork;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::Link;
-use super::closing::Duty;
+use super::closing::ThreadKind;
 use crate::control::{Reply, SECRET_BYTES};
 use crate::error::{Error, ErrorKind};
 use contact::Published;
-pub(super) use troubles::Troubles;
+pub(super) use problems::Problems;
 
 /// Limit for the clients that are served at a time.
 const MAX_SESSIONS: usize = 16;
 /// Limit for the clients that have not sent the secret yet. A new one displaces the oldest.
-const MAX_STRANGERS: usize = 8;
+const MAX_UNIDENTIFIED: usize = 8;
 /// They are closed when nothing has happened for so long.
-const STRANGER_TIMEOUT: Timespec = Timespec { tv_sec: 30, tv_nsec: 0 };
+const UNIDENTIFIED_TIMEOUT: Timespec = Timespec { tv_sec: 30, tv_nsec: 0 };
 /// The pause after the system has refused a call, as when descriptors are short.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
@@ -52,9 +52,9 @@ impl Control {
         let (handle, stop) = UnixStream::pair()?;
         let (handle, stop) = (socket(handle), socket(stop));
         let (published, listener) = Published::new(folder)?;
-        let (strangers, sessions) = (Vec::new(), Vec::new());
-        let server = Server { published, listener, stop, strangers, sessions };
-        link.spawn(Duty::Control, |link| server.run(link))?;
+        let (unidentified, sessions) = (Vec::new(), Vec::new());
+        let server = Server { published, listener, stop, unidentified, sessions };
+        link.spawn(ThreadKind::Control, |link| server.run(link))?;
         Ok(Self(handle))
     }
 
@@ -70,7 +70,7 @@ struct Server {
     /// It becomes readable when the host closes.
     stop: Socket,
     /// The oldest first, each with the part of the secret that it has sent.
-    strangers: Vec<(Socket, Vec<u8>)>,
+    unidentified: Vec<(Socket, Vec<u8>)>,
     sessions: Vec<(JoinHandle<()>, Weak<Socket>)>,
 }
 
@@ -78,8 +78,8 @@ impl Server {
     fn run(mut self, link: &Arc<Link>) {
         while self.wait() {
             self.accept();
-            for (socket, received) in std::mem::take(&mut self.strangers) {
-                self.hear(socket, received, link);
+            for (socket, received) in std::mem::take(&mut self.unidentified) {
+                self.read_secret(socket, received, link);
             }
         }
         drop(self.published);
@@ -96,11 +96,12 @@ impl Server {
             PollFd::new(&*self.stop, PollFlags::IN),
             PollFd::new(&*self.listener, PollFlags::IN),
         ];
-        watched.extend(self.strangers.iter().map(|(it, _)| PollFd::new(&**it, PollFlags::IN)));
-        let polled = poll(&mut watched, (!self.strangers.is_empty()).then_some(&STRANGER_TIMEOUT));
+        watched.extend(self.unidentified.iter().map(|(it, _)| PollFd::new(&**it, PollFlags::IN)));
+        let polled =
+            poll(&mut watched, (!self.unidentified.is_empty()).then_some(&UNIDENTIFIED_TIMEOUT));
         let is_open = watched[0].revents().is_empty();
         match polled {
-            Ok(0) => self.strangers.clear(),
+            Ok(0) => self.unidentified.clear(),
             Ok(_) => {}
             Err(_) => thread::sleep(RETRY_PAUSE),
         }
@@ -110,10 +111,10 @@ impl Server {
     fn accept(&mut self) {
         match self.listener.accept().map(|(stream, _)| socket(stream)) {
             Ok(socket) if socket.set_nonblocking(true).is_ok() => {
-                if self.strangers.len() == MAX_STRANGERS {
-                    self.strangers.remove(0);
+                if self.unidentified.len() == MAX_UNIDENTIFIED {
+                    self.unidentified.remove(0);
                 }
-                self.strangers.push((socket, Vec::new()));
+                self.unidentified.push((socket, Vec::new()));
             }
             Err(error) if error.kind() != io::ErrorKind::WouldBlock => thread::sleep(RETRY_PAUSE),
             _ => {}
@@ -121,7 +122,7 @@ impl Server {
     }
 
     /// Reads what a stranger has sent. It stays one, is served, or is closed.
-    fn hear(&mut self, mut socket: Socket, mut received: Vec<u8>, link: &Arc<Link>) {
+    fn read_secret(&mut self, mut socket: Socket, mut received: Vec<u8>, link: &Arc<Link>) {
         let mut part = [0; SECRET_BYTES];
         match socket.read(&mut part[received.len()..]) {
             Ok(len @ 1..) => received.extend_from_slice(&part[..len]),
@@ -129,7 +130,7 @@ impl Server {
             _ => return,
         }
         if received.len() < SECRET_BYTES {
-            return self.strangers.push((socket, received));
+            return self.unidentified.push((socket, received));
         }
         let contact = &self.published.contact;
         // The time of the comparison must not tell how much was right.

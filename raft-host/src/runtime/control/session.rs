@@ -77,8 +77,8 @@ fn status(link: &Link, wanted: &[u64]) -> String {
         tables.any(|members| members.is_empty() || members.iter().any(|it| it.host == host))
     };
     let (warnings, connection_errors) = {
-        let (now, troubles) = (link.now(), lock(&link.troubles));
-        (troubles.warnings(is_wanted, now), troubles.connections(is_needed, now))
+        let (now, problems) = (link.now(), lock(&link.problems));
+        (problems.warnings(is_wanted, now), problems.connections(is_needed, now))
     };
     let groups: Vec<String> = groups.iter().map(Status::to_json).collect();
     let address = json::string(&link.address);

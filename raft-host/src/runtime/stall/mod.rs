@@ -33,7 +33,7 @@ impl Stall {
     }
 
     /// The watch thread calls this once in [`WATCH_INTERVAL`].
-    pub(super) fn look(&mut self, link: &Arc<Link>) {
+    pub(super) fn check(&mut self, link: &Arc<Link>) {
         let was_stalled = self.is_stalled;
         self.observe(link.turns.load(Ordering::Relaxed));
         if self.is_stalled != was_stalled {

@@ -65,12 +65,12 @@ impl Identity {
     }
 
     /// Why other hosts would refuse the certificate in use, if they would.
-    pub(super) fn flaw(&self) -> Option<String> {
+    pub(super) fn defect(&self) -> Option<String> {
         self.credentials.check(&self.files, &self.names).err()
     }
 
     /// Reloads files whose contents have changed. It ignores file times, because some tools
-    /// preserve them. Returns a warning if the new files are not used, or have a flaw.
+    /// preserve them. Returns a warning if the new files are not used, or have a defect.
     pub(super) fn renew(&mut self) -> Option<String> {
         let failed = |cause| {
             Some(format!("the TLS files cannot be renewed, the previous ones stay in use: {cause}"))
@@ -89,7 +89,7 @@ impl Identity {
         };
         match renewed.check(&self.files, &self.names) {
             // A certificate that works is not replaced by one that does not.
-            Err(cause) if self.flaw().is_none() => failed(cause),
+            Err(cause) if self.defect().is_none() => failed(cause),
             checked => {
                 (self.credentials, self.refused) = (renewed, None);
                 checked.err()
@@ -101,7 +101,7 @@ impl Identity {
     /// valid, and the one in use can expire.
     pub(super) fn review(&mut self) -> [Option<String>; 2] {
         self.refused = None;
-        [self.renew(), self.flaw()]
+        [self.renew(), self.defect()]
     }
 
     /// For a connection to the host at this address.

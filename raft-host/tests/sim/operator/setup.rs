@@ -6,7 +6,7 @@ use raftcore_log::SimDisk;
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::place;
-use crate::simulator::{Event, GROUPS, HOSTS, STRANGERS, Simulator, trace};
+use crate::simulator::{Event, FOREIGN_HOSTS, GROUPS, HOSTS, Simulator, trace};
 
 const HOUR: i64 = 3600 * SECONDS as i64;
 
@@ -123,19 +123,19 @@ impl Simulator {
         trace!(self, "operator: a second cluster takes the address of host {}", host + 1);
         self.switch_off(host);
         self.operator.displaced = Some(host);
-        self.world.hosts[STRANGERS.start].address = self.world.hosts[host].address;
+        self.world.hosts[FOREIGN_HOSTS.start].address = self.world.hosts[host].address;
         let others = (0..HOSTS).filter(|&other| other != host);
-        for (stranger, namesake) in STRANGERS.zip([host].into_iter().chain(others)) {
-            self.hosts[stranger].id = self.hosts[namesake].id;
+        for (foreign_host, namesake) in FOREIGN_HOSTS.zip([host].into_iter().chain(others)) {
+            self.hosts[foreign_host].id = self.hosts[namesake].id;
         }
-        for stranger in STRANGERS {
-            self.hosts[stranger].list = Some(self.list_of(STRANGERS));
-            self.world.hosts[stranger].disk = SimDisk::new(self.random.next());
-            self.hosts[stranger]
+        for foreign_host in FOREIGN_HOSTS {
+            self.hosts[foreign_host].list = Some(self.list_of(FOREIGN_HOSTS));
+            self.world.hosts[foreign_host].disk = SimDisk::new(self.random.next());
+            self.hosts[foreign_host]
                 .folder
                 .may_refuse
-                .fill(stranger == STRANGERS.start && !self.plan.has(Feature::ClusterNames));
-            self.switch_on(stranger);
+                .fill(foreign_host == FOREIGN_HOSTS.start && !self.plan.has(Feature::ClusterNames));
+            self.switch_on(foreign_host);
         }
         // The first cluster may invite the stranger while that is still a founder.
         if self.plan.has(Feature::Add) {
@@ -147,9 +147,9 @@ impl Simulator {
     /// The host comes back, and the rest of the second cluster keeps dialing its address.
     pub(super) fn return_address(&mut self, host: usize) {
         for group in 0..GROUPS {
-            let answers = self.histories.of(STRANGERS.start, group).answers;
+            let answers = self.histories.of(FOREIGN_HOSTS.start, group).answers;
             // Without names, a founder that the first cluster dials may have lost its disk there.
-            let is_refused = self.stop_reason(STRANGERS.start, group).is_some();
+            let is_refused = self.stop_reason(FOREIGN_HOSTS.start, group).is_some();
             check!(
                 answers > 20 || is_refused,
                 "second-cluster",
@@ -157,14 +157,14 @@ impl Simulator {
                 group + 1
             );
         }
-        self.switch_off(STRANGERS.start);
+        self.switch_off(FOREIGN_HOSTS.start);
         self.operator.displaced = None;
         self.switch_on(host);
         self.later(80, Self::end_second_cluster);
     }
 
     pub(super) fn end_second_cluster(&mut self) {
-        STRANGERS.for_each(|stranger| self.switch_off(stranger));
+        FOREIGN_HOSTS.for_each(|foreign_host| self.switch_off(foreign_host));
         self.operator.displaced = None;
     }
 }

@@ -13,19 +13,19 @@ const MAX_HOSTS: usize = 64;
 const MAX_CHARACTERS: usize = 1000;
 
 #[derive(Default)]
-pub(in crate::runtime) struct Troubles {
+pub(in crate::runtime) struct Problems {
     /// With their groups, the oldest first.
-    warnings: VecDeque<(u64, Trouble)>,
+    warnings: VecDeque<(u64, Problem)>,
     /// By host.
-    connections: BTreeMap<u64, Trouble>,
+    connections: BTreeMap<u64, Problem>,
 }
 
-struct Trouble {
+struct Problem {
     text: String,
     at: Duration,
 }
 
-impl Trouble {
+impl Problem {
     fn new(text: &str, at: Duration) -> Self {
         Self { text: text.chars().take(MAX_CHARACTERS).collect(), at }
     }
@@ -36,11 +36,11 @@ impl Trouble {
     }
 }
 
-impl Troubles {
+impl Problems {
     pub(in crate::runtime) fn note(&mut self, event: &Event, now: Duration) {
         match event {
             Event::Warning { group, reason } => {
-                let new = Trouble::new(reason, now);
+                let new = Problem::new(reason, now);
                 self.warnings.retain(|(other, old)| other != group || old.text != new.text);
                 if self.warnings.len() == MAX_WARNINGS {
                     self.warnings.pop_front();
@@ -48,7 +48,7 @@ impl Troubles {
                 self.warnings.push_back((*group, new));
             }
             Event::Connection { host, error: Some(error) } => {
-                self.connections.insert(*host, Trouble::new(error, now));
+                self.connections.insert(*host, Problem::new(error, now));
                 if self.connections.len() > MAX_HOSTS
                     && let Some((&oldest, _)) = self.connections.iter().min_by_key(|(_, it)| it.at)
                 {
@@ -81,21 +81,21 @@ mod tests {
 
     #[test]
     fn troubles_are_bounded_and_an_error_ends_with_a_new_connection() {
-        let (mut troubles, at) = (Troubles::default(), Duration::from_secs);
+        let (mut problems, at) = (Problems::default(), Duration::from_secs);
         for id in 1..=100 {
-            troubles.note(&Event::Warning { group: id, reason: "é".repeat(5000) }, at(id));
-            troubles.note(&Event::Connection { host: id, error: Some("a\n".into()) }, at(id));
+            problems.note(&Event::Warning { group: id, reason: "é".repeat(5000) }, at(id));
+            problems.note(&Event::Connection { host: id, error: Some("a\n".into()) }, at(id));
         }
-        assert_eq!(troubles.warnings[0].1.text.chars().count(), MAX_CHARACTERS);
+        assert_eq!(problems.warnings[0].1.text.chars().count(), MAX_CHARACTERS);
         for now in [100, 101] {
-            troubles.note(&Event::Warning { group: 0, reason: "b".into() }, at(now));
+            problems.note(&Event::Warning { group: 0, reason: "b".into() }, at(now));
         }
-        troubles.note(&Event::Connection { host: 99, error: None }, at(101));
-        let counts = (troubles.warnings.len(), troubles.connections.len());
+        problems.note(&Event::Connection { host: 99, error: None }, at(101));
+        let counts = (problems.warnings.len(), problems.connections.len());
         assert_eq!(counts, (MAX_WARNINGS, MAX_HOSTS - 1));
-        let warnings = troubles.warnings(|_| false, at(103));
+        let warnings = problems.warnings(|_| false, at(103));
         assert_eq!(warnings, r#"[{"group":0,"seconds_ago":2,"text":"b"}]"#);
-        let connections = troubles.connections(|host| host >= 99, at(103));
+        let connections = problems.connections(|host| host >= 99, at(103));
         assert_eq!(connections, r#"[{"host":100,"seconds_ago":3,"text":"a\u000a"}]"#);
     }
 }
