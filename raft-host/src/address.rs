@@ -49,13 +49,13 @@ impl<'a> Address<'a> {
         let address = Self::parse(text)?;
         if address.port == 0 {
             return Err(
-                "nobody can connect to port 0: give the port that the host listens on".into()
+                "peers cannot connect to port 0: give the port that the host listens on".into()
             );
         }
         if address.is_unspecified() {
             return Err(format!(
                 "{} means all interfaces, which is only for `listen`: give the name or IP address \
-                 under which others reach the host",
+                 at which other hosts reach this host",
                 address.host
             ));
         }
@@ -104,8 +104,8 @@ pub(crate) fn check_network(ip: IpAddr, is_network_allowed: bool) -> Result<(), 
         return Ok(());
     }
     Err(format!(
-        "{ip} is on a network, where everybody could read and change what is sent: set up TLS, or \
-         `allow_unencrypted_network` if the network itself is protected"
+        "{ip} is on a network, where unencrypted traffic could be read and changed: set up TLS, \
+         or set `allow_unencrypted_network` if the network itself is protected"
     ))
 }
 

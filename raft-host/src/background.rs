@@ -38,7 +38,7 @@ fn on_thread<T: Send + 'static>(
     match thread::Builder::new().name(name.to_owned()).spawn(run) {
         Ok(_) => pending,
         Err(error) => {
-            let error = Error::stopped(format!("the thread {name} does not start: {error}"));
+            let error = Error::stopped(format!("cannot start the thread {name}: {error}"));
             Pending::of(|callback| callback(Err(error)))
         }
     }

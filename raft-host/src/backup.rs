@@ -126,7 +126,7 @@ impl Backup {
         if let Err(error) = started
             && let Some(backup) = lock(&shared).take()
         {
-            let reason = format!("the thread for the backup does not start: {error}");
+            let reason = format!("cannot start the backup thread: {error}");
             backup.end(Err(Error::new(ErrorKind::NotAccepted, reason)));
         }
     }

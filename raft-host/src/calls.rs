@@ -55,7 +55,7 @@ pub(crate) fn is_host_thread() -> bool {
 }
 
 pub(crate) const FORKED: &str =
-    "the host was opened before this process was forked: open another one";
+    "the host was opened before this process was forked: open a new host in this process";
 
 /// Fails in a child of `process`, where a thread of the parent may have left any lock held.
 pub(crate) fn check_process(process: u32) -> Result<(), Error> {
@@ -65,8 +65,8 @@ pub(crate) fn check_process(process: u32) -> Result<(), Error> {
 /// Fails on a host thread, where a blocking call would deadlock.
 pub(crate) fn check_may_wait() -> Result<(), Error> {
     if is_host_thread() {
-        let reason = "this call would wait for the thread that it was made on: inside a state \
-                      machine or a callback use the form that returns at once";
+        let reason = "a blocking call inside a state machine or a callback would deadlock: use \
+                      the non-blocking form of the call";
         return Err(Error::misuse(reason));
     }
     Ok(())

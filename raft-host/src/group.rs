@@ -107,8 +107,10 @@ impl Group {
     ) {
         let (id, command) = (request_id.as_ref(), command.as_ref());
         if !(1..=MAX_REQUEST_ID_BYTES).contains(&id.len()) {
-            let reason =
-                format!("a request id of {} bytes; it has 1 to {MAX_REQUEST_ID_BYTES}", id.len());
+            let reason = format!(
+                "the request id has {} bytes; it must have 1 to {MAX_REQUEST_ID_BYTES}",
+                id.len()
+            );
             return callback(Err(Error::misuse(reason)));
         }
         if let Err(error) = check_len(command.len()) {
@@ -186,7 +188,7 @@ impl Group {
 
 fn check_len(len: usize) -> Result<(), Error> {
     if len > MAX_COMMAND_BYTES {
-        let reason = format!("a command of {len} bytes; {MAX_COMMAND_BYTES} is the limit");
+        let reason = format!("the command has {len} bytes; {MAX_COMMAND_BYTES} is the limit");
         return Err(Error::misuse(reason));
     }
     Ok(())

@@ -113,7 +113,7 @@ impl Group {
             let builder = thread_for_program("raftcore-lead");
             let thread = builder.spawn_scoped(scope, run).map_err(|error| {
                 report_failed_task(self, term);
-                Error::stopped(format!("the thread for the leader's task does not start: {error}"))
+                Error::stopped(format!("cannot start the thread for the leader task: {error}"))
             })?;
             let until_panic = async {
                 if outcome.await != Ok(true) {

@@ -132,8 +132,10 @@ impl Group {
             has_it && *other != host && !is_leaving(*other)
         });
         owner.map_or(Ok(()), |(other, _)| {
-            let cause =
-                format!("host {other} has it: use another address, or remove that host first");
+            let cause = format!(
+                "host {other} already has this address: use another address, or remove that \
+                     host first"
+            );
             Err(wrong_address(host, text, &cause))
         })
     }
@@ -236,7 +238,8 @@ impl Group {
         [old, new].into_iter().try_for_each(check_host_id)?;
         self.parse_address(new, address)?;
         if self.status().members.is_empty() {
-            let reason = "this host does not know the members yet: call a host that is one";
+            let reason =
+                "this host does not know the members yet: make the call on a host that is a member";
             return Err(Error::new(ErrorKind::NotAccepted, reason));
         }
         Ok(())
@@ -248,7 +251,7 @@ impl Group {
         let mut steps = vec![Step::Add(new, address.to_owned()), Step::WaitUntilVoter(new)];
         match find(old) {
             None if find(new).is_none() => {
-                let reason = format!("host {old} is no member: add host {new} with add_member");
+                let reason = format!("host {old} is not a member: add host {new} with add_member");
                 return Err(Error::rejected(reason.into_bytes()));
             }
             Some((_, known)) if old != new => {
@@ -321,7 +324,8 @@ impl Replacement {
             Err(error) if self.done == 0 => (self.callback)(Err(error)),
             // The other kinds would claim that nothing has happened.
             Err(error) => {
-                let reason = format!("the replacement has begun but not ended: {}", error.reason);
+                let reason =
+                    format!("the replacement has begun but is not complete: {}", error.reason);
                 (self.callback)(Err(Error { kind: ErrorKind::OutcomeUnknown, reason, ..error }));
             }
         }

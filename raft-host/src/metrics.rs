@@ -47,7 +47,8 @@ impl Display for Metrics {
         self.put_groups(f)?;
         self.put_members(f)?;
         self.put_host(f)?;
-        let help = "Time from proposing a batch of commands here until it is applied here.";
+        let help =
+            "Time from proposing a batch of commands on this host until this host applies it.";
         put_histogram(f, "commit_seconds", help, &self.commit_times)?;
         let help = "Time to write and sync the log.";
         put_histogram(f, "sync_seconds", help, &self.sync_times)?;
@@ -84,7 +85,7 @@ impl Metrics {
     }
 
     fn put_members(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let help = "Entries that a member is behind this host, which leads.";
+        let help = "Entries by which a member lags behind. Only the leader reports it.";
         put(f, "member_lag_entries", "gauge", help, self.of_members(|member| member.lag))?;
         let states = self.groups.iter().flat_map(|status| {
             status.members.iter().filter_map(|member| {
@@ -92,7 +93,7 @@ impl Metrics {
                 Some((format!("{{group=\"{group}\",host=\"{host}\",state=\"{state}\"}}"), 1))
             })
         });
-        let help = "1 for the state of each member, as this host sees it, which leads.";
+        let help = "1 for the current health state of each member. Only the leader reports it.";
         put(f, "member_health", "gauge", help, states)?;
         let seconds = self.of_members(|member| Some(member.last_contact?.as_secs_f64()));
         let help = "Time since this host last heard from a member.";

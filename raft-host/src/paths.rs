@@ -49,7 +49,7 @@ fn expand_home(path: &Path, is_in_use: fn(&Path) -> bool) -> Result<PathBuf, Err
     let refuse = |cause: &str| {
         let path = path.display();
         Error::misuse(format!(
-            "{path}: {cause}: give the full path, or ./{path} for that very name"
+            "{path}: {cause}: give the full path, or ./{path} if you mean that literal name"
         ))
     };
     if first != "~" {

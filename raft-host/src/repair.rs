@@ -76,7 +76,9 @@ pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error
             return Repairs::add_skipped(&storage, &skipped, &[index]).map(drop);
         }
         Some(failed) => format!("this member has stopped at command {failed}, not at {index}"),
-        None => "this member has not stopped at a command: skip it on one that has".to_owned(),
+        None => "this member has not stopped at a command: skip the command on a member that has \
+             stopped at it"
+            .to_owned(),
     };
     Err(Error::new(ErrorKind::NotAccepted, reason))
 }

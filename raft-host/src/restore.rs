@@ -157,7 +157,9 @@ fn checked_members(id: u64, given: &[(u64, String)]) -> Result<BTreeMap<u64, Str
     // Whether addresses on a network are allowed is up to the options of the hosts.
     check_members(&members, id, true).map_err(wrong)?;
     match members.keys().next() {
-        _ if !members.contains_key(&id) => Err(wrong(format!("name this host, {id}, too"))),
+        _ if !members.contains_key(&id) => {
+            Err(wrong(format!("this host, {id}, is missing: add it")))
+        }
         Some(&lowest) if lowest != id => Err(Error::misuse(format!(
             "restore the backup only on host {lowest}, which has the lowest id. Start host {id} \
              with an empty folder: it joins by itself"

@@ -87,18 +87,18 @@ impl fmt::Display for Failure {
             Self::MachinePanicked(text) => write!(f, "the state machine panicked: {text}"),
             Self::NotRestored(error) => write!(f, "the state was not restored: {error}"),
             Self::WrongResultCount { results, commands } => {
-                write!(f, "the state machine gave {results} results for {commands} commands")
+                write!(f, "the state machine returned {results} results for {commands} commands")
             }
             Self::UnknownFormat => f.write_str(
                 "the group has data in a format that this release does not know: upgrade this host",
             ),
             Self::UnknownMark => f.write_str(
-                "the state machine returned another mark: `persisted` must return the bytes that \
-                 `persist` was given",
+                "the state machine returned an unknown mark: `persisted` must return the bytes \
+                 that `persist` was given",
             ),
-            Self::ForeignState => {
-                f.write_str("the state machine has the state of another member: empty it first")
-            }
+            Self::ForeignState => f.write_str(
+                "the state machine has the state of another member: empty its database first",
+            ),
             Self::StateOfGroup(group) => write!(
                 f,
                 "the state machine's database belongs to group {group}: give each group its own \
@@ -121,12 +121,12 @@ impl fmt::Display for Failure {
                  restore the backup again",
             ),
             Self::RecoveryInterrupted => f.write_str(
-                "the recovery of a lost quorum was interrupted in this folder, or has set it \
-                 aside: run the recovery again, with the same reports or folders",
+                "the recovery of a lost quorum was interrupted in this folder, or has set the \
+                 folder aside: run the recovery again, with the same reports or folders",
             ),
             Self::Removed => f.write_str(
-                "this host was removed from the group. To join it again, add it, and restart it or \
-                 close and open the group",
+                "this host was removed from the group. To rejoin, add it again, then \
+                 restart it or close and reopen the group",
             ),
             Self::Closed => f.write_str("the group is closed"),
             Self::TooOld { group, supported } => write!(

@@ -94,7 +94,7 @@ impl Outbox {
         if recent.len() == REMEMBERED_WARNINGS {
             // A fault often concerns all groups. They would push each other out, and all repeat.
             if group.is_some() {
-                let reason = "too many warnings about groups: some are left out".to_owned();
+                let reason = "too many warnings about groups: some are suppressed".to_owned();
                 return self.warn(now, None, reason);
             }
             recent.pop_front();

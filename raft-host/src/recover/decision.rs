@@ -202,7 +202,10 @@ mod tests {
     #[test]
     fn a_refused_copy_from_before_an_earlier_recovery_leaves_and_blocks_nothing() {
         let mut surveys = [survey(1, 8, 90, true), survey(2, 9, 50, false)];
-        assert!(decide(&surveys).is_err(), "without a raised term it is of another cluster");
+        assert!(
+            decide(&surveys).is_err(),
+            "without a raised term the copy belongs to another cluster"
+        );
         surveys[1].groups.get_mut(&1).unwrap().term = raised_term(Term(1), 0);
         let decision = &decide(&surveys).unwrap()[0];
         assert_eq!((decision.outcome, decision.best), (Outcome::Recovered, 1));

@@ -128,7 +128,9 @@ fn recover_all(
 /// Tells the operator what the result of a call has no place for.
 fn warn(folder: &Path, plan: &RecoveryPlan) {
     let copy = plan.set_aside.iter().map(|name| {
-        format!("It was set aside in {name}. Delete that when all hosts are members again.")
+        format!(
+            "It was set aside in {name}. Delete that subfolder when all hosts are members again."
+        )
     });
     for line in plan.remarks.iter().cloned().chain(copy) {
         stderr::write_line(&format!("{}: {line}", folder.display()));

@@ -117,7 +117,7 @@ impl RecoveryPlan {
                 let cause = if records.is_restoring {
                     "its restore was interrupted. Restore the backup again"
                 } else {
-                    "this folder is no member of it yet"
+                    "this folder is not a member of it yet"
                 };
                 plan.remarks.push(format!("Group {group} is left out here: {cause}."));
                 plan.steps.push(RecoveryStep::left_out(group));

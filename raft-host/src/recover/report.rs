@@ -49,7 +49,7 @@ impl fmt::Display for Defect {
             }
             Self::NoReport => "is empty, or has other text than reports",
             Self::Cut => "is cut short",
-            Self::Changed => "was changed on its way",
+            Self::Changed => "does not match its checksum",
         };
         write!(f, "{cause}: copy it again, from \"{MAGIC}\" to the number after \"{END}\"")
     }

@@ -240,14 +240,14 @@ fn own_survey(
     let last = of_host(folder, LastRecovery::read)?.filter(|last| last.starts == now.starts);
     let cause = match last.map(|last| last.set_aside) {
         Some(_) if is_repaired_or_lost(&given, now) => {
-            format!("a snapshot was put back or is gone since, so {INSPECT_AGAIN}")
+            format!("a snapshot file was restored or removed since the report, so {INSPECT_AGAIN}")
         }
         Some(Some(copy)) => format!(
-            "this folder was recovered with other reports. To use these, first put its subfolder \
-             {copy} in its place"
+            "this folder was recovered with other reports. To use these, first replace the folder \
+             with its subfolder {copy}"
         ),
-        Some(None) => "this folder was recovered with other reports, and has given up nothing. \
-                       Start its host. Keep a forgotten survivor's folder, which may have newer \
+        Some(None) => "this folder was recovered with other reports, and has lost no data. Start \
+                       its host. If a survivor was left out, keep its folder, which may have newer \
                        writes"
             .to_owned(),
         None => format!("this folder has changed since. Unless it was recovered, {INSPECT_AGAIN}"),
@@ -276,8 +276,8 @@ fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
                 Some(known) if *known == survey => {}
                 Some(_) => {
                     return Err(Error::misuse(format!(
-                        "two reports of {} differ, so one is outdated or of a copy: \
-                         {INSPECT_AGAIN}",
+                        "two reports of {} differ, so one is outdated or describes a copy of the \
+                         folder: {INSPECT_AGAIN}",
                         name(&survey)
                     )));
                 }

@@ -173,8 +173,9 @@ impl Link {
             if last_progress.elapsed() > HANG_TIMEOUT {
                 // The text must not suggest a second call: in C the first one frees the handle.
                 return Err(Error::stopped(format!(
-                    "the host is not closed yet: {} hangs for more than {HANG_TIMEOUT:?}. The host \
-                     closes when that call returns: keep what the callbacks use until then",
+                    "the host is not closed yet: {} hangs for more than {HANG_TIMEOUT:?}. The \
+                     host closes when that call returns: keep the data that the callbacks use \
+                     alive until then",
                     self.blocker(kind)
                 )));
             }

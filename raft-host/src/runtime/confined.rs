@@ -53,7 +53,10 @@ impl Confined<Box<dyn StateMachine>> {
     }
 }
 
-#[deny(clippy::missing_trait_methods, reason = "a default would hide the program's method")]
+#[deny(
+    clippy::missing_trait_methods,
+    reason = "a default method would hide the program's implementation"
+)]
 impl StateMachine for Confined<Box<dyn StateMachine>> {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
         self.get_mut().apply(command, at)

@@ -54,7 +54,7 @@ impl Origin {
                 "TLS has failed ({error}): check the address, and {BOTH_OR_NEITHER}"
             )),
             (Broken::ClosedInHandshake, Self::Dialed { .. }) => notice(format!(
-                "closed by the other side in the TLS handshake: if that lasts, {BOTH_OR_NEITHER}"
+                "closed by the other side in the TLS handshake: if this persists, {BOTH_OR_NEITHER}"
             )),
             (Broken::Tls(error), _) => notice(format!("TLS has failed: {error}")),
             (Broken::Closed | Broken::ClosedInHandshake, _) => {

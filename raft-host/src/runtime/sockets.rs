@@ -240,7 +240,10 @@ impl Sockets {
                 link.send(Input::Resolved(owned, answer));
             });
             if let Err(error) = started {
-                self.on_resolved(name, Err(format!("no thread can resolve {name}: {error}")));
+                self.on_resolved(
+                    name,
+                    Err(format!("cannot start a thread to resolve {name}: {error}")),
+                );
             }
         }
     }

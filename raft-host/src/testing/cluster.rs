@@ -176,7 +176,7 @@ impl Cluster {
     /// Ends the calls that are left between two tasks. Only watches are.
     pub(super) fn refuse_watches(&mut self) {
         let error = Error::misuse(
-            "a watch lets no virtual time pass, and the test has done nothing for 30 seconds: \
+            "a watch does not advance virtual time, and the test has done nothing for 30 seconds: \
              begin the watch without waiting or in another thread, then propose or advance",
         );
         self.members.iter_mut().flatten().for_each(|member| member.fail_calls(&error));

@@ -267,7 +267,7 @@ impl<G> Simulation<G> {
         if (1..=size as u64).contains(&member) {
             return Ok(member as usize - 1);
         }
-        Err(Error::misuse(format!("there is no member {member}: the members are 1 to {size}")))
+        Err(Error::misuse(format!("there is not a member {member}: the members are 1 to {size}")))
     }
 
     fn snapshot(&self, member: u64) {
@@ -282,7 +282,9 @@ impl<G> Simulation<G> {
 
     fn start(&mut self, member: u64) -> Result<(Group, G), Error> {
         let (subject, wrap) = (self.make)(member).map_err(|reason| {
-            Error::stopped(format!("the state machine of member {member} was not made: {reason}"))
+            Error::stopped(format!(
+                "the state machine of member {member} could not be created: {reason}"
+            ))
         })?;
         let referee = Arc::clone(&self.referee);
         let machine = Observed::new(subject, member, referee, self.compare_results);

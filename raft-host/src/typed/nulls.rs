@@ -91,7 +91,9 @@ impl ser::Serializer for &mut Search {
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> IsNil {
         let is_nil = value.serialize(&mut *self)?;
         if is_nil && self.fails {
-            return Err(Error::custom("`Some` of nothing comes back as `None`: use an enum"));
+            return Err(Error::custom(
+                "`Some(None)` and `Some(())` are decoded as `None`: use an enum",
+            ));
         }
         self.count += usize::from(is_nil);
         Ok(is_nil)

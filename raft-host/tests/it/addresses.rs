@@ -69,7 +69,7 @@ fn add_member_explains_a_wrong_address_and_changes_nothing() {
     let cluster = Cluster::started(&[1]);
     let group = cluster.group(1);
     wait_for("its address", || group.status().members.iter().any(|it| !it.address.is_empty()));
-    let duplicate = (cluster.addresses[&1].as_str(), "host 1 has it");
+    let duplicate = (cluster.addresses[&1].as_str(), "host 1 already has this address");
     for (address, cause) in WRONG.into_iter().chain([duplicate]) {
         assert_explains(&group.add_member(2, address).unwrap_err(), &[address, "host 2", cause]);
     }
@@ -83,7 +83,7 @@ fn add_member_refuses_the_address_of_a_founder_in_a_new_group() {
         founders.iter().for_each(|&host| cluster.start(host));
         let last = founders.len() as u64;
         let error = cluster.group(1).add_member(3, &cluster.addresses[&last]).unwrap_err();
-        assert_explains(&error, &[&format!("host {last} has it")]);
+        assert_explains(&error, &[&format!("host {last} already has this address")]);
     }
 }
 
@@ -130,7 +130,10 @@ fn a_member_whose_removal_was_refused_keeps_its_address() {
     let group = cluster.group(1);
     wait_for("its address", || group.status().members.iter().any(|it| !it.address.is_empty()));
     assert_eq!(group.remove_member(1).unwrap_err().kind, ErrorKind::Rejected);
-    assert_explains(&group.add_member(2, &cluster.addresses[&1]).unwrap_err(), &["host 1 has it"]);
+    assert_explains(
+        &group.add_member(2, &cluster.addresses[&1]).unwrap_err(),
+        &["host 1 already has this address"],
+    );
 }
 
 #[test]

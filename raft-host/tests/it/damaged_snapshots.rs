@@ -89,7 +89,7 @@ fn damage_that_the_copy_of_a_backup_finds_is_reported_and_repaired() {
     let cluster = Cluster::started(&[1]);
     cluster.write(1, &"a".repeat(3_000_000));
     let error = cluster.group(1).backup(&mut SnapshotCorruptor(Some(cluster.path(1)))).unwrap_err();
-    assert!(error.reason.contains("repeat the backup"), "{error}");
+    assert!(error.reason.contains("retry the backup"), "{error}");
     cluster.wait_for_event(WARNING);
     let mut backup = Vec::new();
     cluster.group(1).backup(&mut backup).unwrap();

@@ -157,12 +157,12 @@ fn the_database_of_another_group_is_refused() {
 fn the_database_of_another_member_or_of_a_lost_folder_is_refused() {
     let (mut cluster, [first, second, _]) = founded(|_| {});
     let error = open(&mut cluster, 2, Durable::on(&first)).unwrap_err();
-    assert!(error.reason.contains("empty it first"), "{error}");
+    assert!(error.reason.contains("empty its database first"), "{error}");
     cluster.wipe(2);
     cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
     match open(&mut cluster, 2, Durable::on(&second)) {
-        Ok(()) => cluster.wait_until_told(2, "empty it first"),
-        Err(error) => assert!(error.reason.contains("empty it first"), "{error}"),
+        Ok(()) => cluster.wait_until_told(2, "empty its database first"),
+        Err(error) => assert!(error.reason.contains("empty its database first"), "{error}"),
     }
     open(&mut cluster, 2, Durable::on(&Database::default())).unwrap();
     assert_eq!(cluster.list(2), "a");
@@ -240,7 +240,7 @@ fn a_backup_fills_the_empty_databases_of_a_new_cluster() {
     let mut new = Cluster::new(&[1, 2]);
     new.restore(&backup[..]).unwrap();
     let error = open(&mut new, 1, Durable::on(&old_database)).unwrap_err();
-    assert!(error.reason.contains("empty it first"), "{error}");
+    assert!(error.reason.contains("empty its database first"), "{error}");
     let databases = [Database::default(), Database::default()];
     (1..).zip(&databases).for_each(|(host, it)| open(&mut new, host, Durable::on(it)).unwrap());
     new.wait_for_voters(2, &[1, 2]);

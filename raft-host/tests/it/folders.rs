@@ -101,7 +101,7 @@ fn a_host_that_is_told_to_join_founds_nothing() {
     cluster.change = |options| options.first_start = FirstStart::Join;
     cluster.start(1);
     let error = cluster.group(1).with_timeout(Duration::from_secs(2)).propose("a").unwrap_err();
-    assert!(error.reason.contains("no member yet"), "{error}");
+    assert!(error.reason.contains("not a member yet"), "{error}");
     cluster.stop(1);
     cluster.change = |options| options.first_start = FirstStart::Found;
     cluster.start(1);

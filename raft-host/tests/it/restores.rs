@@ -143,7 +143,7 @@ fn a_flawed_backup_is_refused_and_leaves_no_folder() {
     damaged[150_000] ^= 1;
     let flawed: [(Box<dyn Read>, &str); 6] = [
         (Box::new(io::empty()), "cut short after 0 bytes"),
-        (Box::new(&b"\x1f\x8b"[..]), "no backup"),
+        (Box::new(&b"\x1f\x8b"[..]), "not a raftcore backup"),
         (Box::new(&whole[..whole.len() - 1]), "cut short"),
         (Box::new(&damaged[..]), "damaged between bytes"),
         (Box::new(whole.chain(&b"\n"[..])), "more follow"),
@@ -200,7 +200,7 @@ fn wrong_members_are_refused_before_the_backup_is_read() {
     let cluster = Cluster::new(&[1]);
     for (id, members, cause) in [
         (2, &[(1, "a:1"), (2, "b:1")][..], "only on host 1"),
-        (1, &[(2, "b:1")], "name this host, 1, too"),
+        (1, &[(2, "b:1")], "this host, 1, is missing"),
         (1, &[], "at least one"),
         (0, &[(0, "a:1")], "above zero"),
         (1, &[(1, "a:1"), (1, "b:1")], "named twice"),

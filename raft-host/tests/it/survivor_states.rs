@@ -265,7 +265,7 @@ fn damage_after_the_reports_is_refused_and_the_copy_that_was_set_aside_continues
 
     let reports = one + &engines.report(2);
     assert!(
-        engines.recover(1, &reports).unwrap_err().reason.contains("put its subfolder set-aside-1")
+        engines.recover(1, &reports).unwrap_err().reason.contains("with its subfolder set-aside-1")
     );
     let (from, to) =
         (subfolder(Arc::new(engines.disks[&1].clone()), &copy).unwrap(), SimDisk::new(5));

@@ -105,7 +105,7 @@ fn reports_that_are_cut_changed_outdated_or_of_another_cluster_are_refused() {
     for (reports, cause) in [
         (&[&*two, ""][..], "report 2 is empty"),
         (&[&two[..two.len() / 2]], "report 1 is cut short"),
-        (&[&two.replace("member 2", "member 3")], "was changed"),
+        (&[&two.replace("member 2", "member 3")], "does not match its checksum"),
         (&[&two.replace("survivor 1", "survivor 3")], "has format 3"),
         (&[&other.report(2)], "different histories of group 1"),
         (&[&outdated[0], &two], "this folder has changed since"),

@@ -130,7 +130,9 @@ impl Target<'_> {
             // A restore that was interrupted leaves nothing else.
             for group in folder.groups() {
                 if !GroupRecords::read(&folder.group(group)?)?.is_restoring {
-                    return Err(Error::misuse("the folder has a log of no host: use another one"));
+                    return Err(Error::misuse(
+                        "the folder contains a log that no host wrote: use another folder",
+                    ));
                 }
             }
             return Ok(());
@@ -144,7 +146,7 @@ impl Target<'_> {
         let failure = match owner.filter(|owner| *owner != self.host) {
             Some(owner) => Some(Failure::WrongHost { owner, opener: self.host }),
             None => refusal.map(|reason| {
-                Failure::OldCopy(format!("use an empty folder. This one was refused: {reason}"))
+                Failure::OldCopy(format!("use an empty folder. This folder was refused: {reason}"))
             }),
         };
         failure.map_or(Ok(()), |failure| Err(Error::misuse(failure.to_string())))
@@ -239,7 +241,7 @@ fn undo(steps: &[Step], folder: &Folder) -> Result<(), raftcore_log::Error> {
 
 fn occupied(group: GroupId) -> Error {
     Error::misuse(format!(
-        "the folder has group {group} already, and it has run or is of another restore: restore \
-         into an empty folder, or delete the group first"
+        "the folder has group {group} already, and the group has run or comes from another \
+         restore: restore into an empty folder, or delete the group first"
     ))
 }

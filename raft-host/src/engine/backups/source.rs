@@ -77,8 +77,8 @@ impl Source {
 
 fn unreadable(cause: impl std::fmt::Display) -> Error {
     let reason = format!(
-        "the snapshot cannot be read: {cause}. A host that runs makes it again, so repeat the \
-         backup. Otherwise take it on another member"
+        "the snapshot cannot be read: {cause}. A running host replaces the snapshot, so retry the \
+         backup. Otherwise take the backup on another member"
     );
     Error::new(ErrorKind::NotAccepted, reason)
 }
@@ -99,7 +99,7 @@ impl BackupSlot {
     }
 
     pub(crate) fn take(&self) -> Result<Source, Error> {
-        lock(&self.0).take().ok_or_else(|| Error::stopped("the host has opened no snapshot"))
+        lock(&self.0).take().ok_or_else(|| Error::stopped("no snapshot was opened for this backup"))
     }
 
     /// For the simulator: writes the backup, once the operation has succeeded.

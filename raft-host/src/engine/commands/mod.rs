@@ -70,7 +70,7 @@ impl Until {
             ),
             Self::Removed(_) => (
                 ErrorKind::OutcomeUnknown,
-                "the removal is not settled yet: keep the host running, and repeat the call"
+                "the removal is not final yet: keep the host running, and repeat the call"
                     .to_owned(),
             ),
             Self::AnotherLeads => {
@@ -81,7 +81,8 @@ impl Until {
             }
             Self::OthersHave(..) => (
                 ErrorKind::NotAccepted,
-                "without this member the voters that are up and current would be no majority"
+                "stopping this member would leave no majority of voters that are running and \
+                 caught up"
                     .to_owned(),
             ),
             Self::Saved(_) => {

@@ -420,7 +420,7 @@ impl Proposals {
     /// commands whose result nobody here has seen.
     pub(crate) fn on_snapshot(&mut self, term: u64, out: &mut Outbox) {
         let overtaken = self.take_in_flight(|flight| flight.term <= term);
-        let reason = "a snapshot has overtaken the command";
+        let reason = "this member restored a snapshot that may contain the command";
         let error = Error::new(ErrorKind::OutcomeUnknown, reason);
         for flight in overtaken.into_iter().rev() {
             let (mut again, unknown): (Vec<_>, Vec<_>) =
@@ -462,8 +462,8 @@ impl Proposals {
 
     /// Called with each tick: refuses the program's commands that would not be applied in time.
     pub(crate) fn refuse_excess(&mut self, now: Duration, out: &mut Outbox) {
-        const REASON: &str = "commands come faster than the state machine applies them, and this \
-                              one would be late: repeat it after a pause";
+        const REASON: &str = "commands arrive faster than the state machine applies them, and \
+                              this command would time out: retry after a pause";
         self.window.tick(self.in_flight_commands, self.queue.is_empty());
         let mut ahead = self.in_flight_commands;
         self.queue.retain(|proposal| {

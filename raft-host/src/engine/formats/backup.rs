@@ -87,7 +87,7 @@ impl fmt::Display for Defect {
         const ANOTHER: &str = "copy it again, or use another backup";
         match self {
             Self::NoBackup => f.write_str(
-                "this is no backup of raftcore: check the file, and unpack it if it is compressed",
+                "this is not a raftcore backup: check the file, and unpack it if it is compressed",
             ),
             Self::LaterFormat(format) => write!(
                 f,

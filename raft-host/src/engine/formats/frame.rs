@@ -263,11 +263,11 @@ impl Frame {
             return Ok(None);
         };
         if len != !complement {
-            return Err("a frame with a damaged length".to_owned());
+            return Err("received a frame with a corrupt length".to_owned());
         }
         let len = len as usize;
         if len == 0 || len > max_bytes {
-            return Err(format!("a frame of {len} bytes"));
+            return Err(format!("received a frame with an invalid length of {len} bytes"));
         }
         if input.len() < HEADER + len {
             input.reserve(HEADER + len - input.len());
@@ -276,12 +276,12 @@ impl Frame {
         let mut frame = input.split_to(HEADER + len).freeze();
         frame.advance(HEADER);
         if crc32c::crc32c(&frame) != checksum {
-            return Err("a frame with a wrong checksum".to_owned());
+            return Err("received a frame with a wrong checksum".to_owned());
         }
         let kind = frame.get_u8();
         Self::decode(kind, &frame)
             .map(Some)
-            .ok_or_else(|| format!("a malformed frame, kind {kind}"))
+            .ok_or_else(|| format!("received a malformed frame of kind {kind}"))
     }
 
     fn decode(kind: u8, body: &Bytes) -> Option<Self> {

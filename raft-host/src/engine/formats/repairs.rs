@@ -67,7 +67,7 @@ impl Repairs {
         all.dedup();
         if all.len() > MAX_SKIPPED {
             return Err(Error::misuse(format!(
-                "a group skips {MAX_SKIPPED} commands at most: correct the program"
+                "a group can skip at most {MAX_SKIPPED} commands: correct the program"
             )));
         }
         Self::write_skipped(storage, &all)?;
@@ -121,6 +121,6 @@ impl Failed {
                 _ => body.to_vec(),
             })
         });
-        found.ok_or_else(|| unreadable("its entry has another form"))
+        found.ok_or_else(|| unreadable("its log entry has an unexpected format"))
     }
 }

@@ -62,7 +62,10 @@ impl Group {
         context: &mut Context,
     ) -> Result<(), Error> {
         if self.inquiries.len() >= MAX_INQUIRIES {
-            let reason = format!("{MAX_INQUIRIES} such calls wait for this group already");
+            let reason = format!(
+                "{MAX_INQUIRIES} upgrade, verify or skip calls are already pending in this group: \
+                 retry later"
+            );
             return Err(Error::new(ErrorKind::NotAccepted, reason));
         }
         let (began, nonce, reports) = (context.now(), context.random(), Vec::new());
@@ -139,8 +142,8 @@ impl Group {
             return match self.stopped().filter(|_| is_open) {
                 Some(stopped) => inquiry.skip(command, stopped, context),
                 None => not_accepted(
-                    "this member has not stopped at a command: skip it on one that has. The others \
-                     learn it from there",
+                    "this member has not stopped at a command: skip the command on a member that \
+                     has stopped at it. The skip then spreads to the other members",
                 ),
             };
         }
@@ -152,7 +155,9 @@ impl Group {
                 inquiry.upgrade(version, running, context)
             }
             Phase::Running(running) => inquiry.verify(running, context),
-            _ if inquiry.is_late(context) => not_accepted("no leader: this host is no member yet"),
+            _ if inquiry.is_late(context) => {
+                not_accepted("no leader: this host is not a member yet")
+            }
             _ => Next::Wait,
         }
     }
@@ -220,8 +225,8 @@ impl Inquiry {
             return Next::Proposed;
         }
         self.ask(running.tag(), &routes, context);
-        let reason =
-            "every member must say that it supports the version: start or remove the others";
+        let reason = "not every member has confirmed that it supports the version: start or \
+                      remove the silent members";
         self.wait_for(&routes, reason, context)
     }
 
@@ -240,7 +245,11 @@ impl Inquiry {
                 let proposal = Proposal::new(None, Kind::Verify, command, self.deadline);
                 running.calls.proposals.push(proposal);
             }
-            return self.wait_for(&[], "no leader, or the digest takes longer here", context);
+            return self.wait_for(
+                &[],
+                "no leader, or this member did not compute its digest in time",
+                context,
+            );
         };
         let routes = running.routes();
         let has_finished = |route: &Route| match self.report_of(*route) {
@@ -273,7 +282,7 @@ impl Inquiry {
             |route: &&Route| history(**route).is_some_and(|it| it.has_applied(command));
         if let Some(Route { host, .. }) = routes.iter().find(has_applied) {
             let cure = if is_stored {
-                "it is skipped here, so replace the members that are the minority"
+                "it is skipped here, so replace the members in the minority"
             } else {
                 "it is not skipped. Repair the cause on this host, and restart it"
             };
@@ -307,8 +316,8 @@ impl Inquiry {
                 .for_each(|to| context.peers.send_to_group(*to, stopped.tag, frame.clone()));
         }
         self.ask(stopped.tag, &stopped.routes(), context);
-        let reason = "a member has not said whether it has applied the command: wait until it has \
-                      started or caught up, or stop it";
+        let reason = "a member has not reported whether it has applied the command: wait until it \
+                      has started or caught up, or stop it";
         self.wait_for(&routes, reason, context)
     }
 }

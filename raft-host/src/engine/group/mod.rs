@@ -235,7 +235,10 @@ impl Group {
                 }
             }
             (Phase::Ended(ended), GroupFrame::Invite { member }) if self.closing.is_none() => {
-                let refusal = Some(format!("it must be restarted ({})", ended.reason));
+                let refusal = Some(format!(
+                    "it has stopped in this group and must be restarted ({})",
+                    ended.reason
+                ));
                 let answer = GroupFrame::InviteAnswer { member, refusal };
                 context.peers.send_to_group(sender.endpoint, tag, answer);
             }

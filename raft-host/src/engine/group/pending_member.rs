@@ -110,10 +110,10 @@ impl PendingMember {
                  Add it with add_member on a member, or give a new group a new id"
             }
             FirstStart::Join => {
-                "no leader: this host is no member yet. Add it with add_member on a member. If the \
-                 group is new, its founders need another `first_start` than join"
+                "no leader: this host is not a member yet. Add it with add_member on a member. If \
+                 the group is new, do not set `first_start` to join on its founders"
             }
-            _ => "no leader: this host is no member yet. Add it with add_member on a member",
+            _ => "no leader: this host is not a member yet. Add it with add_member on a member",
         };
         let Context { peers, out, clocks, .. } = context;
         self.calls.expire(clocks.now, peers, out, |kind| {
@@ -181,9 +181,9 @@ impl PendingMember {
             Reply::OtherCluster(named) => {
                 let (own, inviter) = (context.host(), sender.endpoint.host);
                 let reason = format!(
-                    "host {own} names host {named} in its `members`, which belongs to another \
-                     cluster than host {inviter}, which has added it, or is founding one. Correct \
-                     `members`, or the address in add_member"
+                    "host {inviter} has added host {own}, but host {named} in the `members` of \
+                     host {own} belongs to another cluster, or is founding one. Correct `members`, \
+                     or the address in add_member"
                 );
                 context.warn(tag.group, reason.clone());
                 Some(reason)

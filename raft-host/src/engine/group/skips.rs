@@ -79,8 +79,8 @@ impl Skips {
                 skipping.skipped.iter().find(|command| applying.has_applied(**command))?;
             Some(format!(
                 "host {skipper} has skipped command {command}, which host {applier} has applied, \
-                 so they do not run together. Replace the members that are the minority: empty \
-                 their folders, and add them again"
+                 so their states differ and they ignore each other. Replace the members in the \
+                 minority: empty their folders, and add them again"
             ))
         };
         let (ours, theirs) = ((here, own), (host, other));

@@ -225,7 +225,8 @@ impl Engine {
                 self.incoming.postpone(sender, tag, frame);
             }
             GroupFrame::Snapshot { bytes, message } => {
-                let storage = running().ok_or("a snapshot for an unknown group")?.storage();
+                let storage =
+                    running().ok_or("received a snapshot for an unknown group")?.storage();
                 if !self.incoming.has(tag.group) && !disk.space.claim_for_received(bytes) {
                     peers.send_on(sender.connection, &Frame::SnapshotDone { is_stored: false });
                     if !disk.space.has_room_for(bytes) {
@@ -240,7 +241,7 @@ impl Engine {
                 if let Some(replaced) =
                     self.incoming.on_announced(sender, tag, (bytes, message), storage, peers)?
                 {
-                    self.close(replaced, "another snapshot has taken its place", env);
+                    self.close(replaced, "another snapshot transfer has replaced this one", env);
                 }
             }
             GroupFrame::DialForSnapshot if running().is_some() => {

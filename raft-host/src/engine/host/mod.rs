@@ -94,17 +94,17 @@ pub(crate) fn check_host_id(id: u64) -> Result<(), Error> {
     if HostId(id).is_valid() {
         Ok(())
     } else {
-        Err(Error::misuse("a host's id is above zero and below 2^63"))
+        Err(Error::misuse("a host's id must be above zero and below 2^63"))
     }
 }
 
 fn check_options(options: &Options) -> Result<(), Error> {
     options.members.keys().chain([&options.id]).try_for_each(|id| check_host_id(*id))?;
     if options.election_timeout < Duration::from_millis(10) {
-        return Err(Error::misuse("the election timeout is below 10 ms"));
+        return Err(Error::misuse("the election timeout is below 10 ms, the minimum"));
     }
     if options.election_timeout > Duration::from_millis(u32::MAX.into()) {
-        return Err(Error::misuse("the election timeout is above 49 days"));
+        return Err(Error::misuse("the election timeout is above 49 days, the maximum"));
     }
     if options.metadata.len() > MAX_METADATA_BYTES {
         let len = options.metadata.len();
@@ -113,15 +113,16 @@ fn check_options(options: &Options) -> Result<(), Error> {
         )));
     }
     if !(1..=MAX_REQUEST_BYTES).contains(&options.max_request_bytes) {
-        return Err(Error::misuse("`max_request_bytes` is above zero and at most 1 GiB"));
+        return Err(Error::misuse("`max_request_bytes` must be above zero and at most 1 GiB"));
     }
     if options.request_window.is_zero() {
-        return Err(Error::misuse("`request_window` is above zero"));
+        return Err(Error::misuse("`request_window` must be above zero"));
     }
     if options.first_start == FirstStart::Found && !options.members.contains_key(&options.id) {
         let id = options.id;
         return Err(Error::misuse(format!(
-            "host {id} is to found its groups, but `members` does not name it"
+            "`first_start` is found, but `members` does not list this host, {id}: add it to \
+             `members`, or change `first_start`"
         )));
     }
     if options
@@ -130,7 +131,7 @@ fn check_options(options: &Options) -> Result<(), Error> {
         .is_some_and(|name| name.is_empty() || name.len() > MAX_CLUSTER_BYTES)
     {
         return Err(Error::misuse(format!(
-            "the name of a cluster has 1 to {MAX_CLUSTER_BYTES} bytes"
+            "the name of a cluster must have 1 to {MAX_CLUSTER_BYTES} bytes"
         )));
     }
     Ok(())

@@ -196,8 +196,10 @@ impl Engine {
     ) -> Result<&mut Calls, Error> {
         let calls = self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()?;
         if calls.is_full(&mut self.context.out, |calls| count(calls) >= MAX_WAITS) {
-            let reason =
-                format!("{MAX_WAITS} calls wait for this group already: let clients share them");
+            let reason = format!(
+                "{MAX_WAITS} watches or waits are already pending in this group: share them \
+                     between clients"
+            );
             return Err(Error::new(ErrorKind::NotAccepted, reason));
         }
         Ok(calls)
@@ -253,7 +255,7 @@ impl Engine {
             Until::Leads(host) => {
                 result = Err(Error::new(
                     ErrorKind::NotAccepted,
-                    format!("host {host} is no member yet: the group has not started here"),
+                    format!("host {host} is not a member yet: the group has not started here"),
                 ));
             }
             Until::LeadershipChanges(1..) => self.context.out.answer(caller, Ok(vec![0; 8])),
@@ -293,5 +295,9 @@ fn not_open(id: GroupId) -> Error {
 }
 
 fn check_group_id(id: GroupId) -> Result<(), Error> {
-    if id == HOST_GROUP { Err(Error::misuse("group 0 belongs to the host")) } else { Ok(()) }
+    if id == HOST_GROUP {
+        Err(Error::misuse("group 0 is reserved for the host: use an id above zero"))
+    } else {
+        Ok(())
+    }
 }

@@ -128,8 +128,8 @@ impl Situation<'_> {
         }
         let down: Vec<u64> = down.iter().map(|member| member.host.0).collect();
         Err(format!(
-            "without host {host} the live voters would be no majority, because hosts {down:?} are \
-             down or behind: start or remove those first"
+            "removing host {host} would leave no majority of live voters, because hosts {down:?} \
+             are down or behind: start or remove those hosts first"
         ))
     }
 

@@ -37,19 +37,20 @@ impl fmt::Display for Objection {
         match self {
             Self::AnotherFolder { reporter, host } => write!(
                 f,
-                "host {host} {ANOTHER_FOLDER} in this group, as host {reporter} knows. If its disk \
-                 was lost, keep it running and add it again with add_member. If this is a new \
+                "host {host} {ANOTHER_FOLDER} in this group, according to host {reporter}. If its \
+                 disk was lost, keep it running and add it again with add_member. If this is a new \
                  cluster, stop the old one's hosts, and start with an empty folder"
             ),
             Self::NoFounder { reporter, host } => write!(
                 f,
-                "the group has started without host {host}, as host {reporter} knows. To join it, \
-                 keep the host running and add it with add_member"
+                "the group has started without host {host}, according to host {reporter}. To join \
+                 it, keep the host running and add it with add_member"
             ),
             Self::Forgotten { reporter, host } => write!(
                 f,
-                "host {host} is a member of this group, as host {reporter} knows, but its folder \
-                 no longer has the group's data. Keep it running and add it again with add_member"
+                "host {host} is a member of this group, according to host {reporter}, but its \
+                 folder no longer has the group's data. Keep it running and add it again with \
+                 add_member"
             ),
             Self::OtherFounders { reporter, founders } if founders.is_empty() => write!(
                 f,
@@ -289,7 +290,7 @@ pub(crate) fn refusal_for_version_one(
             "host {host} {ANOTHER_FOLDER} in group {group}. If its disk was lost, remove it from \
              the group and add it again"
         )),
-        _ => Some(format!("host {host} is no founder of group {group}")),
+        _ => Some(format!("host {host} is not a founder of group {group}")),
     }
 }
 

@@ -132,15 +132,17 @@ impl fmt::Display for Refusal {
             ),
             Self::WrongId(host) => write!(
                 f,
-                "the id {host} is impossible, or two hosts have it: give each host an id of its \
-                 own, above zero and below 2^63"
+                "the id {host} is invalid, or two hosts have it: give each host an id of its own, \
+                 above zero and below 2^63"
             ),
             Self::Certificate { host, reason } => write!(
                 f,
                 "this is not host {host}: {reason}. If the host has moved, call add_member with \
                  its new address"
             ),
-            Self::TooManyHosts(host) => write!(f, "host {host} is in no group of the dialed host"),
+            Self::TooManyHosts(host) => {
+                write!(f, "host {host} is not a member of any group on the host that it dialed")
+            }
             Self::ClusterName { hosts: [(a, name_a), (b, name_b)] } => write!(
                 f,
                 "host {a} belongs to the cluster {name_a:?}, and host {b} to another cluster, \

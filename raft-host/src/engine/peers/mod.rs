@@ -164,7 +164,10 @@ impl Peers {
         let limit = self.silence_limit();
         let unwanted = self.connections.iter().filter_map(|(&id, connection)| {
             if connection.output.len() > MAX_UNSENT_BYTES {
-                return Some((id, "it does not read what it is sent".to_owned()));
+                return Some((
+                    id,
+                    "the peer is not reading, and the send buffer is full".to_owned(),
+                ));
             }
             (now > connection.last_heard + limit || self.is_spare(id, connection, now))
                 .then(|| (id, format!("no response within {limit:?}")))

@@ -110,7 +110,9 @@ impl Peers {
                 }
                 (Frame::Ping { .. } | Frame::Unknown, _) => {}
                 (frame, Some(remote)) => return Ok(Some(Received::Frame(sender(remote), frame))),
-                (_, None) => return Err("a frame before the welcome".to_owned()),
+                (_, None) => {
+                    return Err("received a frame before the handshake was complete".to_owned());
+                }
             }
         }
     }
@@ -126,7 +128,7 @@ impl Peers {
         let checked = self.check_hello(id, hello, env);
         let Some(connection) = self.connections.get_mut(&id) else { return Ok(()) };
         if !matches!(connection.phase, Phase::AwaitsHello) {
-            return Err("a second hello".to_owned());
+            return Err("received a second hello frame".to_owned());
         }
         if let Err(refusal) = checked {
             let (kind, reason) = (refusal.kind(), refusal.to_string());

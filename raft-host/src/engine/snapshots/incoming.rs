@@ -140,7 +140,7 @@ impl Incoming {
     ) -> Result<Option<ConnectionId>, String> {
         let message = wire::decode(message).map_err(|refusal| refusal.to_string())?;
         let Body::Snapshot(snapshot) = &message.body else {
-            return Err("no snapshot in the message that announces it".to_owned());
+            return Err("received a snapshot announcement without a snapshot message".to_owned());
         };
         let (position, conf_state) = (snapshot.position, snapshot.conf_state.clone());
         let arrival = Arrival { sender, tag, message };
@@ -194,7 +194,7 @@ impl Incoming {
         let end = offset.saturating_add(bytes.len() as u64);
         let is_next = offset == stream.received && !bytes.is_empty() && end <= stream.bytes;
         let writer = stream.writer.take_if(|_| is_next);
-        let writer = writer.ok_or("a chunk of a snapshot that nobody asked for")?;
+        let writer = writer.ok_or("received a snapshot chunk that was not requested")?;
         stream.received = end;
         out.run(Work::WriteChunk {
             group: stream.arrival.tag.group,

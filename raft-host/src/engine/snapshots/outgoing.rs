@@ -178,7 +178,9 @@ impl Outgoing {
     pub(crate) fn on_opened(&mut self, sender: Sender, peers: &mut Peers) -> Result<(), String> {
         let Some(stream) = self.streams.get_mut(&sender.connection) else { return Ok(()) };
         if !stream.route.leads_to(sender.endpoint) {
-            return Err("a host with another folder answers there".to_owned());
+            return Err(
+                "the host at that address runs on a different folder than the member".to_owned()
+            );
         }
         stream.announce(sender.connection, peers);
         Ok(())
@@ -198,8 +200,9 @@ impl Outgoing {
             |(stream, _): &(Stream, _)| stream.tag == tag && stream.route.leads_to(sender.endpoint);
         let place = self.awaiting_dial.iter().position(is_for);
         let place = place.filter(|_| !self.streams.contains_key(&sender.connection));
-        let (mut stream, _) =
-            self.awaiting_dial.remove(place.ok_or("no snapshot waits for this host")?);
+        let (mut stream, _) = self
+            .awaiting_dial
+            .remove(place.ok_or("the peer asked for a snapshot, but none is pending for it")?);
         stream.announce(sender.connection, peers);
         self.streams.insert(sender.connection, stream);
         Ok(())

@@ -74,7 +74,7 @@ pub(crate) enum CannotRemove {
 impl fmt::Display for CannotRemove {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoMember(host) => write!(f, "host {host} is no member"),
+            Self::NoMember(host) => write!(f, "host {host} is not a member"),
             Self::OnlyMember(host) => write!(f, "host {host} is the only member"),
         }
     }

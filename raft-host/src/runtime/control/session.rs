@@ -54,7 +54,9 @@ pub(super) fn run(socket: &Arc<Socket>, link: &Arc<Link>) -> io::Result<()> {
 }
 
 fn unknown_call() -> Error {
-    Error::misuse("the host does not know this request: use the tool of the host's release")
+    Error::misuse(
+        "the host does not know this request: use the tool from the same release as the host",
+    )
 }
 
 /// A client sends nothing after its request, so only the end makes its socket readable.

@@ -44,8 +44,7 @@ pub(super) fn certificate(error: &Error) -> String {
         }
         Cause::Other(other) => match other.0.downcast_ref() {
             Some(webpki::Error::CaUsedAsEndEntity) => {
-                "is that of an authority (CA:TRUE): issue one for the host, with CA:FALSE"
-                    .to_owned()
+                "is a CA certificate (CA:TRUE): issue one for the host, with CA:FALSE".to_owned()
             }
             Some(webpki::Error::UnsupportedCertVersion) => {
                 "is of X.509 version 1: issue one with the extension subjectAltName".to_owned()

@@ -140,6 +140,6 @@ fn verify_names(
 pub(super) fn check_peer(connection: &Connection, addresses: &[&str]) -> Result<(), String> {
     let shown = connection.peer_certificates().and_then(|chain| chain.first());
     let names: Vec<_> = addresses.iter().filter_map(|address| name_in(address).ok()).collect();
-    verify_names(shown.ok_or("it has shown no certificate")?, &names)
+    verify_names(shown.ok_or("the peer presented no certificate")?, &names)
         .map_err(|error| format!("its certificate {}", explain::certificate(&error)))
 }

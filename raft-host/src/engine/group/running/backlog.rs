@@ -70,7 +70,7 @@ impl Running {
             && self.observe_self(context).lag.delay() > context.election_timeout()
         {
             let reason = "the state machine is too slow for the group's commands: this member \
-                          takes no more entries until it has applied those that wait";
+                          accepts no more entries until it has applied its backlog";
             context.warn(self.tag.group, reason.to_owned());
         }
     }

@@ -44,7 +44,7 @@ impl Running {
         self.deadline_timer.attempts = self.deadline_timer.attempts.saturating_add(1);
         if self.deadline_timer.attempts == STUCK_ATTEMPTS {
             let reason = "the state machine's deadline does not move, so each tick writes an \
-                          entry: let on_deadline deal with all that is due";
+                          entry: make on_deadline handle everything that is due";
             context.warn(self.tag.group, reason.to_owned());
         }
     }

@@ -87,7 +87,7 @@ impl Running {
             let cause = match health {
                 Health::DiskFull => "its disk is full",
                 Health::SlowDisk => "its disk is slow",
-                Health::Healthy => "it reaches too few voters that take entries",
+                Health::Healthy => "it reaches too few voters that accept entries",
                 _ => "committed entries wait for its state machine",
             };
             context.warn(self.tag.group, format!("this member hands over, because {cause}"));

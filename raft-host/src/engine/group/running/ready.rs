@@ -104,7 +104,7 @@ impl Running {
             // The member asks again with its next heartbeat.
             Err(failure) => context.warn(
                 self.tag.group,
-                format!("entries for another member cannot be read: {failure}"),
+                format!("log entries that another member needs cannot be read: {failure}"),
             ),
         }
         Ok(())

@@ -190,8 +190,8 @@ impl Running {
             if !is_member {
                 let host = sender.host;
                 let reason = format!(
-                    "host {host} speaks as member {id} with a folder that is not that member's. If \
-                     its disk was lost, empty the folder and add the host again"
+                    "host {host} sends messages as member {id}, but does not run on that member's \
+                     folder. If its disk was lost, empty the folder and add the host again"
                 );
                 context.warn(self.tag.group, reason);
             }

@@ -132,7 +132,7 @@ impl Running {
         }
         // A member may have gone back to that release since it has agreed.
         if context.peers.directory.link(route).is_some_and(|link| link.version < Version::TWO) {
-            let reason = "runs a release that cannot skip commands, and takes no part: upgrade it";
+            let reason = "runs a release that cannot skip commands, so it is excluded: upgrade it";
             context.warn(self.tag.group, format!("host {} {reason}", route.host));
             return false;
         }

@@ -23,8 +23,12 @@ impl Running {
         if let Until::Leads(host) = wait.until {
             let refuse =
                 |reason| Error::new(ErrorKind::NotAccepted, format!("host {host} {reason}"));
-            let member =
-                self.applied.state.members.staying(host).ok_or_else(|| refuse("is no member"))?;
+            let member = self
+                .applied
+                .state
+                .members
+                .staying(host)
+                .ok_or_else(|| refuse("is not a member"))?;
             if member.never_votes {
                 return Err(refuse("is a learner: add_member lets it vote"));
             }
@@ -39,7 +43,7 @@ impl Running {
                 Some("this member is the only voter")
             }
             Until::OthersHave(..) if others <= voters / 2 && voters > 0 => {
-                Some("the other voters are too few to be a majority: add another one first")
+                Some("the other voters are too few to be a majority: add another voter first")
             }
             _ => None,
         };
@@ -220,7 +224,7 @@ impl Running {
                 }
                 _ if are_followers_unwell => {
                     "not done in time: too few voters take entries, because their state machines \
-                     are too slow or their disks are full. The members' health names them"
+                     are too slow or their disks are full. See `health` in the leader's status"
                 }
                 ErrorKind::OutcomeUnknown => "not confirmed in time",
                 _ if has_leader => "the leader did not answer in time",
