@@ -29,7 +29,7 @@ fn a_cluster_grows_moves_its_leader_and_shrinks() {
     site.until_it("members list 1 --json", |ran| hosts(ran) == [1, 2, 4]);
     site.expect(5, "members remove 1 4").says("--yes");
     site.until_it("members remove 1 4 --yes", |ran| {
-        ran.code == 0 || ran.errors.contains("no member")
+        ran.code == 0 || ran.errors.contains("not a member")
     });
     site.until_it("members list 2 --json", |ran| hosts(ran) == [1, 2]);
 }
@@ -141,7 +141,7 @@ fn status_says_why_a_member_is_not_connected_until_it_is_removed() {
     let errors = |ran: &Ran| ran.json()["connection_errors"].clone();
     site.until_it("status 1 --json", |ran| errors(ran)[0]["host"] == 2);
     site.until_it("members remove 1 2 --yes", |ran| {
-        ran.code == 0 || ran.errors.contains("no member")
+        ran.code == 0 || ran.errors.contains("not a member")
     });
     site.until_it("status 1 --json", |ran| errors(ran) == json!([]));
 }
