@@ -101,6 +101,7 @@ mod calls;
 mod codec;
 #[doc(hidden)]
 pub mod control;
+#[doc(hidden)]
 pub mod engine;
 mod error;
 mod event;
