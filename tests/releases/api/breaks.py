@@ -112,11 +112,29 @@ def in_rust(release: str) -> list[str]:
     return found
 
 
+@cache
+def tree_with_visible_engine() -> Path:
+    """A copy of this tree that does not hide `raftcore_host::engine`.
+
+    The module was released, and cargo-semver-checks reports hidden items instead of comparing them.
+    """
+    copy = WORK / "rust-current"
+    shutil.rmtree(copy, ignore_errors=True)
+    for name in run("git", "ls-files", "-co", "--exclude-standard").splitlines():
+        if (ROOT / name).is_file():
+            (copy / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(ROOT / name, copy / name)
+    root = copy / "raft-host/src/lib.rs"
+    root.write_text(root.read_text().replace("#[doc(hidden)]\npub mod engine;", "pub mod engine;"))
+    return copy
+
+
 def in_crate(crate: str, released: Path) -> list[str]:
     # Before 1.0 the tool would allow a minor version to break programs; "minor" forbids that.
     options = ["--package", crate, "--baseline-root", str(released), "--release-type", "minor"]
     command = [semver_checks(), "semver-checks", "--color", "never", *options]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    tree = tree_with_visible_engine()
+    done = subprocess.run(command, cwd=tree, capture_output=True, text=True, check=False)
     sections = re.findall(r"(?s)--- failure (\w+):.*?\nFailed in:\n(.*?)(?:\n\n|\Z)", done.stdout)
     if (done.returncode != 0) != bool(sections):
         sys.exit(f"FAILED  {' '.join(command)}\n{done.stdout}{done.stderr}")
