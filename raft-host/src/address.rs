@@ -1,10 +1,10 @@
-//! Addresses of hosts as people write them: `name:port`, `1.2.3.4:port` or `[::1]:port`.
+//! Parses and validates host addresses: `name:port`, `1.2.3.4:port` or `[::1]:port`.
 
 use std::net::{IpAddr, Ipv6Addr};
 
 const FORM: &str = "write it as name:port, such as db1.example:7100, 10.0.0.1:7100 or [::1]:7100";
 
-/// An address whose form is right. Whether its name exists is not known.
+/// A syntactically valid address. Its name has not been resolved.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Address<'a> {
     /// The name or IP address, without brackets.
@@ -13,7 +13,7 @@ pub(crate) struct Address<'a> {
 }
 
 impl<'a> Address<'a> {
-    /// Reads an address to listen on. The error says what is wrong and how to write it.
+    /// Parses an address to listen on. The error message explains the correct form.
     pub(crate) fn parse(text: &'a str) -> Result<Self, String> {
         if text.is_empty() {
             return Err(format!("it is empty: {FORM}"));
@@ -44,7 +44,7 @@ impl<'a> Address<'a> {
         Ok(Self { host, port })
     }
 
-    /// Reads an address that others connect to.
+    /// Parses an address that other hosts connect to.
     pub(crate) fn parse_reachable(text: &'a str) -> Result<Self, String> {
         let address = Self::parse(text)?;
         if address.port == 0 {
@@ -70,12 +70,12 @@ impl<'a> Address<'a> {
         self.ip().is_some_and(|ip| ip.is_unspecified())
     }
 
-    /// Whether the name means this machine by definition (RFC 6761, section 6.3).
+    /// Whether the name always refers to the local machine (RFC 6761, section 6.3).
     pub(crate) fn is_localhost(&self) -> bool {
         self.name().rsplit('.').next().is_some_and(|last| last.eq_ignore_ascii_case("localhost"))
     }
 
-    /// Whether both certainly mean the same socket. No name is resolved.
+    /// Whether both addresses certainly refer to the same socket. No name is resolved.
     pub(crate) fn is_same(&self, other: &Address<'_>) -> bool {
         let is_same_ip = self.ip().is_some() && self.ip() == other.ip() && !self.host.contains('%');
         self.port == other.port && (is_same_ip || self.name().eq_ignore_ascii_case(other.name()))
@@ -91,14 +91,15 @@ fn without_zone(host: &str) -> &str {
     host.split_once('%').map_or(host, |(ip, _)| ip)
 }
 
-/// Reads the address of another member. Without `is_network_allowed` it must be on this machine.
+/// Parses the address of another member. It must be a loopback address unless `is_network_allowed`
+/// is set.
 pub(crate) fn parse_peer(text: &str, is_network_allowed: bool) -> Result<Address<'_>, String> {
     let address = Address::parse_reachable(text)?;
     address.ip().map_or(Ok(()), |ip| check_network(ip, is_network_allowed))?;
     Ok(address)
 }
 
-/// Without encryption a host talks only to its own machine.
+/// Rejects a non-loopback IP address unless `is_network_allowed` is set.
 pub(crate) fn check_network(ip: IpAddr, is_network_allowed: bool) -> Result<(), String> {
     if is_network_allowed || ip.to_canonical().is_loopback() {
         return Ok(());

@@ -12,7 +12,7 @@ use crate::options::Options;
 use crate::pending::Pending;
 
 impl Host {
-    /// As [`open`](Self::open), on another thread. If the answer is dropped, the host is closed.
+    /// As [`open`](Self::open), on another thread. If the future is dropped, the host is closed.
     pub fn open_async(path: impl AsRef<Path>, options: &Options) -> Pending<Self> {
         let (path, options) = (path.as_ref().to_owned(), options.clone());
         on_thread("raftcore-open", move || Self::open(path, &options))
@@ -31,7 +31,8 @@ fn on_thread<T: Send + 'static>(
 ) -> Pending<T> {
     let (pending, callback) = Pending::new();
     let run = move || {
-        // Without an answer the future would never end. The panic hook has reported the panic.
+        // Convert a panic to an error, or the future would never complete. The panic hook has
+        // already reported it.
         let answer = catch_unwind(AssertUnwindSafe(work));
         callback(answer.unwrap_or_else(|_| Err(Error::stopped("a thread of the host panicked"))));
     };

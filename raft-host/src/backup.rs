@@ -1,4 +1,4 @@
-//! Making and checking backups. `restore` has the way back.
+//! Creates and verifies backups. The module `restore` restores them.
 
 use std::io::{self, Read, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -15,19 +15,21 @@ use crate::group::Group;
 use crate::pending::Pending;
 use crate::runtime::Link;
 
-/// A backup waits for `save`, however large the state is.
+/// No timeout: `save` may take arbitrarily long for a large state.
 const SAVE_TIMEOUT: Duration = Duration::MAX;
 
 impl Group {
-    /// Writes a backup of the group, and flushes `out`. Returns the [`index`](Self::index) that it
-    /// contains. [`restore_backup`](crate::restore_backup) makes a new cluster from it.
+    /// Writes a backup of the group, and flushes `out`. Returns the [`index`](Self::index) of the
+    /// last command in the backup. [`restore_backup`](crate::restore_backup) creates a new cluster
+    /// from it.
     ///
-    /// Any member can make one. It has every command that was acknowledged before this call. On a
-    /// [`local`](Self::local) handle it needs no quorum, and has what this member has applied.
+    /// Any member can take a backup. It contains every command that was acknowledged before this
+    /// call. On a [`local`](Self::local) handle it needs no quorum, and contains the commands that
+    /// this member has applied.
     ///
-    /// The member stores a [`snapshot`](Self::snapshot), and this thread copies it while the group
-    /// goes on. The timeout limits the wait for the quorum, but not the snapshot or the copy.
-    /// Closing the host ends the backup with an error.
+    /// The member stores a [`snapshot`](Self::snapshot), and the calling thread copies it while the
+    /// group keeps running. The timeout limits the wait for the quorum, but not the snapshot or the
+    /// copy. Closing the host aborts the backup with an error.
     ///
     /// ```no_run
     /// # fn back_up(group: &raftcore_host::Group) -> Result<(), Box<dyn std::error::Error>> {
@@ -39,22 +41,22 @@ impl Group {
     ///
     /// # Errors
     /// As [`read`](Self::read); [`ErrorKind::NotAccepted`] when `save`, the disk or `out` fails.
-    /// Discard what was written then. The call can always be repeated.
+    /// Discard the partial output after an error. The call can always be retried.
     pub fn backup(&self, out: &mut dyn Write) -> Result<u64, Error> {
         check_may_wait()?;
         let source = Pending::of(|callback| self.open_source(callback)).wait()?;
         copy(source, out, &self.link)
     }
 
-    /// As [`backup`](Self::backup), without waiting. A thread of its own makes the copy, also if
-    /// the answer is dropped. `out` is dropped before the answer comes.
+    /// As [`backup`](Self::backup), without waiting. A separate thread writes the backup, even if
+    /// the future is dropped. `out` is dropped before the future completes.
     pub fn backup_async(&self, out: Box<dyn Write + Send>) -> Pending<u64> {
         Pending::of(|callback| self.start_backup(Backup { out, callback }))
     }
 
-    /// As [`backup_async`](Self::backup_async), with a callback for the answer. Without
-    /// [`single_thread`](crate::Options::single_thread) it may run at the same time as other
-    /// callbacks of the group. Like a callback, `out` must not wait for a host.
+    /// As [`backup_async`](Self::backup_async), with a callback for the result. Without
+    /// [`single_thread`](crate::Options::single_thread) the callback may run concurrently with
+    /// other callbacks of the group. Like a callback, `out` must not make blocking calls on a host.
     pub fn backup_with(&self, out: Box<dyn Write + Send>, callback: Callback<u64>) {
         self.start_backup(Backup { out, callback: self.link.callback_on_single_thread(callback) });
     }
@@ -67,7 +69,8 @@ impl Group {
         }));
     }
 
-    /// Waits until this member is current, stores a snapshot, and opens it or a later one.
+    /// Waits until this member has caught up, stores a snapshot, and opens that snapshot or a later
+    /// one.
     fn open_source(&self, callback: Callback<Source>) {
         let barrier = OperationKind::Read { reader: Reader::Index, min_index: self.min_index };
         self.then(barrier, callback, |group, callback| {
@@ -80,7 +83,7 @@ impl Group {
         });
     }
 
-    /// Starts an operation, and takes the next step if it succeeds.
+    /// Starts an operation, and runs the next step if the operation succeeds.
     fn then(
         &self,
         kind: OperationKind,
@@ -96,7 +99,7 @@ impl Group {
     }
 }
 
-/// Writes the backup. If the snapshot cannot be read, the host is told to replace it.
+/// Writes the backup. If the snapshot is unreadable, asks the engine to replace it.
 fn copy(source: Source, out: &mut dyn Write, link: &Arc<Link>) -> Result<u64, Error> {
     source.write_or_report(&mut UntilClosed { out, link }, &|group| {
         let group = Group::new(group.0, Arc::clone(link), SAVE_TIMEOUT);
@@ -104,7 +107,7 @@ fn copy(source: Source, out: &mut dyn Write, link: &Arc<Link>) -> Result<u64, Er
     })
 }
 
-/// A backup whose caller does not wait.
+/// An asynchronous backup.
 struct Backup {
     out: Box<dyn Write + Send>,
     callback: Callback<u64>,
@@ -112,7 +115,7 @@ struct Backup {
 
 impl Backup {
     fn begin(self, source: Source, link: &Arc<Link>) {
-        // The caller needs an answer also if the thread does not start.
+        // Shared, so that the callback can still be called if the thread fails to start.
         let shared = Arc::new(Mutex::new(Some(self)));
         let for_thread = Arc::clone(&shared);
         let started = link.spawn_for_backup(move |link| {
@@ -132,13 +135,13 @@ impl Backup {
     }
 
     fn end(self, answer: Answer<u64>) {
-        // The panic hook has reported a panic of the destructor.
+        // Ignore a panic in the writer's destructor: the panic hook has already reported it.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(self.out)));
         (self.callback)(answer);
     }
 }
 
-/// A writer that fails once the host closes, which must not wait for a long copy.
+/// A writer that fails once the host is closing, so that closing need not wait for a long copy.
 struct UntilClosed<'a> {
     out: &'a mut dyn Write,
     link: &'a Link,
@@ -157,20 +160,20 @@ impl Write for UntilClosed<'_> {
     }
 }
 
-/// What a backup contains.
+/// The metadata of a backup.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct BackupInfo {
-    /// The group.
+    /// The id of the group.
     pub group: u64,
-    /// The [`At::index`](crate::At::index) of the last command in it.
+    /// The [`At::index`](crate::At::index) of the last command in the backup.
     pub index: u64,
-    /// The version of the state machine that was in force. A program must support it.
+    /// The state machine version that was active. The restoring program must support it.
     pub machine_version: u32,
-    /// The term of the member that made it.
+    /// The term of the member that took the backup.
     pub term: u64,
-    /// When it was made, by that member's clock: the time since 1970. A backup of a stopped host's
-    /// last snapshot has the time of its last command.
+    /// The Unix time of the backup, by that member's clock. A backup of a stopped host's last
+    /// snapshot has the time of its last command.
     pub time: Duration,
     /// The size of the state, as the state machine's `save` wrote it.
     pub state_bytes: u64,
@@ -180,8 +183,8 @@ pub struct BackupInfo {
 /// [`restore_backup`](crate::restore_backup) does. It does not call a state machine.
 ///
 /// # Errors
-/// [`ErrorKind::Misuse`] when it is damaged, cut, followed by other bytes or of a later format;
-/// [`ErrorKind::NotAccepted`] when `from` fails.
+/// [`ErrorKind::Misuse`] when the backup is corrupt, truncated, followed by other bytes or in a
+/// newer format; [`ErrorKind::NotAccepted`] when `from` fails.
 pub fn check_backup(from: &mut dyn Read) -> Result<BackupInfo, Error> {
     let (mut backup, mut state_bytes) = (Unread::new(from)?.open()?, 0);
     backup.copy(|block| {
@@ -199,15 +202,15 @@ pub fn check_backup(from: &mut dyn Read) -> Result<BackupInfo, Error> {
     })
 }
 
-/// For the tool: whether [`backup_stored_snapshot`] has something to write.
+/// For the CLI: whether the group has a snapshot that [`backup_stored_snapshot`] can write.
 #[doc(hidden)]
 #[must_use]
 pub fn has_snapshot(folder: &Folder, group: u64) -> bool {
     folder.group(group).is_ok_and(|it| it.snapshot().is_ok_and(|stored| !stored.is_empty()))
 }
 
-/// For the tool: writes a backup of the last snapshot in a folder whose host does not run, and
-/// returns its index and time. The commands after that snapshot are not in it.
+/// For the CLI: writes a backup of the last snapshot in a stopped host's folder, and returns its
+/// index and time. The backup lacks the commands after that snapshot.
 ///
 /// # Errors
 /// [`ErrorKind::CannotContinue`] when the folder lacks the group;

@@ -1,5 +1,5 @@
-//! The pending calls. The program's threads add them, and the engine answers them. While the engine
-//! hangs, the watch thread answers the calls that time out, and the watches of the leadership.
+//! The table of pending calls. Application threads add calls, and the engine completes them. While
+//! the engine hangs, the watchdog thread completes timed-out calls and leadership watches.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -10,28 +10,29 @@ use crate::engine::buffers::KEPT_ITEMS;
 use crate::engine::{Ask, Operation, OperationKind, Request};
 use crate::error::{Error, ErrorKind};
 
-/// The answer to a call.
+/// The result of a call.
 pub type Answer<T = Vec<u8>> = Result<T, Error>;
 
-/// Receives an answer, on a thread of the host: it must not wait for the host. The callbacks of one
-/// group run one at a time, in the order of the answers.
+/// Receives the result of a call, on a host thread. It must not make blocking calls on the host.
+/// The callbacks of one group run one at a time, in the order of completion.
 pub type Callback<T = Vec<u8>> = Box<dyn FnOnce(Answer<T>) + Send>;
 
 thread_local! {
     static IS_HOST_THREAD: Cell<bool> = const { Cell::new(false) };
     static IS_FOR_PENDING: Cell<bool> = const { Cell::new(false) };
-    /// The last call of this thread that is no write.
+    /// The number of this thread's last call that was not a write.
     static LAST_CALL: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Returns the number of the one call that `start` makes; zero if it is a write, or has not begun.
+/// Returns the number of the single call that `start` makes; zero if that call is a write, or was
+/// not started.
 pub fn number_of(start: impl FnOnce()) -> u64 {
     LAST_CALL.set(0);
     start();
     LAST_CALL.take()
 }
 
-/// Marks the calls that `start` makes: their callbacks are the host's own, and only complete a
+/// Marks the calls that `start` makes as having internal callbacks, which only complete a
 /// [`Pending`](crate::Pending).
 pub(crate) fn for_pending<T>(start: impl FnOnce() -> T) -> T {
     struct Restore(bool);
@@ -44,7 +45,7 @@ pub(crate) fn for_pending<T>(start: impl FnOnce() -> T) -> T {
     start()
 }
 
-/// Marks this thread as a host thread, which must not wait for the host.
+/// Marks this thread as a host thread, on which blocking calls are rejected.
 pub(crate) fn enter_host_thread() {
     IS_HOST_THREAD.set(true);
 }
@@ -57,7 +58,7 @@ pub(crate) fn is_host_thread() -> bool {
 pub(crate) const FORKED: &str =
     "the host was opened before this process was forked: open a new host in this process";
 
-/// Fails in a child of `process`, where a thread of the parent may have left any lock held.
+/// Fails in a forked child of `process`, where a thread of the parent may have left any lock held.
 pub(crate) fn check_process(process: u32) -> Result<(), Error> {
     if process == raftcore_log::this_process() { Ok(()) } else { Err(Error::misuse(FORKED)) }
 }
@@ -76,17 +77,17 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A call in one of the forms that the engine takes.
+/// A call in one of the forms that the engine accepts.
 pub(crate) enum Call {
     Request(Request),
     Operation(Operation),
 }
 
-/// What must be known of a call after the engine has taken it.
+/// The kind of a call, which is still needed after the engine has dequeued the call.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 enum Kind {
     Write,
-    /// It knows this term.
+    /// A leadership watch, with the term that the caller already knows.
     LeadershipWatch(u64),
     #[default]
     Other,
@@ -107,11 +108,11 @@ impl Call {
     }
 }
 
-/// The calls of a host.
+/// The pending calls of a host.
 #[derive(Default)]
 pub(crate) struct Calls {
     inner: Mutex<Inner>,
-    /// Notified when no write is expected any more.
+    /// Notified when all expected writes have arrived.
     has_writes: Condvar,
 }
 
@@ -119,23 +120,23 @@ pub(crate) struct Calls {
 struct Inner {
     slots: Vec<Slot>,
     free: Vec<u32>,
-    /// The calls that the engine's thread has not taken yet.
+    /// The calls that the engine's thread has not dequeued yet.
     requests: Vec<Request>,
     operations: Vec<Operation>,
     /// How many operations were queued when the requests were last taken.
     due_operations: usize,
     /// Whether the engine's thread sleeps and must be woken.
     is_asleep: bool,
-    /// The writes that were answered since the last [`Calls::wait_for_writes`], and how many of
-    /// them no new write has followed yet.
+    /// The number of writes completed since the last [`Calls::wait_for_writes`], and how many of
+    /// them have not been followed by a new write yet.
     answered_writes: usize,
     expected_writes: usize,
     waits_for_writes: bool,
     closed: Option<Error>,
 }
 
-/// Invariant: a slot without a callback is free. It has the fields of a [`Receiver`] one by one,
-/// because moving an `Option` of that takes a noticeable part of a read.
+/// Invariant: a slot without a callback is free. The fields of [`Receiver`] are inlined here,
+/// because moving an `Option<Receiver>` is a noticeable part of the cost of a read.
 #[derive(Default)]
 struct Slot {
     /// The generation of the slot. It is the upper half of a call's number.
@@ -153,7 +154,7 @@ struct Receiver {
     callback: Callback,
 }
 
-/// An answer on its way to its callback.
+/// A result together with the callback that is to receive it.
 pub(crate) struct Reply(Receiver, Answer);
 
 impl Reply {
@@ -165,11 +166,11 @@ impl Reply {
         self.0.is_for_pending
     }
 
-    /// Runs the callback, and catches its panic so that the host goes on.
+    /// Runs the callback, and catches its panic so that the host keeps running.
     pub(crate) fn deliver(self) {
         let Self(Receiver { is_for_pending, callback, .. }, answer) = self;
         let run = || drop(catch_unwind(AssertUnwindSafe(|| callback(answer))));
-        // A call of several steps starts the next one here.
+        // The callback of a multi-step call starts the next step, which needs the same mark.
         if is_for_pending { for_pending(run) } else { run() }
     }
 }
@@ -190,9 +191,9 @@ impl Inner {
         self.operations.push(Operation { requests_before: self.requests.len(), ..operation });
     }
 
-    /// Takes the commands, reads and watches out of the queue whose deadline is before this moment.
-    /// Otherwise the queue would grow for as long as the engine hangs. Returns the operations,
-    /// because they may own functions of the program.
+    /// Removes queued commands, reads and watches whose deadline is earlier than `before`.
+    /// Otherwise the queue would grow for as long as the engine hangs. Returns the removed
+    /// operations, because they may own application closures.
     fn dequeue_late(&mut self, before: Duration) -> Vec<Operation> {
         use OperationKind::{Cancel, ProposeOnce, Read, WaitForNewer, WatchLeadership};
         let (mut kept, mut new_places) = (0, vec![0]);
@@ -203,7 +204,7 @@ impl Inner {
             new_places.push(kept);
             stays
         });
-        // The operations that are due count requests that the engine has already.
+        // The first `due` operations refer to requests that the engine has already dequeued.
         let due = self.due_operations.min(self.operations.len());
         let is_late = |it: &mut Operation| {
             it.requests_before = new_places.get(it.requests_before).copied().unwrap_or(kept);
@@ -220,7 +221,7 @@ impl Inner {
         self.operations.extract_if(due.., is_late).collect()
     }
 
-    /// The numbers and kinds of the pending calls that pass a test.
+    /// The numbers and kinds of the pending calls that satisfy `is_wanted`.
     fn find(&self, is_wanted: impl Fn(&Slot) -> bool) -> Vec<(u64, Kind)> {
         let slots = (0..).zip(&self.slots);
         let wanted = slots.filter(|(_, slot)| slot.callback.is_some() && is_wanted(slot));
@@ -251,7 +252,7 @@ impl Calls {
             inner.slots.len() as u32 - 1
         });
         let slot = &mut inner.slots[place as usize];
-        // No call has the number zero.
+        // Skip generation zero, so that no call has the number zero.
         slot.uses = slot.uses.wrapping_add(1).max(1);
         (slot.deadline, slot.group, slot.is_for_pending) = (deadline, group, is_for_pending);
         slot.callback = Some(callback);
@@ -273,7 +274,7 @@ impl Calls {
         std::mem::take(&mut inner.is_asleep)
     }
 
-    /// Asks the engine to end a call that is still pending. Returns whether to wake its thread.
+    /// Asks the engine to cancel a pending call. Returns whether to wake the engine's thread.
     pub(crate) fn cancel(&self, call: u64) -> bool {
         let mut inner = lock(&self.inner);
         let slot = inner.slots.get(call as u32 as usize);
@@ -292,8 +293,8 @@ impl Calls {
         std::mem::swap(&mut inner.requests, out);
     }
 
-    /// Moves the operations that belong to the requests that were taken last. A later one must not
-    /// overtake a request that is still queued.
+    /// Dequeues the operations that belong to the last batch of requests. Later operations stay
+    /// queued, so that they do not overtake a queued request.
     pub(crate) fn take_operations(&self, out: &mut Vec<Operation>) {
         let mut inner = lock(&self.inner);
         let due = std::mem::take(&mut inner.due_operations).min(inner.operations.len());
@@ -308,8 +309,8 @@ impl Calls {
         inner.is_asleep
     }
 
-    /// If at least `min` writes were answered since the last call, waits until as many new ones
-    /// have begun. Returns whether they came within the limit; `None` if it had no need to wait.
+    /// If at least `min` writes have completed since the last call, waits until as many new writes
+    /// have arrived. Returns whether they arrived within `limit`; `None` if no wait was needed.
     pub(crate) fn wait_for_writes(&self, min: usize, limit: Duration) -> Option<bool> {
         let mut inner = lock(&self.inner);
         let must_wait = inner.answered_writes >= min && inner.expected_writes > 0;
@@ -324,7 +325,7 @@ impl Calls {
         must_wait.then_some(have_come)
     }
 
-    /// Pairs answers with their callbacks. It skips the calls that have an answer already.
+    /// Pairs results with their callbacks, and skips calls that have already completed.
     pub(crate) fn answer(&self, answers: &mut Vec<(u64, Answer)>, mut found: impl FnMut(Reply)) {
         let mut inner = lock(&self.inner);
         for (call, answer) in answers.drain(..) {
@@ -334,12 +335,13 @@ impl Calls {
         }
     }
 
-    /// Fails the calls whose deadline is before this moment. The engine has missed them.
+    /// Fails the calls whose deadline is earlier than `before`. The engine has failed to time them
+    /// out.
     pub(crate) fn expire(&self, before: Duration, reason: &str) -> Vec<Reply> {
         let mut inner = lock(&self.inner);
         let late = inner.find(|slot| slot.deadline < before);
         let fail = |(call, kind)| {
-            // A leader task goes on after `NotAccepted`. Only `end_terms` may end it early.
+            // A leader task keeps running after `NotAccepted`. Only `end_terms` may stop it early.
             let is_watch = matches!(kind, Kind::LeadershipWatch(_));
             let kind = if is_watch { ErrorKind::NotAccepted } else { ErrorKind::OutcomeUnknown };
             Some(Reply(inner.take(call)?, Err(Error::new(kind, reason))))
@@ -347,7 +349,8 @@ impl Calls {
         let mut replies: Vec<Reply> = late.into_iter().filter_map(fail).collect();
         let dequeued = inner.dequeue_late(before);
         if let Some(&Operation { group, .. }) = dequeued.first() {
-            // The watch thread runs no code of the program, not even destructors.
+            // Drop them in a callback: the watchdog thread must not run application code, not even
+            // destructors.
             let callback = Box::new(move |_| drop(dequeued));
             replies
                 .push(Reply(Receiver { group, is_for_pending: false, callback }, Ok(Vec::new())));
@@ -355,8 +358,8 @@ impl Calls {
         replies
     }
 
-    /// Tells the watches that know a term that this member does not lead. The engine gives those
-    /// terms up before it sees a later call, so that no task starts twice in one of them.
+    /// Tells the leadership watches that know a term that this member is not the leader. The engine
+    /// resigns those terms before it sees a later call, so no leader task starts twice in a term.
     pub(crate) fn end_terms(&self) -> Vec<Reply> {
         let (mut inner, mut replies) = (lock(&self.inner), Vec::new());
         for (call, kind) in inner.find(|slot| matches!(slot.kind, Kind::LeadershipWatch(1..))) {
@@ -369,8 +372,8 @@ impl Calls {
         replies
     }
 
-    /// Fails queued requests and all later calls with this error. The other pending calls end with
-    /// an unknown outcome.
+    /// Fails queued requests and all later calls with this error. Calls that the engine has already
+    /// dequeued fail with an unknown outcome.
     pub(crate) fn close(&self, error: &Error) -> Vec<Reply> {
         let mut inner = lock(&self.inner);
         inner.closed.get_or_insert_with(|| error.clone());
@@ -380,7 +383,7 @@ impl Calls {
         inner.free.clear();
         let slots = std::mem::take(&mut inner.slots);
         drop(inner);
-        // They may own state machines and read functions.
+        // The queued calls may own state machines and read functions, whose destructors may panic.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(queued)));
         let unknown = Error { kind: ErrorKind::OutcomeUnknown, ..error.clone() };
         let seen =

@@ -1,9 +1,9 @@
-//! Numbers and byte strings in a fixed form: little-endian, strings with their length before them.
-//! The readers accept any input, and return `None` if it is malformed.
+//! Binary encoding: little-endian integers and length-prefixed byte strings. The decoders accept
+//! any input, and return `None` if it is malformed.
 
 use bytes::BytesMut;
 
-/// Appends values to bytes.
+/// Appends encoded values to a buffer.
 pub(crate) trait Put {
     fn put_raw(&mut self, bytes: &[u8]);
 
@@ -41,7 +41,7 @@ impl Put for BytesMut {
     }
 }
 
-/// Takes values off the front of bytes.
+/// Decodes values from the front of a byte slice.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Take<'a>(pub(crate) &'a [u8]);
 

@@ -1,9 +1,9 @@
-//! The protocol between a running host and the tool `raftcore` on the same machine. It is no API
-//! for programs. The host's side is in `runtime::control`.
+//! The protocol between a running host and the `raftcore` CLI on the same machine. It is not a
+//! public API. The host's side is in `runtime::control`.
 //!
-//! 1. The tool reads the [`Contact`] in the host's folder, and connects to the socket named there.
-//! 2. The tool sends its secret, and the host answers with its own.
-//! 3. The tool sends one [`Request`]. The host sends [`Reply`]s, and closes the connection.
+//! 1. The CLI reads the [`Contact`] in the host's folder, and connects to the socket named there.
+//! 2. The CLI sends its secret, and the host responds with the host's secret.
+//! 3. The CLI sends one [`Request`]. The host sends [`Reply`]s, and closes the connection.
 //!
 //! Requests and replies are frames: a length of four bytes, a tag, and the fields.
 
@@ -17,23 +17,25 @@ use crate::error::{Error, ErrorKind};
 pub const FILE: &str = raftcore_log::CONTROL_FILE;
 /// The length of a secret, in hexadecimal digits.
 pub const SECRET_BYTES: usize = 32;
-/// Limit for the groups of one request.
+/// The maximum number of groups in one request.
 pub const MAX_GROUPS: usize = 256;
 const MAX_REQUEST_BYTES: u32 = 8 << 10;
 const MAX_REPLY_BYTES: u32 = 1 << 30;
 #[cfg(unix)]
 const FORMAT: &str = "raftcore-control 1";
 
-/// How to reach the host that runs on a folder. Only those who may write the folder can read it.
+/// The socket and secrets for reaching the host that runs on a folder. Only users with write access
+/// to the folder can read this file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Contact {
-    /// The device and inode of the folder. A copy of the folder has others.
+    /// The device and inode of the folder. They differ in a copy of the folder.
     pub folder: String,
     /// `@` and a name in Linux's abstract namespace, or a path.
     pub socket: String,
-    /// Proves that the tool has read the file.
+    /// Proves that the CLI has read the contact file.
     pub tool_secret: String,
-    /// Proves that the host has written it. Anybody can take the name of a dead host's socket.
+    /// Proves that the server wrote the contact file. Any process can reuse a dead host's socket
+    /// name.
     pub host_secret: String,
 }
 
@@ -44,8 +46,8 @@ impl Contact {
         format!("{FORMAT}\n{folder}\n{socket}\n{tool_secret}\n{host_secret}\n")
     }
 
-    /// Reads the file in a folder. `None` if there is none, if it is unfinished or of another
-    /// format, or if it was written for another folder.
+    /// Reads the contact file in a folder. `None` if the file is missing, incomplete, in another
+    /// format, or was written for another folder.
     #[cfg(unix)]
     pub fn read(folder: &std::path::Path) -> io::Result<Option<Self>> {
         let mut bytes = Vec::new();
@@ -84,11 +86,12 @@ impl Contact {
     }
 }
 
-/// What the tool asks for. Except for `Status`, each is the call of that name of a `Group`.
+/// A request of the CLI. Except for `Status`, each variant is the `Group` method of that name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the calls of `Group` document them")]
 pub enum Call {
-    /// Has one result: the host, with the given groups that are open, or with all if none is given.
+    /// Has one result: the host's status with those of the given groups that are open, or with all
+    /// groups if none is given.
     Status,
     AddMember(u64, String),
     AddLearner(u64, String),
@@ -101,7 +104,7 @@ pub enum Call {
     WaitUntilSafeToStop,
     Upgrade,
     Verify,
-    /// Its result is the command itself.
+    /// The result is the bytes of the failed command.
     FailedCommand,
     SkipCommand(u64),
     /// The backup arrives as [`Reply::Data`].
@@ -110,12 +113,13 @@ pub enum Call {
     },
 }
 
-/// A call for some groups at once. Each group gets one result or error, in this order.
+/// A call for several groups at once. Each group gets one result or error, in the order of
+/// `groups`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Request {
-    /// The call.
+    /// The call to make on each group.
     pub call: Call,
-    /// At most [`MAX_GROUPS`], and one for a backup.
+    /// The group ids: at most [`MAX_GROUPS`], and exactly one for a backup.
     pub groups: Vec<u64>,
     /// The timeout of the call.
     pub timeout: Duration,
@@ -181,10 +185,10 @@ impl Request {
     }
 }
 
-/// What the host sends.
+/// A message from the host to the CLI.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Reply {
-    /// A part of a backup.
+    /// A chunk of a backup.
     Data(Vec<u8>),
     /// The result of a call, as JSON.
     Done(Vec<u8>),

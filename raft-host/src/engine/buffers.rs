@@ -1,10 +1,10 @@
-//! Lists that are filled and emptied again and again.
+//! Helpers for vectors that are reused as buffers.
 
-/// How many items a list of the host keeps room for. A burst, such as opening all groups at once,
-/// must not decide how much memory the host holds.
+/// The capacity that a reused buffer keeps. A burst, such as opening all groups at once, must not
+/// raise the host's memory use permanently.
 pub(crate) const KEPT_ITEMS: usize = 512;
 
-/// Appends all items to another list. If that is empty, none is copied.
+/// Moves all items to the end of `to`. If `to` is empty, no item is copied.
 pub(crate) fn move_all<T>(from: &mut Vec<T>, to: &mut Vec<T>) {
     if to.is_empty() { std::mem::swap(from, to) } else { to.append(from) }
 }

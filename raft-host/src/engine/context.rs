@@ -1,5 +1,5 @@
-//! What the groups of a host share. Each part has its own module; rules take only the parts that
-//! they need.
+//! The state that all groups of a host share. Each field has its own module, and functions borrow
+//! only the fields that they need.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub(crate) struct Settings {
     pub(crate) options: Options,
     /// The address that this host advertises; `None` keeps the one that its groups have.
     pub(crate) address: Option<String>,
-    /// Until when a first start waits for the members of an earlier group to dial this host.
+    /// Until this time, a founder waits for members of an existing group to connect to this host.
     pub(crate) founding_wait_ends: Option<Duration>,
 }
 
@@ -36,12 +36,12 @@ pub(crate) struct Settings {
 pub(crate) struct Context {
     pub(crate) settings: Settings,
     pub(crate) clocks: Clocks,
-    /// `None` in a simulation. It is dropped before the disk, while the folder is locked.
+    /// `None` in a simulation. Dropped before `disk`, while the folder is still locked.
     pub(crate) replay: Option<Arc<ReplayFile>>,
     pub(crate) disk: Disk,
     pub(crate) peers: Peers,
     pub(crate) snapshots: Outgoing,
-    /// The groups that write a snapshot, and those that restore one.
+    /// Limits on the groups that concurrently save a snapshot, and that restore one.
     pub(crate) saves: Turns,
     pub(crate) restores: Turns,
     /// The committed entries that the groups hold in memory.
@@ -50,16 +50,16 @@ pub(crate) struct Context {
     pub(crate) led: BTreeSet<GroupId>,
     /// Whether the host hands over all groups, because it is being closed.
     pub(crate) is_closing: bool,
-    /// The size of the entries that all groups have stored and not applied.
+    /// The total size of the entries that are stored but not applied, over all groups.
     pub(crate) backlog_bytes: u64,
-    /// When the host last went on after it had stood still for more than an election timeout.
+    /// When the host last resumed after a pause of more than an election timeout.
     pub(crate) resumed: Option<Duration>,
     pub(crate) out: Outbox,
-    /// The buffers that the nodes borrow in turn. They stay in the processor's cache.
+    /// One set of Ready buffers that all nodes reuse, so that it stays in the CPU cache.
     pub(crate) spare_ready: Option<Ready>,
     /// Frames that wait for the next sync.
     pub(crate) after_sync: Vec<(Endpoint, Frame)>,
-    /// Whether the directory of peers must be made again from the groups' members.
+    /// Whether the peer directory must be rebuilt from the groups' members.
     pub(crate) have_members_changed: bool,
     pub(crate) seed: u64,
 }

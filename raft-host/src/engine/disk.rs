@@ -16,16 +16,16 @@ use crate::options::Options;
 #[derive(Debug)]
 pub(crate) struct Disk {
     pub(crate) folder: Folder,
-    /// The records of the host itself.
+    /// The host's own records, which belong to no group.
     records: GroupStorage,
-    /// This run. Its epoch is durable after a successful [`sync`](Self::sync).
+    /// The current incarnation. Its epoch is durable after a successful [`sync`](Self::sync).
     incarnation: Incarnation,
     is_owner_recorded: bool,
-    /// Whether something was written that others or callers wait for.
+    /// Whether peers or callers are waiting for a write to become durable.
     needs_sync: bool,
-    /// Whether that includes a promise to another host.
+    /// Whether the unsynced writes include a promise to another host, such as a vote or an entry.
     has_promise: bool,
-    /// Whether the host takes no commands for lack of space. It stays set for a while.
+    /// Whether the host refuses commands for lack of disk space. It clears only after a delay.
     pub(crate) is_space_short: bool,
     pub(crate) space: Space,
     pub(crate) sync_times: SyncTimes,
@@ -44,7 +44,7 @@ impl SyncTimes {
         *self = Self { before_last: self.last, last: ended.saturating_sub(began), ended };
     }
 
-    /// How long a sync takes at present. A single slow one does not count, nor does an old one.
+    /// The current sync latency. A single slow sync is ignored, and so is one older than `max_age`.
     pub(crate) fn current(&self, now: Duration, max_age: Duration) -> Duration {
         if now > self.ended + max_age { Duration::ZERO } else { self.last.min(self.before_last) }
     }
@@ -58,8 +58,8 @@ pub(crate) struct Stored {
 }
 
 impl Disk {
-    /// Checks that this host may run on the folder, and records the new run. A folder that is
-    /// refused stays unchanged.
+    /// Checks that this host may run on the folder, and records the new incarnation. A rejected
+    /// folder is not modified.
     pub(crate) fn open(
         folder: Folder,
         options: &Options,
@@ -77,7 +77,7 @@ impl Disk {
                 founder = founder.or(stored.founders.owner_of(id));
             }
         }
-        // A folder of version 1 names its host only if that was a founder.
+        // A folder in format version 1 records its host only if that host was a founder.
         if let Some(owner) = owner.or(founder).filter(|owner| *owner != host) {
             return Err(Failure::WrongHost { owner, opener: host });
         }
@@ -115,7 +115,7 @@ impl Disk {
         self.incarnation.folder
     }
 
-    /// Records whose folder this is, unless that is known.
+    /// Records the host that owns this folder, unless it is already recorded.
     pub(crate) fn record_owner(&mut self, host: HostId) -> Result<(), Error> {
         if !std::mem::replace(&mut self.is_owner_recorded, true) {
             HostRecords::write_owner(&self.records, host)?;
@@ -124,7 +124,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Records what is known of another host's folders.
+    /// Records the known incarnations of another host's folders.
     pub(crate) fn record_other(
         &mut self,
         host: HostId,
@@ -140,13 +140,13 @@ impl Disk {
         self.folder.sync()
     }
 
-    /// Notes that the turn must sync.
+    /// Requests a sync in this turn.
     pub(crate) const fn request_sync(&mut self) {
         self.needs_sync = true;
     }
 
-    /// The same, for a write that another host will rely on. A copy of the folder that lacks it is
-    /// an old copy.
+    /// Requests a sync for a write that another host will rely on. A copy of the folder that lacks
+    /// this write is detected as an old copy.
     pub(crate) const fn request_sync_for_promise(&mut self) {
         (self.needs_sync, self.has_promise) = (true, true);
     }
@@ -155,7 +155,8 @@ impl Disk {
         self.needs_sync
     }
 
-    /// Makes everything durable. A promise and the epoch that covers it share the sync.
+    /// Makes all writes durable. A promise and the epoch that covers it are stored in the same
+    /// sync.
     pub(crate) fn sync(&mut self) -> Result<(), Error> {
         if std::mem::take(&mut self.has_promise) {
             self.incarnation.epoch += 1;

@@ -1,4 +1,5 @@
-//! The engine's interface to the outside, besides the disk: what it calls, and what it is asked.
+//! The engine's interface to everything but the disk: the `Environment` trait and the request
+//! types.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,33 +15,34 @@ use crate::event::Event;
 use crate::metrics::Metrics;
 use crate::state_machine::StateMachine;
 
-/// What the engine needs from outside, besides the disk: network, clock, callers and a worker for
+/// The services that the engine needs besides the disk: network, clocks, callers, and a worker for
 /// slow jobs.
 pub trait Environment {
-    /// The time since the host was opened, by a clock that never goes back.
+    /// The monotonic time since the host was opened.
     fn now(&mut self) -> Duration;
 
-    /// The wall clock: the time since 1970. It may jump.
+    /// The wall clock, as Unix time. It may jump.
     fn time(&mut self) -> Duration;
 
-    /// Connects to a host. The answer is [`on_connected`](super::Engine::on_connected) or
-    /// [`on_closed`](super::Engine::on_closed).
+    /// Connects to a host. The result is reported through
+    /// [`on_connected`](super::Engine::on_connected) or [`on_closed`](super::Engine::on_closed).
     fn dial(&mut self, connection: u64, host: u64, address: &str);
 
-    /// Sends bytes, and removes them from the buffer. Those that cannot be sent now stay.
+    /// Sends bytes, and removes them from the buffer. Bytes that cannot be sent now stay in the
+    /// buffer.
     fn send(&mut self, connection: u64, bytes: &mut BytesMut);
 
     /// Checks that the peer of a connection has authenticated as the host with these addresses. The
     /// default accepts every peer.
     ///
     /// # Errors
-    /// A text that names the expected and the actual peer.
+    /// A message that names the expected and the actual peer.
     fn check_identity(&mut self, connection: u64, addresses: &[&str]) -> Result<(), String> {
         let _ = (connection, addresses);
         Ok(())
     }
 
-    /// Reports that a connection belongs to a host: its hello has passed all checks.
+    /// Reports that the peer of a connection is a host: its hello has passed all checks.
     fn on_identified(&mut self, connection: u64) {
         let _ = connection;
     }
@@ -51,12 +53,12 @@ pub trait Environment {
     /// Moves the new calls into an empty list.
     fn take_requests(&mut self, requests: &mut Vec<Request>);
 
-    /// The same for calls that [`Ask`] cannot express. The default has none.
+    /// Like `take_requests`, for calls that [`Ask`] cannot express. The default returns none.
     fn take_operations(&mut self, operations: &mut Vec<Operation>) {
         let _ = operations;
     }
 
-    /// Gives calls their answers, and empties the list. Callers may ask for more at once.
+    /// Delivers the results of calls, and empties the list. Callers may make new calls immediately.
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>);
 
     /// Runs slow jobs in order. The result goes to [`on_done`](super::Engine::on_done).
@@ -80,36 +82,36 @@ pub trait Environment {
 pub struct Request {
     /// The group.
     pub group: u64,
-    /// The number under which the answer is given; zero if nobody waits.
+    /// The number that identifies the call's result; zero if no caller waits for it.
     pub call: u64,
     /// The deadline of the call.
     pub deadline: Duration,
-    /// What is asked for.
+    /// The requested action.
     pub what: Ask,
 }
 
-/// What a call asks for.
+/// The action that a call requests.
 pub enum Ask {
-    /// To open the group with this state machine.
+    /// Open the group with this state machine.
     Open(Box<dyn StateMachine>),
-    /// To replicate a command.
+    /// Replicate a command.
     Propose(CommandKind, Vec<u8>),
-    /// To answer a query.
+    /// Run a query.
     Read(Vec<u8>),
-    /// To transfer leadership to this host.
+    /// Transfer leadership to the host with this id.
     Transfer(u64),
-    /// To hand over leadership in all groups, and to answer when that is done.
+    /// Hand over leadership in all groups. The call completes when that is done.
     Close,
 }
 
-/// A call that was added after the release of [`Ask`], which cannot get new variants.
+/// A call that [`Ask`] cannot express. `Ask` is a released enum and cannot get new variants.
 #[non_exhaustive]
 pub struct Operation {
     pub(crate) group: u64,
     pub(crate) call: u64,
     pub(crate) deadline: Duration,
     pub(crate) kind: OperationKind,
-    /// How many of the requests that are taken with it were made before it.
+    /// How many requests of the same batch were made before this operation.
     pub(crate) requests_before: usize,
 }
 
@@ -122,11 +124,11 @@ impl Operation {
     }
 }
 
-/// What an operation asks for. The calls of [`Group`](crate::Group) have the details.
+/// The action that an operation requests. The methods of [`Group`](crate::Group) document them.
 #[doc(hidden)]
 #[non_exhaustive]
 pub enum OperationKind {
-    /// `members` are the first members, if they are not those of the options.
+    /// Open a group. `members` overrides the initial members of the options.
     Open {
         machine: Box<dyn StateMachine>,
         members: Option<BTreeMap<u64, String>>,
@@ -145,7 +147,7 @@ pub enum OperationKind {
     },
     WaitForNewer(u64),
     WatchLeadership(u64),
-    /// The leader task of this term has ended: it has failed, or else the host has stalled.
+    /// The leader task of this term has ended, because it failed or because the host stalled.
     Resign {
         term: u64,
         has_failed: bool,
@@ -162,11 +164,11 @@ pub enum OperationKind {
     Verify,
     FailedCommand,
     SkipCommand(u64),
-    /// Nobody wants the answer to the call with this number any more.
+    /// Cancel the call with this number.
     Cancel(u64),
-    /// The last step of a backup.
+    /// Open the stored snapshot, as the last step of a backup.
     OpenSnapshot(BackupSlot),
-    /// A backup could not read the snapshot.
+    /// Verify the stored snapshot, because a backup could not read it.
     CheckSnapshot,
 }
 

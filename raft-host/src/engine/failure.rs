@@ -1,4 +1,4 @@
-//! Why a group or a job cannot continue on this host.
+//! The errors that stop a group or a job on this host.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -9,7 +9,7 @@ use raftcore::{Index, StorageError};
 use super::ids::{GroupId, HostId};
 use crate::error::Error;
 
-/// The cause of a stop. Its text names the cause and, where there is one, the cure.
+/// The cause of a stop. Its message names the cause and, where there is one, the remedy.
 #[derive(Debug)]
 pub(crate) enum Failure {
     Log(raftcore_log::Error),
@@ -23,7 +23,7 @@ pub(crate) enum Failure {
         results: usize,
         commands: usize,
     },
-    /// An entry or a snapshot has a form that this release cannot read.
+    /// An entry or a snapshot has a format that this release cannot read.
     UnknownFormat,
     /// A durable state machine returned a mark that the host did not write.
     UnknownMark,
@@ -41,13 +41,13 @@ pub(crate) enum Failure {
         owner: HostId,
         opener: HostId,
     },
-    /// Another host knows a later state of the folder. The text is that host's.
+    /// Another host has seen a later state of the folder. The message comes from that host.
     OldCopy(String),
-    /// The restore of a backup into this folder has not ended.
+    /// The restore of a backup into this folder did not finish.
     RestoreInterrupted,
-    /// The recovery of a lost quorum has begun in this folder, and has not ended.
+    /// The recovery of a lost quorum started in this folder and did not finish.
     RecoveryInterrupted,
-    /// The removal of this member is settled.
+    /// This member was removed, and the removal is final.
     Removed,
     /// The program has closed the group.
     Closed,
@@ -56,7 +56,7 @@ pub(crate) enum Failure {
         group: u32,
         supported: u32,
     },
-    /// The state machine has failed in this command. `place` is its position in its entry.
+    /// The state machine failed on this command. `place` is the command's position in its entry.
     InCommand {
         command: u64,
         place: u32,
@@ -145,10 +145,10 @@ impl fmt::Display for Failure {
     }
 }
 
-/// Returns the cure if `reason` says that the state machine cannot decode this command.
+/// Returns the remedy if `reason` reports that the state machine cannot decode this command.
 ///
-/// The words are the signal, because a text is all that the state machines of every language and
-/// release report, and all that a stopped host's folder has.
+/// This matches on the message, because a string is all that state machines of every language and
+/// release report, and all that a stopped host's folder stores.
 #[must_use]
 pub fn cure_if_undecodable(command: u64, reason: &str) -> Option<&'static str> {
     reason.contains(&format!("command {command} cannot be decoded")).then_some(

@@ -1,10 +1,10 @@
-//! A hash map for the ids of groups. Each write looks its group up dozens of times, and the
-//! standard hasher would be a large part of its cost. Only the program chooses the keys.
+//! A hash map for group ids with a cheap hasher. Each write looks up its group dozens of times, so
+//! the standard hasher would be a large part of its cost. Only the application chooses the keys.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};
 
-/// Its order is arbitrary.
+/// A map keyed by ids. Its iteration order is arbitrary.
 pub(crate) type IdMap<K, V> = HashMap<K, V, BuildHasherDefault<IdHasher>>;
 
 /// Hashes a number.
@@ -14,7 +14,8 @@ pub(crate) struct IdHasher(u64);
 impl Hasher for IdHasher {
     #[inline]
     fn write_u64(&mut self, id: u64) {
-        // Both halves of the product count, so ids that differ only in high bits are spread too.
+        // Fold both halves of the product, so that ids that differ only in high bits are spread
+        // too.
         let product = u128::from(self.0 ^ id) * 0x9e37_79b9_7f4a_7c15;
         self.0 = product as u64 ^ (product >> 64) as u64;
     }

@@ -1,4 +1,4 @@
-//! The kinds of id. Each has its own type, so that a host's id cannot stand for a member's number.
+//! The id types. Each is a distinct type, so that a host id cannot be passed as a member number.
 
 use std::fmt;
 
@@ -27,7 +27,7 @@ id! {
     GroupId(u64)
 }
 id! {
-    /// A member's number: its node id in the core. A group never gives a number out twice.
+    /// A member number: the node id in the core. A group never reuses a number.
     MemberId(u64)
 }
 id! {
@@ -35,20 +35,21 @@ id! {
     FolderId(u128)
 }
 id! {
-    /// A number that tells a group from other clusters' groups with the same id.
+    /// A number that distinguishes a group from other clusters' groups with the same id.
     GroupIdentity(u64)
 }
 id! {
-    /// A connection, as the engine numbers them.
+    /// The engine's id of a connection.
     ConnectionId(u64)
 }
 id! {
-    /// A call that waits for its answer.
+    /// The id of a pending call.
     CallId(u64)
 }
 
 impl HostId {
-    /// Whether a host may have this id. The other numbers are keys of the host's own records.
+    /// Whether a host may have this id. The other values are reserved as keys of the host's own
+    /// records.
     pub(crate) const fn is_valid(self) -> bool {
         self.0 > 0 && self.0 < 1 << 63
     }
@@ -71,25 +72,25 @@ impl From<NodeId> for MemberId {
     }
 }
 
-/// Who gets an answer; `None` if nobody waits.
+/// The call that receives a result; `None` if no caller waits.
 pub(crate) type Caller = Option<CallId>;
 
-/// Names one group of one cluster. Every frame about a group that has started carries it.
+/// Identifies one group of one cluster. Every frame for a started group carries this tag.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct GroupTag {
     pub(crate) group: GroupId,
     pub(crate) identity: GroupIdentity,
 }
 
-/// A host on a certain folder. The same id on another folder is another endpoint: it has lost its
-/// disk, or belongs to another cluster.
+/// A host id together with its folder. The same id with another folder is another endpoint: that
+/// host has lost its disk, or belongs to another cluster.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Endpoint {
     pub(crate) host: HostId,
     pub(crate) folder: FolderId,
 }
 
-/// Where a frame goes: to a host, and if the folder is known, only to the host on that folder.
+/// The destination of a frame: a host and, if known, the folder that the host must run on.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Route {
     pub(crate) host: HostId,

@@ -15,7 +15,7 @@ use crate::state_machine::Frozen;
 /// The chunk size of a snapshot transfer.
 const CHUNK_BYTES: usize = 1 << 20;
 
-/// A piece of work: [`run`](Self::run) it and give the result to the engine.
+/// A unit of work. [`run`](Self::run) it, and pass the result to the engine.
 #[derive(Debug)]
 pub struct Job(pub(super) Work);
 
@@ -30,12 +30,12 @@ pub(super) enum Work {
         versions: Versions,
         task: Task,
     },
-    /// Writes a snapshot from a point-in-time copy of the state. Commands go on meanwhile.
+    /// Writes a snapshot from a point-in-time copy of the state, while commands are still applied.
     SaveCopy {
         save: Box<Save>,
         copy: Frozen,
     },
-    /// Drops a state machine, whose destructor is the program's.
+    /// Drops a state machine. This is a job because the destructor is application code.
     Drop {
         group: GroupId,
         machine: Machine,
@@ -50,13 +50,13 @@ pub(super) enum Work {
         reader: SnapshotReader,
         offset: u64,
     },
-    /// Reads the next chunk of the stored snapshot with this last entry, to find damage.
+    /// Reads the next chunk of the stored snapshot with this last index, to detect corruption.
     CheckChunk {
         group: GroupId,
         index: Index,
         reader: SnapshotReader,
     },
-    /// Writes what was received, and finishes the file after the last chunk.
+    /// Writes a received chunk, and finishes the file after the last chunk.
     WriteChunk {
         group: GroupId,
         stream: ConnectionId,
@@ -102,25 +102,26 @@ pub(super) enum Finished {
     },
 }
 
-/// How far a received snapshot has come.
+/// The progress of writing a received snapshot.
 pub(super) enum Written {
     Chunk(SnapshotWriter),
     All(Snapshot),
 }
 
 impl Job {
-    /// Whether it calls a state machine, which may take long: other work should not wait for it.
+    /// Whether the job calls a state machine. That may be slow, so other work should not wait for
+    /// it.
     #[must_use]
     pub const fn is_for_state_machine(&self) -> bool {
         matches!(self.0, Work::Call { .. } | Work::SaveCopy { .. } | Work::Drop { .. })
     }
 
-    /// The group that waits for it, or zero.
+    /// The group that waits for the job, or zero.
     pub(crate) fn group(&self) -> u64 {
         self.0.group().map_or(0, |group| group.0)
     }
 
-    /// The method that it calls, if it has a state machine.
+    /// The name of the state machine method that the job calls, if any.
     pub(crate) const fn method(&self) -> Option<&'static str> {
         match &self.0 {
             Work::Call { task, .. } => Some(task.name()),
@@ -129,17 +130,17 @@ impl Job {
         }
     }
 
-    /// Whether it gives committed entries to a state machine.
+    /// Whether the job applies committed entries to a state machine.
     pub(crate) const fn is_apply(&self) -> bool {
         matches!(self.0, Work::Call { task: Task::Apply(_), .. })
     }
 
-    /// Whether it only lets a state machine persist, which a closing host still wants.
+    /// Whether the job only calls `persist`, which must still run while the host is closing.
     pub(crate) const fn is_last_persist(&self) -> bool {
         matches!(self.0, Work::Call { task: Task::Persist { freezes: false, .. }, .. })
     }
 
-    /// Does the work. It may take as long as the disk and the state machine do.
+    /// Runs the job. It blocks for as long as the disk and the state machine do.
     #[must_use]
     pub fn run(self) -> Done {
         Done(match self.0 {
@@ -151,7 +152,7 @@ impl Job {
                 Finished::CopySaved { group: GroupId(save.storage.id()), saved: save.write(copy) }
             }
             Work::Drop { group, machine } => {
-                // The panic hook reports a panic.
+                // Ignore a panic in the destructor: the panic hook reports it.
                 let _ = guarded(|| drop(machine));
                 Finished::Dropped { group }
             }
@@ -182,7 +183,7 @@ impl Job {
 }
 
 impl Work {
-    /// The group that cannot be closed before the result is back.
+    /// The group that cannot be closed until the job has finished.
     pub(super) fn group(&self) -> Option<GroupId> {
         match self {
             Self::Call { group, .. } | Self::Drop { group, .. } => Some(*group),
@@ -193,7 +194,7 @@ impl Work {
         }
     }
 
-    /// Whether it usually takes microseconds, so that another thread would cost more than it does.
+    /// Whether the job usually takes microseconds, less than a switch to another thread.
     pub(super) const fn is_quick(&self) -> bool {
         match self {
             Self::Call { task, .. } => {

@@ -1,14 +1,13 @@
 //! The host without sockets, threads and clock: a deterministic state machine for all groups of a
 //! process. It writes and syncs through the [`Folder`](raftcore_log::Folder) that it is given.
 //!
-//! 1. Tell it what has happened: [`Engine::on_accepted`], [`Engine::on_connected`],
-//!    [`Engine::on_received`], [`Engine::on_closed`], [`Engine::on_done`]. These only take note.
-//! 2. Call [`Engine::turn`], which does all that follows, through an [`Environment`].
-//! 3. Call it again when [`Engine::next_turn`] says so, or when something has happened.
+//! 1. Report inputs: [`Engine::on_accepted`], [`Engine::on_connected`], [`Engine::on_received`],
+//!    [`Engine::on_closed`], [`Engine::on_done`]. These methods only queue the input.
+//! 2. Call [`Engine::turn`], which processes the inputs and acts through an [`Environment`].
+//! 3. Call it again at the time that [`Engine::next_turn`] returns, or when there is new input.
 //!
-//! A turn sends what is new before it syncs, so that all members sync at the same time, and tells
-//! others and callers what depends on the disk after that. It visits only the groups that have
-//! something to do.
+//! A turn sends new entries before it syncs, so that all members sync in parallel. Responses and
+//! results that depend on the disk follow the sync. A turn visits only the groups that have work.
 
 // Each module imports only those above it.
 

@@ -1,4 +1,4 @@
-//! What a turn collects for the program: answers, events, jobs and the published state.
+//! The outputs that a turn collects: call results, events, jobs and status updates.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use crate::event::Event;
 use crate::metrics::Metrics;
 use crate::status::{MemberStatus, Status};
 
-/// A warning about a fault that lasts is repeated after this time.
+/// A warning about a persistent fault is repeated after this time.
 const REPEAT_WARNING_AFTER: Duration = Duration::from_secs(60);
-/// The number of warnings that are remembered to suppress repetitions: about the host, and about
-/// groups. While as many about groups are remembered, others are left out.
+/// How many host warnings, and how many group warnings, are remembered to suppress duplicates.
+/// While the group list is full, further group warnings are suppressed.
 const REMEMBERED_WARNINGS: usize = 256;
 
 #[derive(Debug, Default)]
@@ -33,12 +33,12 @@ pub(crate) struct Outbox {
     group_warnings: VecDeque<(Event, Duration)>,
     /// The counters of the host, without groups.
     pub(crate) metrics: Metrics,
-    /// The latest reading of the clock, to measure how long work takes. Everything else uses the
-    /// time at which the turn began.
+    /// The latest clock reading, used only to measure durations. Everything else uses the time at
+    /// which the turn began.
     pub(crate) stopwatch: Duration,
     pub(crate) shared_status: SharedStatus,
     has_shared_status_changed: bool,
-    /// The members of a status that was replaced. The next status uses their memory.
+    /// The member list of a replaced status. The next status reuses its allocation.
     spare_members: Vec<MemberStatus>,
 }
 
@@ -92,7 +92,8 @@ impl Outbox {
             return;
         }
         if recent.len() == REMEMBERED_WARNINGS {
-            // A fault often concerns all groups. They would push each other out, and all repeat.
+            // A fault often affects all groups. Their warnings would evict each other, and all be
+            // repeated.
             if group.is_some() {
                 let reason = "too many warnings about groups: some are suppressed".to_owned();
                 return self.warn(now, None, reason);
@@ -114,7 +115,7 @@ impl Outbox {
         std::mem::take(&mut self.spare_members)
     }
 
-    /// Frees the memory that a burst has left.
+    /// Releases the buffer capacity that a burst has left behind.
     pub(crate) fn shrink(&mut self) {
         self.answers.shrink_to(KEPT_ITEMS);
         self.events.shrink_to(KEPT_ITEMS);
@@ -122,7 +123,7 @@ impl Outbox {
         self.pending_jobs.shrink_to(KEPT_ITEMS);
     }
 
-    /// Publishes the last applied entry and command, before their callers get the answers.
+    /// Publishes the last applied entry and command, before the callers get their results.
     pub(crate) fn publish_applied(&mut self, group: GroupId, applied: u64, commands: u64) {
         self.has_shared_status_changed = true;
         self.shared_status.set_applied(group.0, applied, commands);
@@ -138,14 +139,16 @@ impl Outbox {
         self.shared_status.set_host(self.metrics.clone(), contacts);
     }
 
-    /// Copies the shared status for an environment that does not share it, if it has changed.
+    /// Passes a copy of the statuses to an environment that does not share them, if they have
+    /// changed.
     pub(crate) fn copy_shared_status(&mut self, env: &mut dyn Environment) {
         if std::mem::take(&mut self.has_shared_status_changed) {
             env.publish(&self.shared_status.metrics());
         }
     }
 
-    /// Passes the jobs to the environment. Those that it runs at once add their results to `done`.
+    /// Passes the jobs to the environment. The results of jobs that run synchronously are added to
+    /// `done`.
     pub(crate) fn deliver_jobs(&mut self, env: &mut dyn Environment, done: &mut Vec<Done>) {
         for job in self.jobs.drain(..) {
             if job.0.is_quick() {

@@ -1,8 +1,8 @@
-//! The memory of committed entries on their way to the state machines, for the whole host.
+//! The host-wide memory budget for committed entries that wait to be applied.
 //!
-//! A node hands them out in pages of about 1 MiB. While the pages of all groups exceed the budget,
-//! the groups take turns. Two exceptions keep slow state machines from holding up the others: a
-//! group may always hold its share, and one group at a time may exceed the budget.
+//! A node returns committed entries in pages of about 1 MiB. While the pages of all groups exceed
+//! the budget, the groups take turns. Two exceptions keep slow state machines from blocking other
+//! groups: a group may always hold its share, and one group at a time may exceed the budget.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -16,7 +16,8 @@ pub(crate) struct Pages {
     budget: u64,
     bytes: u64,
     waiting: VecDeque<GroupId>,
-    /// The group that exceeds the budget, and when the next one may because this one hangs.
+    /// The group that may exceed the budget, and the time after which it counts as hung and the
+    /// next group may.
     extra: Option<(GroupId, Duration)>,
     patience: Duration,
 }
@@ -27,17 +28,17 @@ impl Pages {
         Self { budget, bytes: 0, waiting: VecDeque::new(), extra: None, patience }
     }
 
-    /// What all groups hold.
+    /// The total size of the pages that all groups hold.
     pub(crate) const fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// Whether any group may take a page without asking.
+    /// Whether any group may load a page without queueing.
     pub(crate) fn is_free(&self) -> bool {
         self.bytes <= self.budget && self.waiting.is_empty()
     }
 
-    /// What each of so many groups may hold without waiting.
+    /// The bytes that each group may hold without waiting, given the number of groups.
     pub(crate) fn share(&self, groups: usize) -> u64 {
         self.budget / groups.max(1) as u64
     }
@@ -60,12 +61,12 @@ impl Pages {
             && (self.bytes <= self.budget || self.extra.is_none_or(|(_, until)| now >= until))
     }
 
-    /// The group whose turn has come.
+    /// Returns the next group that may load a page.
     pub(crate) fn call_next(&mut self, now: Duration) -> Option<GroupId> {
         self.has_next(now).then(|| self.waiting.pop_front())?
     }
 
-    /// A group takes a page in its turn.
+    /// Records that a group has used its turn to load a page.
     pub(crate) fn on_turn(&mut self, group: GroupId, now: Duration) {
         if self.bytes > self.budget {
             self.extra = Some((group, now + self.patience));

@@ -1,5 +1,5 @@
-//! The members of a stored group, from its snapshot and its log, without a state machine. The
-//! recovery of a lost quorum reads them so.
+//! Reconstructs the members of a stored group from its snapshot and log, without a state machine.
+//! Quorum recovery uses this.
 
 use raftcore::{Entry, EntryKind, Index, Membership, Storage, wire};
 use raftcore_log::GroupStorage;
@@ -15,7 +15,7 @@ use super::state::{State, prefix};
 /// The size of one read of the log.
 const PAGE_BYTES: u64 = 1 << 20;
 
-/// The members after some entry.
+/// The member table and configuration as of some entry.
 pub(crate) struct Replay {
     version: Version,
     pub(crate) members: Members,
@@ -70,7 +70,7 @@ impl Replay {
         Some(())
     }
 
-    /// It leaves out what a recovery does not need: answers, and metadata.
+    /// Applies a membership request, omitting results and metadata, which a recovery does not need.
     fn apply_request(&mut self, request: MemberRequest<'_>) {
         let Self { version, members, .. } = self;
         match request {
@@ -83,7 +83,8 @@ impl Replay {
         }
     }
 
-    /// The data of an entry that removes all others that stay. Every release can apply it.
+    /// The data of an entry that removes all other members that are not already leaving. Every
+    /// release can apply it.
     pub(crate) fn removals(&self, id: MemberId) -> Vec<u8> {
         let mut part = PartWriter::after(command::begin_entry(0, 0), Origin(0), 1);
         for other in self.members.iter().filter(|it| it.id != id && it.leaving.is_none()) {
@@ -92,7 +93,8 @@ impl Replay {
         part.finish()
     }
 
-    /// Whether the table has this member as a voter at this endpoint, and no other one that stays.
+    /// Whether the table has this member as a voter at this endpoint, and all other members are
+    /// leaving.
     pub(crate) fn has_only(&self, id: MemberId, at: Endpoint) -> bool {
         let is_it = |member: &Member| {
             (member.id, member.host) == (id, at.host)

@@ -1,4 +1,4 @@
-//! The published statuses and counters. The engine writes what has changed, and any thread reads.
+//! The published statuses and counters. The engine updates them, and any thread may read them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -15,23 +15,24 @@ pub(crate) struct SharedStatus(Arc<Mutex<Contents>>);
 #[derive(Debug, Default)]
 struct Contents {
     groups: IdMap<u64, Entry>,
-    /// The groups that the folder stores. It is up to date only for those that are not open.
+    /// The groups that the folder stores. The set is accurate only for groups that are not open.
     stored: BTreeSet<u64>,
-    /// It has no groups.
+    /// The host's own counters. Their `groups` field is empty.
     host: Metrics,
     contacts: Arc<Contacts>,
     engine: EngineState,
 }
 
-/// What keeps the engine from publishing. The statuses are outdated then.
+/// Conditions under which the engine stops publishing, so that the statuses are stale.
 #[derive(Clone, Debug, Default)]
 struct EngineState {
-    /// Why it has ended, if it has failed.
+    /// The reason, if the engine has failed.
     failure: Option<String>,
     is_stalled: bool,
 }
 
-/// When the other hosts were last heard. A resting group publishes nothing, and gets it from here.
+/// The time of the last contact with each other host. A resting group publishes no status, so its
+/// contact times come from here.
 #[derive(Debug, Default)]
 pub(crate) struct Contacts {
     pub(crate) now: Duration,
@@ -42,7 +43,7 @@ pub(crate) struct Contacts {
 struct Entry {
     status: Arc<Status>,
     published: Duration,
-    /// These two change with each batch, and are newer than the status.
+    /// `applied` and `commands` are updated after each batch, so they are newer than the status.
     applied: u64,
     commands: u64,
 }
@@ -71,7 +72,7 @@ impl Entry {
 }
 
 impl SharedStatus {
-    /// Returns the status that it replaces, unless a reader is copying that.
+    /// Returns the replaced status for reuse, unless a reader is still copying it.
     pub(super) fn set_status(&self, status: Status, published: Duration) -> Option<Status> {
         let Status { group, applied, commands, .. } = status;
         let mut contents = lock(&self.0);
@@ -112,7 +113,8 @@ impl SharedStatus {
         (contents.host, contents.contacts) = (host, Arc::new(contacts));
     }
 
-    /// The engine has stopped or ended. No status may claim a working group.
+    /// Records that the engine has stopped or exited. All statuses then show their group as
+    /// stopped.
     pub(crate) fn set_failure(&self, reason: &str) {
         lock(&self.0).engine.failure = Some(reason.to_owned());
     }
@@ -122,7 +124,7 @@ impl SharedStatus {
         lock(&self.0).engine.failure.clone()
     }
 
-    /// While the engine does not turn, no status may claim a leader or readiness.
+    /// While the engine is stalled, no status may report a leader or readiness.
     pub(crate) fn set_stalled(&self, is_stalled: bool) {
         lock(&self.0).engine.is_stalled = is_stalled;
     }
@@ -146,7 +148,7 @@ impl SharedStatus {
         let mut entries: Vec<Entry> = contents.groups.values().cloned().collect();
         let (host, contacts) = (contents.host.clone(), Arc::clone(&contents.contacts));
         let engine = contents.engine.clone();
-        // The engine must not wait while the statuses are copied.
+        // Release the lock, so that the engine does not wait while the statuses are copied.
         drop(contents);
         entries.sort_by_cached_key(|entry| entry.status.group);
         let groups = entries.iter().map(|entry| entry.status(&contacts, &engine));

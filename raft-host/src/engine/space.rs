@@ -1,5 +1,6 @@
-//! The space on the disk between two surveys: how many entries and snapshots may still be written.
-//! A survey visits all groups, so it is made only after enough was written, or when space is short.
+//! Estimates how many entries and snapshots still fit on the disk between two surveys. A survey
+//! measures the usage of all groups, so it runs only after enough was written, or when space is
+//! short.
 
 use std::time::Duration;
 
@@ -8,34 +9,34 @@ use raftcore_log::{Folder, Usage};
 
 use crate::options::Options;
 
-/// What a sync takes in the log at least.
+/// The minimum log space that a sync uses.
 const SECTOR_BYTES: u64 = 512;
 
 #[derive(Debug, Default)]
 pub(crate) struct Space {
-    /// Whether the log had only its reserve at the last sync.
+    /// Whether only the log's reserve was left at the last sync.
     pub(crate) is_short: bool,
-    /// What the files of the log could still take then.
+    /// The space left in the log's allocated files at the last sync.
     allocated: u64,
     /// The part of the reserve that is for votes and for the records that free space.
     for_records: u64,
     segment_bytes: u64,
-    /// What was free at the last survey, and what of it the next snapshot does not need.
+    /// The free space at the last survey, and the part of it that the next snapshot does not need.
     free: u64,
     spare: u64,
     free_without_log: u64,
-    /// The entries that were admitted for the next sync.
+    /// The size of the entries admitted for the next sync.
     admitted: u64,
     /// The expected size of the snapshots that were being written at the last survey, or since.
     claimed: u64,
-    /// How much the log has grown since the last survey, and at how much the next one is due.
+    /// The log's growth since the last survey, and the growth at which the next survey is due.
     growth: u64,
     growth_per_survey: u64,
     is_survey_due: bool,
     last_survey: Duration,
     /// Whether the last survey found little space.
     is_tight: bool,
-    /// Whether a snapshot has found no room since the last survey.
+    /// Whether a snapshot has failed for lack of space since the last survey.
     pub(crate) has_snapshot_failed: bool,
 }
 
@@ -53,7 +54,7 @@ impl Space {
         }
     }
 
-    /// A sync has ended or failed.
+    /// Called after a sync has completed or failed.
     pub(crate) fn on_sync(&mut self, folder: &Folder) {
         let is_short = folder.is_space_short();
         self.is_survey_due |= is_short != self.is_short;
@@ -61,13 +62,13 @@ impl Space {
         self.growth += SECTOR_BYTES;
     }
 
-    /// Nothing waits for a sync.
+    /// Called when no write is waiting for a sync.
     pub(crate) const fn on_all_synced(&mut self) {
         self.admitted = 0;
     }
 
-    /// Whether the next sync has room for entries with so much data. The empty entry of a new
-    /// leader always passes, and while space is not short so does one entry of any size.
+    /// Whether the next sync has room for entries of this size. A new leader's empty entry is
+    /// always admitted, and so is one entry of any size unless space is short.
     pub(crate) fn admit(&mut self, bytes: u64) -> bool {
         let spare = if self.is_short { 0 } else { self.spare / 2 };
         let room = self.allocated.saturating_sub(self.for_records) + spare;
@@ -80,7 +81,7 @@ impl Space {
         fits
     }
 
-    /// Cuts a leader's entries down to those that have room. Returns `false` if not even one has.
+    /// Truncates a leader's entries to those that fit. Returns `false` if none fits.
     pub(crate) fn admit_first_of(&mut self, entries: &mut Entries) -> bool {
         let count = entries.iter().take_while(|entry| self.admit(entry.data.len() as u64)).count();
         let is_any_refused = count < entries.len();
@@ -90,13 +91,13 @@ impl Space {
         count > 0 || !is_any_refused
     }
 
-    /// Applied entries count too, because they may be from before the start.
+    /// Counts applied entries as growth too, because they may have been written before startup.
     pub(crate) const fn on_applied(&mut self, bytes: u64) {
         self.growth += bytes;
     }
 
-    /// Whether a snapshot of this size may begin. Snapshots that do not fit together would all
-    /// fail, again and again, so they take turns. The log may need its next files meanwhile.
+    /// Whether a snapshot of this size may start. Snapshots that do not fit together would all fail
+    /// repeatedly, so they run one after the other. The log may need new files meanwhile.
     pub(crate) const fn may_claim(&self, bytes: u64) -> bool {
         let all = self.claimed.saturating_add(bytes).saturating_add(2 * self.segment_bytes);
         self.claimed == 0 || all <= self.free
@@ -106,8 +107,8 @@ impl Space {
         self.claimed = self.claimed.saturating_add(bytes);
     }
 
-    /// Limit for the entries that wait to be applied. They count several times: in the room for the
-    /// next snapshot, and while old files are copied. They must not fill the disk for other groups.
+    /// The limit for unapplied entries. They use disk space several times: in the room for the next
+    /// snapshot, and while old files are copied. They must not fill the disk for other groups.
     pub(crate) const fn max_backlog_bytes(&self) -> u64 {
         self.free_without_log / 8
     }
@@ -116,8 +117,8 @@ impl Space {
         bytes <= self.free
     }
 
-    /// Claims the room for a snapshot that another host announces, if it may begin. The sender
-    /// tries again at each heartbeat, so the groups give up their logs only if that can be enough.
+    /// Reserves space for an announced incoming snapshot, if it may start. The sender retries on
+    /// each heartbeat, so the groups compact their logs only if that can free enough.
     pub(crate) const fn claim_for_received(&mut self, bytes: u64) -> bool {
         if !self.has_room_for(bytes) {
             self.has_snapshot_failed |= bytes <= self.free_without_log;
@@ -131,7 +132,8 @@ impl Space {
         may_begin
     }
 
-    /// A snapshot or a compaction lets the log free space. If that is needed, it happens at once.
+    /// Called when a snapshot or a compaction lets the log free space. If space is needed, it is
+    /// freed immediately.
     pub(crate) const fn on_freed(&mut self) {
         self.is_survey_due |= self.is_tight;
     }
@@ -143,7 +145,7 @@ impl Space {
             || (self.claimed > 0 || self.is_short) && now >= self.last_survey + tick
     }
 
-    /// A survey has found this usage, and snapshots of this size under way.
+    /// Records a survey's result: the usage, and the size of the snapshots in progress.
     pub(crate) fn on_survey(&mut self, usage: &Usage, claimed: u64, is_tight: bool, now: Duration) {
         self.free = usage.free_bytes.unwrap_or(u64::MAX);
         self.free_without_log = usage.free_without_log();

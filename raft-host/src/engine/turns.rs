@@ -1,4 +1,4 @@
-//! Lets a limited number of groups do something at once. The others take turns, in order.
+//! A FIFO semaphore that limits how many groups do something at once.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -9,14 +9,14 @@ pub(crate) struct Turns {
     running: BTreeSet<GroupId>,
     waiting: VecDeque<GroupId>,
     is_waiting: BTreeSet<GroupId>,
-    /// The groups whose turn has come. One that does not begin now loses its place.
+    /// The groups whose turn has come. A group that does not start now loses its turn.
     called: Vec<GroupId>,
 }
 
 impl Turns {
     const LIMIT: usize = 8;
 
-    /// Returns whether the group may begin. If not, it waits in line.
+    /// Returns whether the group may start. If not, the group is queued.
     pub(crate) fn begin(&mut self, group: GroupId) -> bool {
         let is_next = self.waiting.is_empty() || self.called.contains(&group);
         if is_next && self.running.len() < Self::LIMIT {
@@ -41,7 +41,7 @@ impl Turns {
         self.running.len() < Self::LIMIT && !self.waiting.is_empty()
     }
 
-    /// Returns the groups that may begin now.
+    /// Returns the groups that may start now.
     pub(crate) fn call_next(&mut self) -> &[GroupId] {
         self.called.clear();
         while self.running.len() + self.called.len() < Self::LIMIT

@@ -1,4 +1,4 @@
-//! Backups: a stored snapshot on its way out of one folder, and into another one as a new group.
+//! Backups: exports a stored snapshot from one folder, and imports it into another as a new group.
 //! The engine only opens the snapshot. The rest runs on other threads, or without a host.
 
 pub(crate) mod restore;
@@ -14,34 +14,35 @@ use super::formats::records::{GroupRecords, HOST_GROUP};
 use super::state::{State, prefix};
 use crate::error::{Error, ErrorKind};
 
-/// The least that a restore or a recovery adds to the term.
+/// The minimum by which a restore or a recovery raises the term.
 const TERM_STEP: u64 = 1 << 20;
-/// The clock counts up to here, the year 2112. So terms stay below 2^53, where a double is exact.
+/// Caps the term derived from the clock (the year 2112), so that terms stay below 2^53 and fit a
+/// double exactly.
 const MAX_CLOCK_TERM: u64 = 1 << 52;
 
-/// The term of a group that continues without its quorum, at `time` in microseconds since 1970.
+/// The new term of a restored or recovered group. `time` is Unix time in microseconds.
 ///
-/// Terms are fencing tokens, and the old group may have had later ones than `known`. The step
-/// passes its elections. The clock also passes its restores and recoveries.
+/// Terms are fencing tokens, and the old group may have reached terms above `known`. `TERM_STEP`
+/// exceeds the terms of its elections, and the clock those of its restores and recoveries.
 pub(crate) fn raised_term(known: Term, time: u64) -> Term {
     Term(known.0.saturating_add(TERM_STEP).max(time.min(MAX_CLOCK_TERM)))
 }
 
-/// Whether a backup of the whole folder needs a group: the folder is a member of it, or is on its
-/// way to be one. A group that was deleted or left is not needed, and one that is unreadable is.
+/// Whether a backup of the whole folder must include a group: the folder is a member, or is
+/// becoming one. A deleted or departed group is excluded, and an unreadable group is included.
 pub(crate) fn is_stored(folder: &Folder, group: u64) -> bool {
     let is_kept = |storage| !GroupRecords::read(&storage).is_ok_and(|it| it.is_gone());
     group != HOST_GROUP.0 && folder.group(group).is_ok_and(is_kept)
 }
 
-/// For the tool: the groups that a backup of the whole folder needs, sorted.
+/// For the CLI: the groups that a backup of the whole folder must include, sorted.
 #[doc(hidden)]
 #[must_use]
 pub fn stored_groups(folder: &Folder) -> Vec<u64> {
     folder.groups().into_iter().filter(|group| is_stored(folder, *group)).collect()
 }
 
-/// A backup of which only the header is read. It holds little memory.
+/// A backup of which only the header has been read. It holds little memory.
 pub(crate) struct Unread<'a> {
     pub(crate) header: Header,
     reader: Reader<'a>,
@@ -60,7 +61,7 @@ impl<'a> Unread<'a> {
     }
 }
 
-/// A backup that is read up to the program's state.
+/// A backup that has been read up to the start of the application state.
 pub(crate) struct Opened<'a> {
     pub(crate) header: Header,
     pub(crate) state: State,
@@ -68,7 +69,7 @@ pub(crate) struct Opened<'a> {
 }
 
 impl Opened<'_> {
-    /// Passes on the program's state, and checks the rest of the backup.
+    /// Copies the application state to the writer, and verifies the rest of the backup.
     pub(crate) fn copy(
         &mut self,
         mut write: impl FnMut(&[u8]) -> Result<(), Error>,

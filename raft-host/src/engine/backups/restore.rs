@@ -1,12 +1,12 @@
-//! Making new groups from a set of backups, in a folder that no host uses.
+//! Creates new groups from a set of backups, in a folder that no host is using.
 //!
-//! A first sync marks all groups of the set as being restored, which keeps a host from founding any
-//! of them empty after a crash. Then the snapshots go into files that nothing refers to. A second
+//! A first sync marks all groups of the set as being restored, so that after a crash the host does
+//! not found them as empty groups. Then the snapshots are written to unreferenced files. A second
 //! sync stores all snapshots and member identities, and removes the marks. So a host finds all
 //! groups or none.
 //!
-//! A group that is exactly what the restore would make of it stays. So a restore can be repeated
-//! also when it was complete, and its caller did not learn so.
+//! A group that already equals the result of the restore is left unchanged. So a caller that missed
+//! the completion of a restore can retry it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Write};
@@ -26,29 +26,29 @@ use crate::engine::state::prefix;
 use crate::error::Error;
 use crate::restore::Restored;
 
-/// The new groups, apart from their states.
+/// The parameters of the new groups, apart from their states.
 pub(crate) struct Target<'a> {
     pub(crate) host: HostId,
     /// All hosts with their addresses, `host` among them.
     pub(crate) members: &'a BTreeMap<u64, String>,
     pub(crate) identity: GroupIdentity,
-    /// Now, in microseconds since 1970.
+    /// The current Unix time in microseconds.
     pub(crate) time: u64,
 }
 
-/// What the folder had of a group before the restore.
+/// The state of a group in the folder before the restore.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Before {
     Nothing,
-    /// Records, but no membership.
+    /// The folder has records of the group, but is not a member.
     Vacant,
-    /// The mark of an interrupted restore.
+    /// An earlier restore of the group was interrupted.
     Marked,
-    /// A restored group that has never run. It may be of this backup.
+    /// A restored group that has never run. It may come from this same backup.
     Restored,
 }
 
-/// One group on its way into the folder.
+/// One group that is being restored.
 struct Step {
     group: GroupId,
     before: Before,
@@ -56,7 +56,7 @@ struct Step {
 }
 
 impl Target<'_> {
-    /// Restores all backups or none. After a refusal, the groups of the folder are as they were.
+    /// Restores all backups or none. If a backup is rejected, the folder's groups are unchanged.
     pub(crate) fn restore(
         &self,
         backups: Vec<Unread<'_>>,
@@ -73,14 +73,15 @@ impl Target<'_> {
             steps.push(Step { group, before: look(folder, header)?, staged: None });
         }
         let restored = self.prepare(backups, &mut steps, folder).inspect_err(|_| {
-            // The first error matters more. A mark that stays does not hinder the next restore.
+            // Report the first error, not this one. A leftover mark does not block the next
+            // restore.
             let _ = undo(&steps, folder);
         })?;
         self.commit(steps, folder)?;
         Ok(restored)
     }
 
-    /// Marks the groups, and reads all backups to their ends.
+    /// Marks the groups as being restored, and reads all backups completely.
     fn prepare(
         &self,
         backups: Vec<Unread<'_>>,
@@ -104,7 +105,7 @@ impl Target<'_> {
         Ok(restored)
     }
 
-    /// Makes this host the member of all groups, with one sync.
+    /// Makes this host a member of all groups, with one sync.
     fn commit(&self, steps: Vec<Step>, folder: &Folder) -> Result<(), Error> {
         HostRecords::write_owner(&open_group(folder, HOST_GROUP)?.0, self.host)?;
         for Step { group, staged, .. } in steps {
@@ -124,10 +125,10 @@ impl Target<'_> {
         Ok(folder.sync()?)
     }
 
-    /// Refuses a folder that this host could not start on.
+    /// Rejects a folder that this host could not start on.
     fn check_owner(&self, folder: &Folder) -> Result<(), Error> {
         let Ok(storage) = folder.group(HOST_GROUP.0) else {
-            // A restore that was interrupted leaves nothing else.
+            // Without an owner, the folder may contain only the marks of an interrupted restore.
             for group in folder.groups() {
                 if !GroupRecords::read(&folder.group(group)?)?.is_restoring {
                     return Err(Error::misuse(
@@ -138,7 +139,7 @@ impl Target<'_> {
             return Ok(());
         };
         let HostRecords { mut owner, refusal, .. } = HostRecords::read(&storage)?;
-        // A folder of version 1 names its host only if that was a founder.
+        // A folder in format version 1 records its host only if that host was a founder.
         for group in folder.groups().into_iter().filter(|group| *group != HOST_GROUP.0) {
             let founders = GroupRecords::read(&folder.group(group)?)?.founders;
             owner = owner.or(founders.owner_of(FolderId(folder.identity())));
@@ -171,10 +172,10 @@ impl Target<'_> {
         Ok(members)
     }
 
-    /// Writes the backup's snapshot into a file that nothing refers to yet.
+    /// Writes the backup's snapshot to a file that the log does not reference yet.
     fn stage(&self, backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<Snapshot, Error> {
-        // Sessions expire by the index, so it stays. With the new term, no database of the old
-        // group passes for a later state of this one.
+        // Keep the index, because sessions expire by index. Raise the term, so that no database of
+        // the old group is mistaken for a later state of the new group.
         let term = raised_term(backup.header.term, self.time);
         let position = Position { term, ..backup.header.position };
         let mut writer = storage.write_snapshot(position, self.conf_state())?;
@@ -186,7 +187,7 @@ impl Target<'_> {
     }
 }
 
-/// Refuses a folder that is a member of the group, or that other founders may count as one.
+/// Rejects a folder that is a member of the group, or that other founders may count as a member.
 fn look(folder: &Folder, header: &Header) -> Result<Before, Error> {
     let Ok(storage) = folder.group(header.group.0) else { return Ok(Before::Nothing) };
     let records = GroupRecords::read(&storage)?;
@@ -207,7 +208,7 @@ fn look(folder: &Folder, header: &Header) -> Result<Before, Error> {
     }
 }
 
-/// Refuses a backup unless the stored snapshot has the bytes that a restore would write.
+/// Rejects a backup unless the stored snapshot equals the bytes that a restore would write.
 fn compare(backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<(), Error> {
     let group = backup.header.group;
     let failed = |cause: &dyn std::fmt::Display| {

@@ -21,7 +21,7 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    /// `time` is in microseconds since 1970.
+    /// Opens the group's snapshot. `time` is Unix time in microseconds.
     pub(crate) fn open(storage: &GroupStorage, time: u64) -> Result<Self, Error> {
         let group = GroupId(storage.id());
         let open = || -> Result<Option<Self>, Failure> {
@@ -43,7 +43,7 @@ impl Source {
         })
     }
 
-    /// Gives the backup the time of the snapshot's last command, and returns that time.
+    /// Sets the backup's time to that of the snapshot's last command, and returns that time.
     pub(crate) fn backdate(&mut self) -> Result<u64, Error> {
         self.header.time = read_state(&mut self.snapshot).map_err(unreadable)?.time;
         self.snapshot.seek_to(0);
@@ -55,7 +55,7 @@ impl Source {
         self.write_or_report(out, &|_| {})
     }
 
-    /// The same. `report` gets the group if its snapshot cannot be read.
+    /// Like `write`, and calls `report` with the group id if the snapshot is unreadable.
     pub(crate) fn write_or_report(
         mut self,
         out: &mut dyn Write,
@@ -88,7 +88,7 @@ fn unwritable(error: &io::Error) -> Error {
     Error::new(ErrorKind::NotAccepted, reason)
 }
 
-/// Where the engine puts the snapshot that it has opened for a backup.
+/// The slot in which the engine returns the snapshot that it has opened for a backup.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct BackupSlot(Arc<Mutex<Option<Source>>>);

@@ -1,26 +1,26 @@
-//! The time that a leader gives to commands.
+//! The timestamps that a leader assigns to commands.
 //!
-//! It never decreases, and a minority of wrong clocks neither moves nor stops it. All times are
-//! microseconds. An offset is a time since 1970 minus this host's monotonic clock, so it stays the
-//! same while time passes.
+//! The time never decreases, and a minority of wrong clocks neither moves nor stops it. All times
+//! are microseconds. An offset is a Unix time minus this host's monotonic clock, so it stays
+//! constant while time passes.
 
 use std::time::Duration;
 
 use crate::engine::peers::Clocks;
 
-/// The offset of a time that is valid `now`.
+/// The offset of the Unix time `time` from the monotonic clock reading `now`.
 pub(crate) fn offset_of(time: u64, now: Duration) -> i128 {
     i128::from(time) - now.as_micros() as i128
 }
 
-/// By how much clocks may seem to differ without being wrong. A reading of another host's clock is
-/// behind by its time on the network.
+/// The tolerated difference between clocks. A reading of another host's clock lags by the network
+/// delay.
 pub(crate) fn tolerance(election_timeout: Duration) -> i128 {
     (election_timeout + Duration::from_secs(1)).as_micros() as i128
 }
 
-/// The latest time that the clocks of a majority of all voters have reached, from the offsets that
-/// are known. `None` if fewer are known: they may all be wrong.
+/// The offset of the latest time that the clocks of a majority of voters have reached. `None` if
+/// fewer than a majority of offsets are known: those may all be wrong.
 pub(crate) fn agreed_offset(mut offsets: Vec<i128>, voters: usize) -> Option<i128> {
     offsets.sort_unstable_by(|a, b| b.cmp(a));
     offsets.get(voters / 2).copied()
@@ -29,19 +29,19 @@ pub(crate) fn agreed_offset(mut offsets: Vec<i128>, voters: usize) -> Option<i12
 /// The group's time on one member.
 #[derive(Debug, Default)]
 pub(crate) struct GroupClock {
-    /// The greatest offset of any entry so far. If the group's time is ahead of the wall clocks, it
-    /// advances from there with the monotonic clock.
+    /// The largest offset of any entry so far. If the group's time is ahead of the wall clocks, it
+    /// advances from this offset with the monotonic clock.
     floor: Option<i128>,
 }
 
 impl GroupClock {
-    /// Notes the time of an entry that is applied or appended now.
+    /// Records the timestamp of an entry that is being applied or appended.
     pub(crate) fn observe(&mut self, time: u64, now: Duration) {
         self.floor = self.floor.max(Some(offset_of(time, now)));
     }
 
-    /// The time for a new entry. The leader's own clock counts while it is near the agreed one.
-    /// Without an agreed time, the group's time advances by the time that passes.
+    /// The timestamp for a new entry. The leader's own clock is used while it is close to the
+    /// agreed time. Without an agreed time, the group's time advances with the monotonic clock.
     pub(crate) fn next(&mut self, clocks: Clocks, agreed: Option<i128>, tolerance: i128) -> u64 {
         let own = offset_of(clocks.time, clocks.now);
         let agreed = agreed.or(self.floor).unwrap_or(own);

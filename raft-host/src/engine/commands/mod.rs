@@ -1,4 +1,4 @@
-//! The calls that wait in one group, and the time that commands get.
+//! The pending calls of one group, and the timestamps of commands.
 
 pub(crate) mod clock;
 pub(crate) mod proposals;
@@ -19,10 +19,10 @@ use crate::error::{Error, ErrorKind};
 use proposals::Proposals;
 use reads::Reads;
 
-/// The memory of a waiting call, without its command.
+/// The memory charged for a pending call, excluding its command.
 const CALL_BYTES: usize = 64;
 
-/// A call that waits for a state of the group.
+/// A call that waits until the group satisfies a condition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Wait {
     pub(crate) caller: Caller,
@@ -36,19 +36,20 @@ pub(crate) enum Until {
     Restored,
     Leads(HostId),
     Votes(HostId),
-    /// The removal of this member is settled.
+    /// The removal of this member is settled, which means that it is final.
     Removed(MemberId),
     AnotherLeads,
-    /// The term in which this member leads, or zero, is not this one.
+    /// The term in which this member leads (zero if it does not) differs from this term.
     LeadershipChanges(u64),
-    /// A majority without this member has applied this entry, as they said after this moment.
+    /// A majority without this member has reported, after this time, that it has applied this
+    /// entry.
     OthersHave(Index, Duration),
     /// The stored snapshot contains this entry.
     Saved(Index),
 }
 
 impl Until {
-    /// Whether the call asks the group for nothing, so that it can be cancelled.
+    /// Whether the call has no side effect on the group, so that it can be cancelled.
     const fn only_waits(self) -> bool {
         matches!(self, Self::Votes(_) | Self::LeadershipChanges(_) | Self::OthersHave(..))
     }
@@ -98,13 +99,14 @@ impl Until {
     }
 }
 
-/// All calls that wait in a group.
+/// All pending calls of a group.
 #[derive(Debug)]
 pub(crate) struct Calls {
     pub(crate) proposals: Proposals,
     pub(crate) reads: Reads,
     pub(crate) waits: Vec<Wait>,
-    /// To find a call takes a look at all. So these end together: at a tick, or to make room.
+    /// Finding a call needs a scan of all calls. So cancelled calls are removed in batches: at a
+    /// tick, or when a limit is reached.
     cancelled: BTreeSet<CallId>,
 }
 
@@ -118,7 +120,7 @@ impl Calls {
         }
     }
 
-    /// Nobody wants the answer to this call. It ends early if it only reads or waits.
+    /// Cancels a call. Only reads and waits complete early.
     pub(crate) fn cancel(&mut self, call: CallId) {
         self.cancelled.insert(call);
     }
@@ -142,7 +144,7 @@ impl Calls {
         self.waits.retain(|wait| !(wait.until.only_waits() && ends(wait.caller)));
     }
 
-    /// Whether a limit is reached, also without the calls that were cancelled.
+    /// Whether a limit is still reached after removing the cancelled calls.
     pub(crate) fn is_full(&mut self, out: &mut Outbox, is_full: impl Fn(&Self) -> bool) -> bool {
         is_full(self) && {
             self.end_cancelled(out);
@@ -150,12 +152,12 @@ impl Calls {
         }
     }
 
-    /// The memory of all commands and queries that wait.
+    /// The memory used by all pending commands and queries.
     pub(crate) const fn bytes(&self) -> usize {
         self.proposals.bytes() + self.reads.bytes()
     }
 
-    /// Whether a call waits for something that other members must do.
+    /// Whether a pending call depends on other members.
     pub(crate) fn needs_leader(&self) -> bool {
         self.proposals.bytes() > 0 || self.reads.needs_leader()
     }
@@ -167,7 +169,7 @@ impl Calls {
             || self.waits.iter().any(|wait| !matches!(wait.until, Until::LeadershipChanges(_)))
     }
 
-    /// The first deadline of the calls that need no ticks.
+    /// The earliest deadline of the calls that need no ticks.
     pub(crate) fn first_deadline(&self) -> Option<Duration> {
         self.waits.iter().map(|wait| wait.deadline).chain(self.reads.first_local_deadline()).min()
     }
@@ -180,7 +182,7 @@ impl Calls {
             && self.cancelled.is_empty()
     }
 
-    /// Answers the waits for which `answer` has an answer.
+    /// Completes each wait for which `answer` returns a result.
     pub(crate) fn finish_waits(
         &mut self,
         out: &mut Outbox,
@@ -191,7 +193,8 @@ impl Calls {
         });
     }
 
-    /// Answers the calls whose time is over. `explain` says why commands and reads had to wait.
+    /// Fails the calls whose deadline has passed. `explain` builds the error for commands and
+    /// reads.
     pub(crate) fn expire(
         &mut self,
         now: Duration,
@@ -207,7 +210,7 @@ impl Calls {
         }
     }
 
-    /// Answers everything, because this host cannot continue.
+    /// Fails all calls, because this host cannot continue.
     pub(crate) fn fail(&mut self, error: &Error, out: &mut Outbox) {
         self.proposals.fail(error, out);
         self.reads.fail(error, out);

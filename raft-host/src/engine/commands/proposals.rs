@@ -1,8 +1,8 @@
-//! Commands on their way into the log, and the callers that wait for them.
+//! Proposed commands that are not applied yet, and their callers.
 //!
-//! What was proposed is tied to one term: the leader of that term appends it, or nobody does. As
-//! the terms in a log never fall, a command that has not been applied before the first entry of a
-//! later term never will be. It is proposed again then; nothing else is.
+//! A proposal is tied to one term: only the leader of that term may append it. Terms in a log never
+//! decrease, so a command that is not applied before the first entry of a later term will never be
+//! applied. Only such commands are proposed again.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -18,10 +18,10 @@ use crate::engine::ids::{Caller, Endpoint};
 use crate::engine::outbox::Outbox;
 use crate::error::{Error, ErrorKind};
 
-/// An entry takes no more commands once it has this size.
+/// No more commands are added to an entry once it has this size.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 
-/// How many refusals a leader can repeat. Only the latest can still be on their way.
+/// How many refusals a leader remembers for resending. Only the latest can still be in flight.
 const MAX_REFUSALS: usize = 1024;
 
 pub(crate) const NEEDS_VERSION_TWO: &str =
@@ -34,9 +34,9 @@ pub(crate) struct Proposal {
     pub(crate) kind: Kind,
     pub(crate) command: Vec<u8>,
     pub(crate) deadline: Duration,
-    /// Whether it is being repeated because a snapshot hides the outcome of an earlier attempt.
+    /// Whether this is a retry after a snapshot hid the outcome of an earlier attempt.
     may_be_applied: bool,
-    /// Its place in the order of the calls.
+    /// The sequence number of the call.
     number: u64,
 }
 
@@ -54,8 +54,8 @@ impl Proposal {
         self.command.len() + CALL_BYTES
     }
 
-    /// Gives the caller the answer of this attempt. If it says that nothing happened but an earlier
-    /// attempt may have succeeded, the outcome is unknown.
+    /// Completes the call with the result of this attempt. If the attempt had no effect but an
+    /// earlier attempt may have succeeded, the outcome is reported as unknown.
     pub(crate) fn answer(&self, mut answer: Answer, out: &mut Outbox) {
         if let Err(error) = &mut answer
             && self.may_be_applied
@@ -74,13 +74,13 @@ struct InFlight {
     first: u64,
     term: u64,
     calls: Vec<Proposal>,
-    /// What was sent to the leader; empty if that is this host.
+    /// The encoded commands that were forwarded to the leader; empty if this host is the leader.
     part: Bytes,
-    /// When they were proposed.
+    /// When the commands were proposed.
     since: Duration,
 }
 
-/// A part that another host wants proposed.
+/// A batch of commands (a part) that another host has forwarded to the leader.
 #[derive(Debug)]
 pub(crate) struct Forwarded {
     pub(crate) sender: Endpoint,
@@ -89,7 +89,7 @@ pub(crate) struct Forwarded {
     part: Bytes,
 }
 
-/// The commands of one group on this host.
+/// The pending commands of one group on this host.
 #[derive(Debug)]
 pub(crate) struct Proposals {
     origin: Origin,
@@ -98,28 +98,29 @@ pub(crate) struct Proposals {
     pushed: u64,
     queue: VecDeque<Proposal>,
     queued_bytes: usize,
-    /// Sorted by their first calls.
+    /// Sorted by the number of their first call.
     in_flight: VecDeque<InFlight>,
     in_flight_bytes: usize,
     in_flight_commands: usize,
     pub(crate) window: Window,
-    /// Whether the state machine has a batch. The next one may be on its way meanwhile.
+    /// Whether the state machine is applying a batch. The next batch may be in flight meanwhile.
     pub(crate) is_applying: bool,
-    /// The flights from this call on must be forwarded again, over a new connection.
+    /// In-flight commands from this call number on must be forwarded again over a new connection.
     forward_again_from: Option<u64>,
-    /// On the leader: what came from other hosts in this turn and is not proposed yet.
+    /// On the leader: commands that other hosts forwarded in this turn and that are not proposed
+    /// yet.
     forwarded: Vec<Forwarded>,
-    /// On the leader: the last part that each origin forwarded in this term. A part that is sent
-    /// again over a new connection is recognised by it.
+    /// On the leader: the last part that each origin forwarded in this term. It detects duplicates
+    /// that are resent over a new connection.
     seen: BTreeMap<Origin, u64>,
     seen_term: u64,
-    /// On the leader: the latest of those parts that it has refused.
+    /// On the leader: the forwarded parts that it has refused most recently.
     refused: VecDeque<(Origin, u64)>,
-    /// Until the group has version 2, commands that need it wait.
+    /// Commands that need format version 2 wait until the group has that version.
     pub(crate) has_version_two: bool,
 }
 
-/// What is to be appended as one entry.
+/// The commands to append as one entry.
 pub(crate) struct Batch {
     pub(crate) entry: Bytes,
     first: Option<u64>,
@@ -155,7 +156,7 @@ impl Proposals {
         self.queue.push_back(Proposal { number: self.pushed, ..proposal });
     }
 
-    /// Lets a command of the host itself overtake those that wait.
+    /// Queues an internal command ahead of the waiting commands.
     pub(crate) fn push_front(&mut self, proposal: Proposal) {
         self.queued_bytes += proposal.bytes();
         self.queue.push_front(proposal);
@@ -171,7 +172,7 @@ impl Proposals {
         (self.window.size() * batches).saturating_sub(self.in_flight_commands)
     }
 
-    /// The memory of all commands that wait, here or in flight.
+    /// The memory used by all queued and in-flight commands.
     pub(crate) const fn bytes(&self) -> usize {
         self.queued_bytes + self.in_flight_bytes
     }
@@ -199,8 +200,8 @@ impl Proposals {
         self.room() > 0 && self.may_send_next()
     }
 
-    /// Whether the first command in the queue may be proposed. A request about members waits while
-    /// another is in flight: that one may be lost and proposed again, and must stay the first.
+    /// Whether the first queued command may be proposed. A membership request waits while another
+    /// is in flight, because the earlier request may be lost and retried, and must stay first.
     fn may_send_next(&self) -> bool {
         let is_about_members = |proposal: &Proposal| {
             matches!(proposal.kind, Kind::AddMember | Kind::AddLearner | Kind::RemoveMember)
@@ -213,14 +214,14 @@ impl Proposals {
         })
     }
 
-    /// Whether a command of this kind is on its way.
+    /// Whether a command of this kind is queued or in flight.
     pub(crate) fn has(&self, kind: Kind) -> bool {
         let in_flight = self.in_flight.iter().flat_map(|flight| &flight.calls);
         self.queue.iter().chain(in_flight).any(|proposal| proposal.kind == kind)
     }
 
-    /// The capacity for the next part: enough unless it has a very long command, and not much more,
-    /// because the log keeps this memory.
+    /// The buffer capacity for the next part: enough unless a command is very long, and not much
+    /// more, because the log retains the buffer.
     fn next_bytes(&self) -> usize {
         let not_written = self.queue.len() * (CALL_BYTES - command::COMMAND_HEADER);
         let share = self.room().min(self.queue.len()) as f64 / self.queue.len().max(1) as f64;
@@ -228,7 +229,7 @@ impl Proposals {
             + CALL_BYTES
     }
 
-    /// Takes commands off the queue as one part, and appends it to these bytes.
+    /// Dequeues commands as one part, and appends the encoded part to `before`.
     fn next_part(&mut self, before: Vec<u8>) -> (u64, Vec<u8>, Vec<Proposal>) {
         let mut part = PartWriter::after(before, self.origin, self.next);
         let room = self.room();
@@ -255,7 +256,7 @@ impl Proposals {
         }
     }
 
-    /// On the leader: the next entry, with what waits here and what others have forwarded.
+    /// On the leader: the next entry, built from local and forwarded commands.
     pub(crate) fn next_batch(&mut self, time: u64) -> Option<Batch> {
         self.forward_again_from = None;
         if !self.is_waiting() {
@@ -277,7 +278,7 @@ impl Proposals {
         Some(Batch { entry: entry.into(), first, calls, forwarded })
     }
 
-    /// A batch was appended to the log of the leader, which is this host.
+    /// Records that this host, as the leader, has appended a batch to its log.
     pub(crate) fn on_appended(&mut self, batch: Batch, term: u64, since: Duration) {
         if let Some(first) = batch.first {
             let in_flight = InFlight { first, term, calls: batch.calls, part: Bytes::new(), since };
@@ -296,7 +297,7 @@ impl Proposals {
         refused
     }
 
-    /// Puts commands back into the queue, behind earlier ones that have come back before them.
+    /// Requeues commands, behind any earlier commands that were already requeued.
     fn put_back(&mut self, calls: Vec<Proposal>) {
         let first = calls.first().map_or(0, |proposal| proposal.number);
         let earlier = self.queue.iter().take_while(|proposal| proposal.number < first).count();
@@ -307,7 +308,7 @@ impl Proposals {
         self.queue.rotate_right(earlier);
     }
 
-    /// On a follower: the next part for the leader of this term.
+    /// On a follower: the next batch of commands to forward to the leader of this term.
     pub(crate) fn next_to_forward(&mut self, term: u64, since: Duration) -> Option<Bytes> {
         if let Some(from) = self.forward_again_from.take() {
             let later =
@@ -327,13 +328,14 @@ impl Proposals {
         Some(part)
     }
 
-    /// There is a new connection to the leader. What was forwarded and is not decided goes first.
+    /// Called on a new connection to the leader. Forwarded commands without an outcome are resent
+    /// first.
     pub(crate) fn forward_again(&mut self) {
         self.forward_again_from = self.in_flight.front().map(|flight| flight.first);
     }
 
-    /// Another host wants a part proposed by the leader of this term, which is this host. Returns
-    /// the part if it was refused before: that answer may have been lost with its connection.
+    /// On the leader: accepts a part that another host has forwarded. Returns the part if it was
+    /// refused before, because that refusal may have been lost with its connection.
     pub(crate) fn on_forward(
         &mut self,
         sender: Endpoint,
@@ -354,7 +356,8 @@ impl Proposals {
         self.refused.contains(&(origin, first)).then_some(forwarded)
     }
 
-    /// The leader has certainly not proposed a part. With a reason, the callers get it.
+    /// Handles the leader's refusal of a forwarded part. If it has a reason, the callers get an
+    /// error.
     pub(crate) fn on_not_proposed(
         &mut self,
         origin: Origin,
@@ -362,7 +365,8 @@ impl Proposals {
         reason: Option<String>,
         out: &mut Outbox,
     ) {
-        // An earlier run of this host has used the same numbers for other commands.
+        // Ignore a refusal for an earlier incarnation of this host, which used the same call
+        // numbers.
         if origin != self.origin {
             return;
         }
@@ -372,7 +376,7 @@ impl Proposals {
         flight.calls.iter().for_each(|proposal| proposal.answer(Err(error.clone()), out));
     }
 
-    /// Answers the calls in flight that hold this command, because its effect is known.
+    /// Completes the in-flight calls with this command, because its effect is known.
     pub(crate) fn answer_in_flight(
         &mut self,
         kind: Kind,
@@ -387,7 +391,7 @@ impl Proposals {
         }
     }
 
-    /// The callers of a part that is being applied, if they are here.
+    /// Takes the callers of a part that is being applied, if this host proposed the part.
     pub(crate) fn take_callers(
         &mut self,
         part: &Part<'_>,
@@ -408,16 +412,16 @@ impl Proposals {
         taken.into_iter().filter_map(|first| self.remove_flight(first)).collect()
     }
 
-    /// An entry of this term is applied. What was proposed in an earlier one and is still here was
-    /// overwritten, and is proposed again.
+    /// Called when an entry of this term is applied. Commands still in flight from an earlier term
+    /// were overwritten, and are proposed again.
     pub(crate) fn on_term_applied(&mut self, term: u64) {
         for flight in self.take_in_flight(|flight| flight.term < term).into_iter().rev() {
             self.put_back(flight.calls);
         }
     }
 
-    /// A snapshot whose last entry is of this term has taken the place of the state. It may contain
-    /// commands whose result nobody here has seen.
+    /// Called after restoring a snapshot whose last entry has this term. The snapshot may contain
+    /// in-flight commands whose results this host never saw.
     pub(crate) fn on_snapshot(&mut self, term: u64, out: &mut Outbox) {
         let overtaken = self.take_in_flight(|flight| flight.term <= term);
         let reason = "this member restored a snapshot that may contain the command";
@@ -431,7 +435,7 @@ impl Proposals {
         }
     }
 
-    /// Answers the calls whose time is over. `explain` says why they had to wait.
+    /// Fails the calls whose deadline has passed. `explain` builds the error.
     pub(super) fn expire(
         &mut self,
         now: Duration,
@@ -453,14 +457,15 @@ impl Proposals {
         }
     }
 
-    /// Forgets the commands in flight whose callers have had their answer. While entries wait for
-    /// the state machine these may be among them, and must keep their place in the window.
+    /// Drops the in-flight commands whose calls have timed out. Do not call it while entries wait
+    /// for the state machine: the commands may be among them, and must still count against the
+    /// window.
     pub(crate) fn forget_late(&mut self, now: Duration) {
         let is_late = |it: &Proposal| it.deadline <= now && it.caller.is_none();
         self.take_in_flight(|flight| flight.calls.iter().all(is_late));
     }
 
-    /// Called with each tick: refuses the program's commands that would not be applied in time.
+    /// Called on each tick: refuses the application's commands that would not be applied in time.
     pub(crate) fn refuse_excess(&mut self, now: Duration, out: &mut Outbox) {
         const REASON: &str = "commands arrive faster than the state machine applies them, and \
                               this command would time out: retry after a pause";
@@ -485,13 +490,13 @@ impl Proposals {
         }
     }
 
-    /// Answers what waits here: no command is accepted at the moment.
+    /// Fails all queued commands, because no command can be accepted at the moment.
     pub(crate) fn refuse_queue(&mut self, error: &Error, out: &mut Outbox) {
         self.queue.drain(..).for_each(|proposal| proposal.answer(Err(error.clone()), out));
         self.queued_bytes = 0;
     }
 
-    /// Answers the commands that need version 2, so that the others do not wait behind them.
+    /// Fails the commands that need format version 2, so that they do not block the queue.
     pub(crate) fn refuse_version_two(&mut self, out: &mut Outbox) {
         self.queue.retain(|proposal| {
             let is_refused = proposal.kind.needs_version_two();
@@ -503,7 +508,7 @@ impl Proposals {
         });
     }
 
-    /// Answers everything: this host cannot continue, or is closed.
+    /// Fails all commands, because this host cannot continue or is closed.
     pub(super) fn fail(&mut self, error: &Error, out: &mut Outbox) {
         let unknown = Error { kind: ErrorKind::OutcomeUnknown, ..error.clone() };
         self.refuse_queue(error, out);

@@ -1,8 +1,8 @@
-//! The reads that wait in a group.
+//! The pending reads of a group.
 //!
-//! Linearizable reads that came together share one read request to the leader, and wait until its
-//! index is applied. Local reads and watches wait for the number of a command. Then a read is due,
-//! and waits for the state machine.
+//! Linearizable reads that arrive together share one read index request, and wait until that index
+//! is applied. Local reads and watches wait for a command index. After that a read is due, and
+//! waits for the state machine.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::engine::machine::read::{Query, ReadBatch, Reader};
 use crate::engine::outbox::Outbox;
 use crate::error::{Error, ErrorKind};
 
-/// The memory that a read counts for. Watches have a limit of their own.
+/// The memory charged for a read. Watches have a separate limit.
 const fn bytes_of(query: &Query) -> usize {
     match &query.reader {
         Reader::Query(query) => query.len() + CALL_BYTES,
@@ -29,12 +29,13 @@ fn late(reason: impl Into<String>) -> Error {
     Error::new(ErrorKind::NotAccepted, reason)
 }
 
-/// Queries that share their first read request.
+/// Queries that share their first read index request.
 #[derive(Debug)]
 struct Round {
-    /// The number of that request. The answer to any later one serves as well.
+    /// The number of that request. The response to any later request is valid for these queries
+    /// too.
     request: u64,
-    /// They can be answered when this entry is applied.
+    /// The read index: the queries can run once this entry is applied.
     index: Option<Index>,
     queries: Vec<Query>,
 }
@@ -42,19 +43,21 @@ struct Round {
 /// The reads of one group on this host.
 #[derive(Debug)]
 pub(crate) struct Reads {
-    /// Part of each request, so that no answer to an earlier run of this host counts.
+    /// Sent with each request, so that responses to an earlier incarnation of this host are
+    /// ignored.
     origin: Origin,
     next_request: u64,
     last_asked: Duration,
     queue: Vec<Query>,
     rounds: VecDeque<Round>,
-    /// Local reads and watches, by the command that they wait for, and their order.
+    /// Local reads and watches, keyed by the command index that they wait for and a sequence
+    /// number.
     local: BTreeMap<(u64, u64), Query>,
     next_local: u64,
-    /// How many of them are watches.
+    /// The number of watches in `local`.
     watches: usize,
     due: Vec<Query>,
-    /// The reads that a job has.
+    /// The reads that a job is executing.
     batch: Option<ReadBatch>,
     bytes: usize,
 }
@@ -83,7 +86,8 @@ impl Reads {
         self.queue.push(query);
     }
 
-    /// Adds a read that waits for this command. One that only wants the index is a watch.
+    /// Adds a read that waits until command `min_index` is applied. A read of only the index is a
+    /// watch.
     pub(crate) fn push_local(&mut self, min_index: u64, query: Query) {
         match query.reader {
             Reader::Index => self.watches += 1,
@@ -100,7 +104,7 @@ impl Reads {
         }
     }
 
-    /// The memory of all queries that wait.
+    /// The memory used by all pending queries.
     pub(crate) const fn bytes(&self) -> usize {
         self.bytes
     }
@@ -109,24 +113,24 @@ impl Reads {
         self.watches
     }
 
-    /// Whether a read waits for the leader, or for entries that it has named.
+    /// Whether a read waits for a read index, or for that index to be applied.
     pub(crate) fn needs_leader(&self) -> bool {
         !self.queue.is_empty() || !self.rounds.is_empty()
     }
 
-    /// Whether a read waits for the state machine, or is with it.
+    /// Whether a read waits for the state machine, or is being executed.
     pub(crate) const fn needs_machine(&self) -> bool {
         !self.due.is_empty() || self.batch.is_some()
     }
 
-    /// The first deadline of a local read or watch.
+    /// The earliest deadline of a local read or watch.
     pub(crate) fn first_local_deadline(&self) -> Option<Duration> {
         self.local.values().map(|query| query.deadline).min()
     }
 
-    /// The context of the next read request, if one is due: for new queries, or because the last
-    /// request had no answer within `retry`. The earlier request stays valid, as it may only be
-    /// slow.
+    /// The context of the next read index request, if one is due: for new queries, or because the
+    /// last request got no response within `retry`. The earlier request stays valid, as it may only
+    /// be slow.
     pub(crate) fn next_request(&self, now: Duration, retry: Duration) -> Option<Context> {
         let is_unanswered = self.rounds.back().is_some_and(|round| round.index.is_none());
         let is_due = !self.queue.is_empty() || is_unanswered && now >= self.last_asked + retry;
@@ -135,10 +139,10 @@ impl Reads {
         })
     }
 
-    /// The read request was sent.
+    /// Records that the read index request was sent.
     pub(crate) fn on_asked(&mut self, now: Duration) {
         if !self.queue.is_empty() {
-            // The next round is usually as long.
+            // The next round usually has about as many queries.
             let next = Vec::with_capacity(self.queue.len());
             let queries = std::mem::replace(&mut self.queue, next);
             self.rounds.push_back(Round { request: self.next_request, index: None, queries });
@@ -147,7 +151,7 @@ impl Reads {
         self.last_asked = now;
     }
 
-    /// The leader's answer counts for all queries that came before its request was sent.
+    /// Handles a read index. It is valid for all queries that arrived before its request was sent.
     pub(crate) fn on_confirmed(&mut self, state: &ReadState) {
         let Ok(context) = <[u8; 16]>::try_from(&state.context[..]) else { return };
         let context = u128::from_le_bytes(context);
@@ -159,8 +163,8 @@ impl Reads {
         }
     }
 
-    /// The state machine has applied up to this entry, and this many commands. The reads that
-    /// waited for that are due. Those that only want the index are answered.
+    /// Called when the state machine has applied entry `applied` and command `commands`. Reads that
+    /// waited for either become due, and reads of only the index complete.
     pub(crate) fn on_applied(&mut self, applied: Index, commands: u64, out: &mut Outbox) {
         let is_due = |round: &Round| round.index.is_some_and(|index| index <= applied);
         while let Some(place) = self.rounds.iter().position(is_due) {
@@ -187,7 +191,7 @@ impl Reads {
         }
     }
 
-    /// The reads that are due, for a job.
+    /// Takes the reads that are due, as a batch for a job.
     pub(crate) fn next_batch(&mut self) -> Option<ReadBatch> {
         if self.due.is_empty() {
             return None;
@@ -196,12 +200,12 @@ impl Reads {
         Some(self.batch.insert(ReadBatch::new(std::mem::take(&mut self.due))).clone())
     }
 
-    /// Whether a job has reads.
+    /// Whether a job is executing reads.
     pub(crate) const fn has_batch(&self) -> bool {
         self.batch.is_some()
     }
 
-    /// Gives out the answers that the job has so far.
+    /// Delivers the results that the job has produced so far.
     fn collect(&self, out: &mut Outbox) {
         self.batch.iter().for_each(|batch| out.answer_all(batch.take_answers()));
     }
@@ -211,7 +215,7 @@ impl Reads {
         self.batch = None;
     }
 
-    /// Answers the calls whose time is over.
+    /// Fails the reads whose deadline has passed.
     pub(super) fn expire(
         &mut self,
         now: Duration,
@@ -246,7 +250,7 @@ impl Reads {
         }
     }
 
-    /// Removes the reads whose callers pass a test, except those that a job has.
+    /// Removes the reads whose caller satisfies `ends`, except those that a job is executing.
     pub(super) fn remove(&mut self, ends: &mut dyn FnMut(Caller) -> bool) {
         let rounds = self.rounds.iter_mut().map(|round| &mut round.queries);
         for queries in rounds.chain([&mut self.queue, &mut self.due]) {

@@ -1,44 +1,44 @@
-//! How many of this host's commands may be in the log before they are applied.
+//! Flow control: limits how many of this host's commands may be in the log but not applied.
 //!
-//! A command in the log cannot be taken back: it delays all later calls, also after its caller has
-//! given up. So the others wait in a queue, where they can still be refused. The window follows the
-//! speed of the state machine, as TCP's follows that of a network.
+//! A command in the log cannot be withdrawn: it delays all later calls, even after its caller has
+//! timed out. So excess commands wait in a queue, where they can still be refused. The window
+//! adapts to the speed of the state machine, like TCP's congestion window.
 
 use std::time::Duration;
 
 use crate::engine::formats::command::Origin;
 
-/// The window before anything is known, and after a pause.
+/// The initial window size, which also applies after an idle period.
 const FIRST_SIZE: usize = 64;
-/// The window grows by this factor in a round trip, and stays within this factor of what is used.
+/// The window grows by this factor per round trip, and stays within this factor of the peak usage.
 const GROWTH: usize = 4;
-/// A forecast reaches at most this many times as far as the overload has been observed. The next
-/// commands may be much quicker.
+/// A forecast of the queueing delay is capped at this multiple of the observed overload time,
+/// because the next commands may be much faster.
 const FORECAST_FACTOR: u32 = 4;
-/// A host shares the state machine if it had commands in one of the last so many batches.
+/// Another host counts as active if it had commands in one of this many recent batches.
 const RECENT_BATCHES: u64 = 4;
-/// Limit for the hosts that are counted. In a replay, each start of a host counts as another one.
+/// The maximum number of other hosts to track. In a log replay, each incarnation counts as a host.
 const MAX_OTHERS: usize = 16;
 
 #[derive(Debug)]
 pub(crate) struct Window {
     size: usize,
-    /// The most commands that were in flight since the last tick.
+    /// The peak number of in-flight commands since the last tick.
     peak: usize,
-    /// Since the window has kept commands waiting: the time spent in `apply`, the time for each
-    /// command in the last two batches, and how many commands there were: in all, and of this host.
+    /// Statistics since the window became full: the time spent in `apply`, the time per command in
+    /// the last two batches, and the number of commands (in total, and from this host).
     busy: Duration,
     paces: [Duration; 2],
     commands: (usize, usize),
-    /// The size and the time of an earlier batch, and the time that a batch of any size takes.
+    /// The size and duration of an earlier batch, and the fixed overhead of any batch.
     compared: (usize, Duration),
     overhead: Duration,
-    /// The number of batches so far, and the other hosts with the last batch that they were in.
+    /// The number of batches so far, and for each other host the last batch with its commands.
     batches: u64,
     others: Vec<(Origin, u64)>,
 }
 
-/// A batch that the state machine has applied.
+/// The measurements of one batch that the state machine has applied.
 pub(crate) struct Sample {
     pub(crate) commands: usize,
     pub(crate) own_commands: usize,
@@ -69,7 +69,7 @@ impl Window {
         self.peak = self.peak.max(in_flight);
     }
 
-    /// The current batch has commands of another host.
+    /// Records that the current batch has commands from another host.
     pub(super) fn on_other(&mut self, origin: Origin) {
         self.others.retain(|(other, _)| *other != origin);
         if self.others.len() < MAX_OTHERS {
@@ -77,15 +77,16 @@ impl Window {
         }
     }
 
-    /// The windows of all hosts together are to hold as many commands as are applied within
-    /// `budget`.
+    /// Resizes the window. The windows of all hosts together should hold as many commands as can be
+    /// applied within `budget`.
     pub(crate) fn on_applied(&mut self, sample: &Sample, budget: Duration) {
         let Sample { commands, own_commands, took } = *sample;
         if commands == 0 {
             return;
         }
         self.measure_overhead((commands, took));
-        // Smaller batches would be no quicker, for example if each is a transaction.
+        // Smaller batches would not be faster if the fixed overhead dominates, as with one
+        // transaction per batch.
         let budget = budget.max(self.overhead * 2);
         let grown = self.size.max(FIRST_SIZE) + own_commands * (GROWTH - 1);
         let fitting = commands as f64 * budget.as_secs_f64() / took.as_secs_f64().max(1e-9);
@@ -100,7 +101,7 @@ impl Window {
         self.paces = [self.paces[1], took.div_f64(commands as f64)];
     }
 
-    /// Draws a line through two batches of clearly different sizes.
+    /// Estimates the fixed overhead by a linear fit through two batches of clearly different sizes.
     fn measure_overhead(&mut self, batch: (usize, Duration)) {
         let ((few, short), (many, long)) = (batch.min(self.compared), batch.max(self.compared));
         if many * 2 >= few * 3 {
@@ -117,11 +118,12 @@ impl Window {
         }
     }
 
-    /// Whether a command behind so many others will not be applied in the time that it has left.
+    /// Whether a command queued behind `ahead` others will not be applied within `left`.
     pub(super) fn is_too_late(&self, ahead: usize, left: Duration) -> bool {
-        // One slow command says nothing about the others. The result comes with its whole batch.
+        // Use the faster of the last two batches, so that one slow command does not skew the
+        // estimate. A result arrives only with its whole batch.
         let pace = self.paces[0].min(self.paces[1]).as_secs_f64();
-        // Other hosts' commands come in between, at most a window of each.
+        // Other hosts' commands are interleaved with ours, at most one window from each host.
         let (all, own) = self.commands;
         let dilution = (all as f64 / own.max(1) as f64).min((self.others.len() + 1) as f64);
         left <= self.busy * FORECAST_FACTOR

@@ -1,8 +1,7 @@
-//! The file of a backup: a header, a snapshot in blocks, and a trailer.
+//! The backup file format: a header, a snapshot in blocks, and a trailer.
 //!
-//! Each part is followed by the CRC-32C of all parts up to there, so a reader passes on nothing
-//! unchecked, and notices blocks that are missing or exchanged. `docs/src/host-backups.md` has the
-//! layout.
+//! Each part is followed by the CRC-32C of all parts so far. So a reader returns only verified
+//! data, and detects missing or swapped blocks. `docs/src/host-backups.md` has the layout.
 
 use std::io::{self, Read, Write};
 use std::{error, fmt};
@@ -20,15 +19,15 @@ const BLOCK_BYTES: usize = 64 << 10;
 /// Terms and indexes below this limit leave a restored group room to continue.
 const NUMBER_LIMIT: u64 = 1 << 62;
 
-/// What a backup says about its snapshot.
+/// The backup's header, which describes its snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Header {
     pub(crate) group: GroupId,
     /// The last entry in the snapshot.
     pub(crate) position: Position,
-    /// The member's term when the backup was made.
+    /// The member's term when the backup was taken.
     pub(crate) term: Term,
-    /// When that was, in microseconds since 1970.
+    /// When the backup was taken, as Unix time in microseconds.
     pub(crate) time: u64,
     /// The length of the snapshot.
     pub(crate) bytes: u64,
@@ -55,7 +54,7 @@ impl Header {
     }
 }
 
-/// Why bytes are no usable backup. Offsets count from the start of the backup.
+/// Why the input is not a valid backup. Offsets count from the start of the backup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Defect {
     NoBackup,
@@ -67,7 +66,7 @@ pub(crate) enum Defect {
         from: u64,
         to: u64,
     },
-    /// Bytes follow the trailer, which ends here.
+    /// Extra bytes follow the trailer, which ends at this offset.
     TooLong {
         end: u64,
     },
@@ -76,7 +75,7 @@ pub(crate) enum Defect {
 }
 
 impl Defect {
-    /// The defect that has caused an error of a [`Reader`]. `None` if its source has failed.
+    /// The defect behind an error of a [`Reader`]. `None` if the underlying reader failed.
     pub(crate) fn of(error: &io::Error) -> Option<Self> {
         error.get_ref()?.downcast_ref().copied()
     }
@@ -157,17 +156,17 @@ fn block_bytes(left: u64) -> usize {
     left.min(BLOCK_BYTES as u64) as usize
 }
 
-/// Reads the snapshot out of a backup. Its end is reported only after the trailer is checked and
-/// the source has ended. It must not be used after an error.
+/// Reads the snapshot from a backup. It reports EOF only after it has verified the trailer and the
+/// source has ended. It must not be used after an error.
 pub(crate) struct Reader<'a> {
     from: &'a mut dyn Read,
-    /// How much was taken from the source, and the checksum of its parts.
+    /// The number of bytes read from the source, and the running checksum.
     offset: u64,
     checksum: u32,
-    /// The last part, and how much of it was passed on.
+    /// The last part that was read, and how many of its bytes were returned.
     part: Vec<u8>,
     passed: usize,
-    /// How much of the snapshot the source still has. `None` after the trailer.
+    /// The snapshot bytes that remain in the source. `None` after the trailer.
     left: Option<u64>,
 }
 
@@ -193,7 +192,7 @@ impl<'a> Reader<'a> {
         Ok((header, reader))
     }
 
-    /// Replaces `part` with up to so many bytes of the source.
+    /// Replaces `part` with up to `bytes` bytes from the source.
     fn fill(&mut self, bytes: usize) -> io::Result<usize> {
         self.part.clear();
         self.part.reserve_exact(bytes);
@@ -226,7 +225,7 @@ impl<'a> Reader<'a> {
         if self.fill(1)? > 0 { Err(Defect::TooLong { end }.into()) } else { Ok(()) }
     }
 
-    /// Returns what is left of the current block, or the next one. It is empty at the end.
+    /// Returns the rest of the current block, or the next block. The slice is empty at EOF.
     pub(crate) fn next_block(&mut self) -> io::Result<&[u8]> {
         self.load()?;
         let passed = std::mem::replace(&mut self.passed, self.part.len());

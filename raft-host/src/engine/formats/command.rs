@@ -1,8 +1,8 @@
-//! The form of a log entry: the commands that one turn of the leader has gathered.
+//! The format of a log entry: the commands that the leader has batched in one turn.
 //!
-//! An entry is a kind, a time, and parts. A part is what one host proposed at once: who it
-//! was, the number of its first call, and the commands. The host that proposed a part recognises
-//! it when it applies it, and answers its callers.
+//! An entry consists of a kind, a timestamp, and parts. A part is a batch of commands from one
+//! host: its origin, the number of its first call, and the commands. When the proposing host
+//! applies its own part, it completes the calls.
 
 use super::{put_text, take_text};
 use crate::codec::{Put, Take};
@@ -10,37 +10,38 @@ use crate::engine::ids::{FolderId, HostId, MemberId};
 
 /// The first byte of an entry with commands.
 const ENTRY_KIND: u8 = 1;
-/// The longest command: the same on all members, so that none refuses what another accepts.
+/// The maximum command size. It is the same on all members, so that they all accept the same
+/// commands.
 pub const MAX_COMMAND_BYTES: usize = 4 << 20;
 /// The longest request id.
 pub(crate) const MAX_REQUEST_ID_BYTES: usize = 128;
 /// The longest metadata of a member.
 pub(crate) const MAX_METADATA_BYTES: usize = 1024;
-/// Origin, first call, number of commands, bytes of the commands.
+/// The size of a part's header: origin, first call, number of commands, total size of the commands.
 const PART_HEADER: usize = 8 + 8 + 4 + 4;
-/// The length and the kind of a command.
+/// The size of a command's header: its length and its kind.
 pub(crate) const COMMAND_HEADER: usize = 4;
 
-/// What a command is for. The numbers are stored.
+/// The kind of a command. The numeric values are stored in the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum CommandKind {
-    /// For the state machine.
+    /// A command for the state machine.
     Plain = 0,
     /// Opens a session.
     OpenSession = 1,
-    /// For the state machine, at most once.
+    /// A command for the state machine in a session, applied at most once.
     InSession = 2,
     /// Adds a host to the group.
     AddMember = 3,
     /// Removes a host.
     RemoveMember = 4,
-    /// A member's address and folder.
+    /// Registers a member's address and folder.
     Register = 5,
 }
 
-/// All kinds of command: those of [`CommandKind`], which is released and cannot grow, and those of
-/// version 2.
+/// All kinds of command: those of [`CommandKind`], which is released and cannot get new variants,
+/// and those of format version 2.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub(crate) enum Kind {
@@ -50,7 +51,7 @@ pub(crate) enum Kind {
     AddMember = 3,
     RemoveMember = 4,
     Register = 5,
-    /// For the state machine, once for its request id.
+    /// A command for the state machine, applied once per request id.
     Once = 6,
     /// The leader's clock has reached the state machine's deadline.
     Timer = 7,
@@ -58,7 +59,7 @@ pub(crate) enum Kind {
     AddLearner = 8,
     /// Raises the version of the state machine.
     Upgrade = 9,
-    /// All members make a digest of their state.
+    /// All members compute a digest of their state.
     Verify = 10,
 }
 
@@ -149,7 +150,7 @@ pub(crate) struct RequestHeader<'a> {
 }
 
 impl<'a> RequestHeader<'a> {
-    /// The body of a command with this header.
+    /// Returns this header followed by `command`.
     pub(crate) fn before(self, command: &[u8]) -> Vec<u8> {
         let mut body = Vec::with_capacity(20 + self.id.len() + command.len());
         body.put_bytes(self.id);
@@ -165,7 +166,7 @@ impl<'a> RequestHeader<'a> {
     }
 }
 
-/// What the host itself reads in a command.
+/// The decoded fields of a command that the host itself needs.
 #[derive(Debug)]
 pub(crate) enum Command<'a> {
     Plain,
@@ -174,7 +175,7 @@ pub(crate) enum Command<'a> {
     Once(RequestHeader<'a>, &'a [u8]),
     Timer,
     Upgrade(u32),
-    /// With the random number of the inquiry.
+    /// A verify command, with the nonce of its inquiry.
     Verify(u64),
     Members(MemberRequest<'a>),
 }
@@ -193,7 +194,7 @@ pub(crate) enum MemberRequest<'a> {
     Remove {
         host: HostId,
     },
-    /// Version 1 ends before the metadata.
+    /// In format version 1 this command has no metadata field.
     Register {
         member: MemberId,
         folder: FolderId,
@@ -242,7 +243,7 @@ pub fn add_member(host: u64, address: &str) -> Vec<u8> {
     command
 }
 
-/// The body of a command that registers a member's folder, and what else is given.
+/// The body of a command that registers a member's folder, and optionally its address and metadata.
 pub(crate) fn register(
     member: MemberId,
     folder: FolderId,
@@ -266,22 +267,22 @@ pub fn session_command(session: u64, number: u64, acknowledged: u64, command: &[
     body
 }
 
-/// A random number for one run of one host in one group. Numbers of calls begin at 1 in each run,
-/// so they mean something only together with it.
+/// A random id of one incarnation of one host in one group. Call numbers restart at 1 in each
+/// incarnation, so they are unique only together with the origin.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Origin(pub(crate) u64);
 
-/// What one host proposes at once.
+/// Encodes a part: a batch of commands from one host.
 #[derive(Debug)]
 pub(crate) struct PartWriter {
     bytes: Vec<u8>,
-    /// Where the part begins.
+    /// The offset at which the part starts.
     start: usize,
     count: u32,
 }
 
 impl PartWriter {
-    /// Begins a part after these bytes.
+    /// Starts a part at the end of `bytes`.
     pub(crate) fn after(mut bytes: Vec<u8>, origin: Origin, first: u64) -> Self {
         let start = bytes.len();
         bytes.put_u64(origin.0);
@@ -300,7 +301,7 @@ impl PartWriter {
         self.bytes.len()
     }
 
-    /// The part, and what was before it.
+    /// Returns the buffer with the finished part at its end.
     pub(crate) fn finish(mut self) -> Vec<u8> {
         let part = &mut self.bytes[self.start..];
         let len = (part.len() - PART_HEADER) as u32;
@@ -310,7 +311,7 @@ impl PartWriter {
     }
 }
 
-/// An entry that begins with this time, in microseconds since 1970.
+/// Starts an entry with this timestamp, which is Unix time in microseconds.
 pub(crate) fn begin_entry(time: u64, capacity: usize) -> Vec<u8> {
     let mut entry = Vec::with_capacity(capacity);
     entry.put_u8(ENTRY_KIND);
@@ -318,18 +319,18 @@ pub(crate) fn begin_entry(time: u64, capacity: usize) -> Vec<u8> {
     entry
 }
 
-/// Some commands of one host, as they are read back.
+/// A decoded batch of commands from one host.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Part<'a> {
     pub(crate) origin: Origin,
-    /// The number of the first call, as the host counts them.
+    /// The proposing host's number for the first call.
     pub(crate) first: u64,
     pub(crate) count: u32,
     commands: Take<'a>,
 }
 
 impl<'a> Part<'a> {
-    /// Takes a part off the front.
+    /// Decodes a part from the front of the input.
     pub(crate) fn take(from: &mut Take<'a>) -> Option<Self> {
         let (origin, first, count) = (Origin(from.u64()?), from.u64()?, from.u32()?);
         let commands = Take(from.bytes()?);
@@ -338,8 +339,8 @@ impl<'a> Part<'a> {
         is_possible.then_some(Self { origin, first, count, commands })
     }
 
-    /// Whether these bytes are one well-formed part: what is appended must be readable on every
-    /// member.
+    /// Checks that the bytes are exactly one well-formed part. Every member must be able to decode
+    /// an appended entry.
     pub(crate) fn check(bytes: &'a [u8]) -> Option<Self> {
         let mut from = Take(bytes);
         let part = Self::take(&mut from)?;
@@ -364,7 +365,7 @@ impl<'a> Iterator for Part<'a> {
     }
 }
 
-/// The time and the parts of an entry; `None` if it is not of this form.
+/// Returns the timestamp and the parts of an entry; `None` if the entry has another format.
 pub(crate) fn read_entry(entry: &[u8]) -> Option<(u64, Take<'_>)> {
     let mut from = Take(entry);
     if from.u8()? != ENTRY_KIND {

@@ -1,7 +1,7 @@
 //! Log entries in which a leader records a decision about the group itself.
 //!
-//! A leader decides from what only it can see, such as who is alive. The entry lets all members
-//! change their tables alike. Version 2 introduced these entries.
+//! A leader decides from information that only it has, such as which members are alive. The entry
+//! makes all members update their member tables identically. These entries need format version 2.
 
 use super::Version;
 use crate::codec::{Put, Take};
@@ -19,22 +19,23 @@ const RECOVER: u8 = 6;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Decision {
-    /// The group uses this version from here on.
+    /// The group uses this format version from this entry on.
     RaiseVersion(Version),
-    /// The last change of the voters is settled.
+    /// The last change of the voters is settled, which means that it is final.
     ///
     /// The leader appends this after it has applied the change. So every append that carries this
     /// entry also carries the commit of the change, and members store both in one write. Once this
     /// entry is committed, a majority of the new voters knows durably that the change is committed.
     Settle,
-    /// The member stays, because the group would have no live majority without it.
+    /// The removal is refused, because the group would have no live majority without the member.
     RefuseRemoval { member: MemberId, reason: String },
-    /// The member has lost its folder: it leaves, and its host joins under a new number.
+    /// The member has lost its folder: it is removed, and its host rejoins with a new member
+    /// number.
     Replace(MemberId),
-    /// The member was added again, but still has its folder.
+    /// The member was added again but still has its folder, so it stays.
     Keep(MemberId),
-    /// The member is the only one, and a voter. The recovery of a lost quorum appends this, only if
-    /// the table would not say so otherwise: earlier releases do not know it.
+    /// This member becomes the only member, and a voter. Quorum recovery appends this entry only if
+    /// the member table would otherwise be wrong, because earlier releases cannot decode it.
     Recover(MemberId, Endpoint),
 }
 

@@ -1,4 +1,4 @@
-//! The answer to a host that asks about a group before it is a member.
+//! The response to a host that asks about a group before it is a member.
 
 use super::records::Founders;
 use super::{put_text, take_text};
@@ -7,36 +7,36 @@ use crate::engine::ids::{GroupIdentity, MemberId};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Answer {
-    /// For version 1: why the receiver cannot be a founder; `None` confirms its folder.
+    /// For protocol version 1: why the receiver cannot be a founder; `None` confirms its folder.
     pub(crate) refusal: Option<String>,
-    /// Version 1 does not send this.
+    /// Protocol version 1 does not send this field.
     pub(crate) view: Option<View>,
 }
 
-/// What a host knows of a group.
+/// The state of a group on the responding host.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum View {
-    /// Nothing yet: its program has not opened the group.
+    /// The application has not opened the group yet.
     NotOpen,
-    /// It is no founder, and waits to be added.
+    /// The host is not a founder, and waits to be added.
     Joining,
-    /// It waits for the first start with these founders. It is refused if an earlier group has
-    /// objected to that start.
+    /// The host waits to found the group with these founders. `is_refused` is set if a member of an
+    /// existing group has objected.
     Founding { founders: Founders, is_refused: bool },
-    /// It is a member. `founders` is empty if it joined later.
+    /// The host is a member. `founders` is empty if it joined later.
     Started { identity: GroupIdentity, founders: Founders, membership_state: MembershipState },
 }
 
-/// What a group that has started knows of the host that asks.
+/// The membership of the asking host, according to a group that has started.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum MembershipState {
-    /// Its folder is that of this member.
+    /// The asking host runs on the folder of this member.
     Member(MemberId),
-    /// The group knows the host under another folder.
+    /// The group has recorded a different folder for the host.
     AnotherFolder,
-    /// The host is no member.
+    /// The host is not a member.
     NoFounder,
-    /// The host is in the table without a folder, or the member that answers has no table yet.
+    /// The host is in the member table without a folder, or the responding member has no table yet.
     MayBeInvited,
 }
 

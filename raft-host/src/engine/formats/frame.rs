@@ -1,10 +1,10 @@
 //! The frames that hosts send to each other.
 //!
-//! A frame is a length, its complement, a checksum, a kind and a body. Without the complement, a
-//! damaged length would keep the receiver waiting for bytes that never come.
+//! A frame consists of a length, its complement, a checksum, a kind and a body. Without the
+//! complement, a corrupt length would keep the receiver waiting for bytes that never arrive.
 //!
-//! Neighbouring versions understand each other: a receiver skips frames of an unknown kind, and new
-//! fields come at the end of a body. Fields that version 1 does not send are options here.
+//! Adjacent protocol versions are compatible: a receiver skips frames of an unknown kind, and new
+//! fields are added at the end of a body. Fields that version 1 does not send are `Option`s.
 
 use bytes::{Buf, Bytes, BytesMut};
 use raftcore::{Message, wire};
@@ -19,20 +19,20 @@ use super::{put_text, take_text};
 use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupId, GroupTag, MemberId};
 
-/// The length, its complement and the checksum.
+/// The size of the frame header: the length, its complement and the checksum.
 const HEADER: usize = 12;
-/// Frame size limit: a batch, or one command of the greatest length, and some room.
+/// Frame size limit: enough for a batch, or for a command of maximum size, plus a margin.
 pub(crate) const MAX_FRAME_BYTES: usize = 16 << 20;
 /// Frame size limit before the handshake.
 pub(crate) const MAX_FIRST_FRAME_BYTES: usize = 4096;
 
-/// Why a host does not talk to another one. The numbers go over the wire.
+/// Why a host refuses a peer. The numeric values are sent on the wire.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub(crate) enum RefusalKind {
-    /// The connection is for somebody else, or of another version.
+    /// The connection was meant for another host, or uses an incompatible version.
     WrongPeer = 1,
-    /// The folder is an older copy of itself.
+    /// The receiver runs on an outdated copy of its folder.
     OldCopy = 2,
     OtherCluster = 3,
 }
@@ -46,16 +46,16 @@ pub(crate) enum Frame {
         kind: RefusalKind,
         reason: String,
     },
-    /// Keeps a connection alive. `time` is the sender's wall clock, in microseconds since 1970.
-    /// It is the one heartbeat for all groups that rest. A host that balances leaders says how many
-    /// groups it `leads`.
+    /// Keeps a connection alive, and acts as the heartbeat of all resting groups. `time` is the
+    /// sender's Unix time in microseconds. With leader balancing, `leads` is the number of groups
+    /// that the sender leads.
     Ping {
         time: Option<u64>,
         leads: Option<u64>,
     },
     /// The sender's folder has reached a new epoch.
     Epoch(Incarnation),
-    /// Asks what the receiver knows of a group, on behalf of a host that is no member yet.
+    /// Asks for the receiver's view of a group. The sender is not a member yet.
     FoundingQuery {
         group: GroupId,
     },
@@ -73,19 +73,19 @@ pub(crate) enum Frame {
         offset: u64,
         bytes: Bytes,
     },
-    /// The receiver has all of the snapshot, or cannot take it.
+    /// The receiver has received the whole snapshot, or cannot accept it.
     SnapshotDone {
         is_stored: bool,
     },
-    /// A frame of a later version.
+    /// A frame of a newer protocol version.
     Unknown,
 }
 
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum GroupFrame {
-    /// A message of the consensus core.
+    /// An encoded Raft message.
     Raft(Bytes),
-    /// Commands for the leader of this term, and of no other.
+    /// Forwarded commands. Only the leader of this term may propose them.
     Forward {
         term: u64,
         part: Bytes,
@@ -97,7 +97,7 @@ pub(crate) enum GroupFrame {
         reason: Option<String>,
         origin: Option<Origin>,
     },
-    /// A leader asks whether the receiver's folder would join the group.
+    /// A leader asks whether the receiver agrees to join the group with its current folder.
     Invite {
         member: MemberId,
     },
@@ -105,35 +105,36 @@ pub(crate) enum GroupFrame {
         member: MemberId,
         refusal: Option<String>,
     },
-    /// A member that hears no leader asks whether it was removed.
+    /// A member without contact to a leader asks whether it was removed.
     MemberQuery {
         member: MemberId,
     },
-    /// The sender's folder was this member's, and no longer has its data.
+    /// The sender's folder belonged to this member, but no longer has its data.
     Left {
         member: MemberId,
     },
-    /// The removal of this member is settled.
+    /// This member was removed, and the removal is final.
     Removed {
         member: Option<MemberId>,
     },
-    /// A snapshot of this size begins. The message is the core's, without the contents.
+    /// Announces a snapshot of this size. `message` is the Raft message without the snapshot data.
     Snapshot {
         bytes: u64,
         message: Bytes,
     },
     /// The sender has a snapshot for the receiver, but cannot connect to it.
     DialForSnapshot,
-    /// The first frame on a connection that was dialed because of that.
+    /// The first frame on a connection that was dialed in response to `DialForSnapshot`.
     SnapshotWanted,
-    /// The leader of this term sends no more heartbeats. The log is committed up to its end here.
+    /// The leader of this term stops sending heartbeats. Its whole log is committed, up to this
+    /// entry.
     Rest {
         term: u64,
         index: u64,
     },
-    /// The sender needs the leader's heartbeats, or no longer plays the part that it rested in.
+    /// Ends the rest: the sender needs the leader's heartbeats, or its role has changed.
     Wake,
-    /// Asks how far the receiver has applied. The answer repeats `asked`.
+    /// Asks for the receiver's applied index. The response echoes `asked`.
     AppliedQuery {
         asked: u64,
     },
@@ -141,22 +142,22 @@ pub(crate) enum GroupFrame {
         asked: u64,
         index: u64,
     },
-    /// Asks for the receiver's report, for an operator's call.
+    /// Asks for the receiver's `Report`, for an upgrade, verify or skip call.
     Inquiry {
         nonce: u64,
     },
     Report(Box<Report>),
-    /// Shows which commands the sender skips. The receiver answers with its own.
+    /// Lists the commands that the sender skips. The receiver responds with its own list.
     Skips {
         history: History,
         is_answer: bool,
     },
-    /// A member tells its leader how it is.
+    /// A member reports its health to the leader.
     HealthReport {
         member: MemberId,
         health_report: HealthReport,
     },
-    /// The leader's commit index, ahead of a heartbeat that must name a lower one.
+    /// The leader's commit index, sent before a heartbeat that has to carry a lower one.
     Committed {
         index: u64,
     },
@@ -205,7 +206,7 @@ fn put_frame(out: &mut BytesMut, kind: u8, put: impl FnOnce(&mut BytesMut)) {
     out[start..start + HEADER].copy_from_slice(header.as_flattened());
 }
 
-/// Appends a message of the core without copying it first. Most frames are of this kind.
+/// Appends a frame with a Raft message, without an intermediate copy. Most frames are of this kind.
 pub(crate) fn put_raft(out: &mut BytesMut, tag: GroupTag, message: &Message) {
     put_frame(out, RAFT, |out| {
         tag.put(out);
@@ -213,7 +214,7 @@ pub(crate) fn put_raft(out: &mut BytesMut, tag: GroupTag, message: &Message) {
     });
 }
 
-/// What is left of a body.
+/// The part of a frame body that has not been decoded yet.
 fn rest(body: &Bytes, from: Take<'_>) -> Bytes {
     body.slice(body.len() - from.0.len()..)
 }
@@ -256,7 +257,7 @@ impl Frame {
         }
     }
 
-    /// Takes a frame off what was received; `None` while it is not complete.
+    /// Removes one frame from the input buffer; `None` while the frame is incomplete.
     pub(crate) fn take(input: &mut BytesMut, max_bytes: usize) -> Result<Option<Self>, String> {
         let mut header = Take(input);
         let [Some(len), Some(complement), Some(checksum)] = [(); 3].map(|()| header.u32()) else {

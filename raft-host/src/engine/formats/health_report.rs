@@ -1,4 +1,4 @@
-//! What a member tells its leader about itself.
+//! The health report that a member sends to its leader.
 
 use std::time::Duration;
 
@@ -8,16 +8,16 @@ use crate::codec::{Put, Take};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct HealthReport {
-    /// The last entry that its state contains.
+    /// The member's applied index.
     pub(crate) applied: Index,
-    /// How long its syncs take at present; zero if that is less than a tick.
+    /// The member's current sync latency; zero if it is below a tick.
     pub(crate) sync_time: Duration,
     pub(crate) is_disk_full: bool,
-    /// So many entries wait for its state machine that it wants no more.
+    /// Whether the member's apply backlog is so long that it wants no more entries.
     pub(crate) has_backlog: bool,
-    /// It has stopped, or its group was closed. This is its last report.
+    /// Whether the member has stopped or its group was closed. This is then its last report.
     pub(crate) has_ended: bool,
-    /// The voters whose hosts it hears, with itself.
+    /// The number of voters that the member can reach, including itself.
     pub(crate) live_voters: u32,
 }
 

@@ -6,12 +6,13 @@ use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupTag, HostId};
 
 const MAGIC: u64 = u64::from_le_bytes(*b"raftcore");
-/// Limit for the groups in a hello, which keeps it below the size limit for the first frame.
+/// The maximum number of groups in a hello, which keeps it below the size limit for the first
+/// frame.
 pub(crate) const MAX_GROUPS: usize = 64;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Hello {
-    /// The latest version that the sender supports, and the oldest.
+    /// The newest and the oldest protocol version that the sender supports.
     pub(crate) version: Version,
     pub(crate) oldest_version: Version,
     pub(crate) host: HostId,
@@ -20,7 +21,8 @@ pub(crate) struct Hello {
     pub(crate) incarnation: Incarnation,
     /// Whether the connection carries a snapshot.
     pub(crate) is_for_snapshot: bool,
-    /// The sender's wall clock, in microseconds since 1970. Version 1 ends before this field.
+    /// The sender's Unix time in microseconds. Protocol version 1 lacks this and the following
+    /// fields.
     pub(crate) time: Option<u64>,
     /// The name of the sender's cluster, if the program gave one.
     pub(crate) cluster: Option<String>,

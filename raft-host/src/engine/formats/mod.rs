@@ -1,4 +1,4 @@
-//! The bytes that hosts store and send. Nothing here decides anything.
+//! The storage and wire formats of the host. These modules only encode and decode.
 
 pub(crate) mod backup;
 pub(crate) mod command;
@@ -15,10 +15,10 @@ pub(crate) mod report;
 use super::ids::{FolderId, GroupId, GroupIdentity, GroupTag};
 use crate::codec::{Put, Take};
 
-/// A version of what hosts send and replicate.
+/// A version of the wire protocol and of the replicated formats.
 ///
-/// A host announces the latest one that it supports. A group begins with [`ONE`](Self::ONE), and
-/// its leader raises the version by a log entry once every member supports a later one. Earlier
+/// A host announces the newest version that it supports. A group starts at [`ONE`](Self::ONE), and
+/// its leader raises the version with a log entry once every member supports a newer one. Earlier
 /// entries keep their meaning.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Version(pub(crate) u32);
@@ -27,7 +27,7 @@ impl Version {
     pub(crate) const ONE: Self = Self(1);
     /// Adds invitations, the leader's decisions, settled changes of members, and clocks.
     pub(crate) const TWO: Self = Self(2);
-    /// Adds the members' reports about their health. It has only new frames, so no group needs it.
+    /// Adds health reports. It only adds frames, so groups need not be raised to it.
     pub(crate) const THREE: Self = Self(3);
     /// The version that a host announces, and the one that a group is raised to.
     pub(crate) const LATEST: Self = Self::THREE;
@@ -55,7 +55,7 @@ pub(crate) fn take_folder(from: &mut Take<'_>) -> Option<Option<FolderId>> {
     from.u128().map(|folder| (folder != 0).then_some(FolderId(folder)))
 }
 
-/// Writes a text that may be absent, which is stored as an empty one.
+/// Writes an optional string. `None` is stored as an empty string.
 pub(crate) fn put_text(out: &mut impl Put, text: Option<&str>) {
     out.put_bytes(text.unwrap_or_default().as_bytes());
 }

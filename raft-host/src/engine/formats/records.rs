@@ -1,6 +1,6 @@
 //! The small records that a host keeps in its log, beside the entries.
 //!
-//! A reader ignores keys that it does not know, and bytes at the end of a record.
+//! A reader ignores unknown keys, and trailing bytes in a record.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::{put_folder, take_folder};
 use crate::codec::{Put, Take};
 use crate::engine::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId, mix};
 
-/// The group of the log that holds the records of the host itself.
+/// The log group that holds the host's own records.
 pub(crate) const HOST_GROUP: GroupId = GroupId(0);
 
 /// Keys in [`HOST_GROUP`]. The key of another host's known incarnations is its id.
@@ -27,7 +27,8 @@ const IS_RESTORING: u64 = 16;
 pub(super) const RECOVERED: u64 = 20;
 const FOUNDERS: u64 = 2;
 const TOMBSTONES: u64 = 3;
-/// Set while the folder has never been a member. Version 1 has neither this nor tombstones.
+/// Set while the folder has never been a member. Format version 1 has neither this record nor
+/// tombstones.
 const IS_NEW: u64 = 4;
 const OBJECTION: u64 = 5;
 pub(super) const SKIPPED: u64 = 6;
@@ -39,9 +40,9 @@ const IS_GIVEN_UP: u64 = 25;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Incarnation {
     pub(crate) folder: FolderId,
-    /// How often a host was started on this folder.
+    /// The number of times that a host was started on this folder.
     pub(crate) start: u64,
-    /// A random number of this run. A run on a copy of the folder has another one.
+    /// A random id of this run. It differs for a run on a copy of the folder.
     pub(crate) nonce: u64,
     /// Rises with every sync that stores a promise to another host, such as a vote or an entry.
     /// Restarts and time do not raise it, so an old copy cannot catch up by itself.
@@ -62,16 +63,17 @@ impl Incarnation {
     }
 }
 
-/// The records of the host itself.
+/// The host's own records, which belong to no group.
 #[derive(Debug, Default)]
 pub(crate) struct HostRecords {
-    /// The host that the folder belongs to. Version 1 did not record it.
+    /// The host that owns the folder. Format version 1 did not record it.
     pub(crate) owner: Option<HostId>,
-    /// The last run on this folder.
+    /// The last incarnation that ran on this folder.
     pub(crate) own: Option<Incarnation>,
     /// Why another host has refused this folder as an old copy.
     pub(crate) refusal: Option<String>,
-    /// For each other host, the latest incarnation of each of its folders; the last seen first.
+    /// For each other host, the latest incarnation of each of its folders, most recently seen
+    /// first.
     pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
 }
 
@@ -118,8 +120,8 @@ impl HostRecords {
         storage.write_records(&[(REFUSAL, &record)])
     }
 
-    /// Makes a refused folder the current one, after a recovery has accepted its loss. Its start
-    /// and epoch jump past any that other hosts can know.
+    /// Makes a folder that was refused as an old copy usable again, after a recovery has accepted
+    /// the data loss. Its start count and epoch jump past any that other hosts can have seen.
     pub(crate) fn lift_refusal(storage: &GroupStorage) -> Result<(), Error> {
         const JUMP: u64 = 1 << 48;
         if let Some(own) = Self::read(storage)?.own {
@@ -130,7 +132,8 @@ impl HostRecords {
     }
 }
 
-/// A member number in a certain group. One folder takes it, once.
+/// A member number together with the identity of its group. Only one folder ever gets it, and only
+/// once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct MemberIdentity {
     pub(crate) member: MemberId,
@@ -138,10 +141,10 @@ pub(crate) struct MemberIdentity {
 }
 
 impl MemberIdentity {
-    /// The tombstone of a group that has left no trace of its member identity.
+    /// The tombstone for a group whose member identity was not recorded.
     pub(crate) const UNKNOWN: Self = Self { member: MemberId(0), identity: GroupIdentity(0) };
 
-    /// Whether this is that member identity, or a later one of the same group.
+    /// Whether this is `other`, or a later member number in the same group.
     pub(crate) fn is_at_least(self, other: Self) -> bool {
         self.identity == other.identity && self.member >= other.member
     }
@@ -155,7 +158,7 @@ impl MemberIdentity {
         Some(Self { member: MemberId(from.u64()?), identity: GroupIdentity(from.u64()?) })
     }
 
-    /// Writes it in one piece with a Ready.
+    /// Writes the member identity atomically with a Ready.
     pub(crate) fn write_with(self, storage: &GroupStorage, ready: &Ready) -> Result<(), Error> {
         let mut record = Vec::new();
         self.put(&mut record);
@@ -224,29 +227,29 @@ impl Founders {
     }
 }
 
-/// A host of an earlier group has objected to a first start.
+/// An objection to founding the group, from a member of an existing group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct StoredObjection {
-    /// A hash of the `members` option. The objection ends when the operator changes that.
+    /// A hash of the `members` option. The objection is dropped when the option changes.
     pub(crate) members_hash: u64,
     pub(crate) reason: String,
 }
 
-/// The records of one group. `membership::admission` says what they allow.
+/// The records of one group. `membership::admission` has the rules that use them.
 #[derive(Debug, Default)]
 pub(crate) struct GroupRecords {
-    /// `None` while this host is no member.
+    /// `None` while this host is not a member.
     pub(crate) member_identity: Option<MemberIdentity>,
-    /// Empty on a host that is no founder.
+    /// Empty on a host that is not a founder.
     pub(crate) founders: Founders,
-    /// The member identities that this folder has agreed to take: at most one for each identity.
+    /// The member identities that this folder has agreed to assume: at most one per group identity.
     pub(crate) claims: Vec<MemberIdentity>,
-    /// The member identities that this folder has left: at most one for each identity.
+    /// The former member identities of this folder: at most one per group identity.
     pub(crate) tombstones: Vec<MemberIdentity>,
-    /// Whether the restore of a backup has begun and not ended. `write` leaves it as it is.
+    /// Whether the restore of a backup has started and not finished. `write` does not change it.
     pub(crate) is_restoring: bool,
-    /// Whether a recovery has taken the group from this folder, which is to be added again. `write`
-    /// leaves it as it is.
+    /// Whether a recovery has removed the group from this folder, so that the host must be added
+    /// again. `write` does not change it.
     pub(crate) is_given_up: bool,
     pub(crate) objection: Option<StoredObjection>,
 }
@@ -278,7 +281,7 @@ impl GroupRecords {
                 _ => {}
             }
         }
-        // Version 1 names founders only on a host that was never removed.
+        // Format version 1 stores founders only on a host that was never removed.
         if !is_new && records.founders.0.is_empty() && records.may_found() {
             records.tombstones.push(MemberIdentity::UNKNOWN);
         }
@@ -313,13 +316,13 @@ impl GroupRecords {
         storage.write_records(&[(IS_RESTORING, if is_restoring { &[1] } else { &[] })])
     }
 
-    /// Whether the folder has left or deleted the group, and is not on its way back into it.
+    /// Whether the folder has left or deleted the group, and is not rejoining it.
     pub(crate) const fn is_gone(&self) -> bool {
         let is_returning = !self.claims.is_empty() || self.is_restoring || self.is_given_up;
         self.member_identity.is_none() && !self.tombstones.is_empty() && !is_returning
     }
 
-    /// Turns the member identity into a tombstone, and gives up all claims.
+    /// Turns the member identity into a tombstone, and drops all claims.
     pub(crate) fn vacate(&mut self) {
         if let Some(member_identity) = self.member_identity.take() {
             self.tombstones.retain(|old| old.identity != member_identity.identity);
@@ -337,7 +340,7 @@ impl GroupRecords {
         records.write(storage)
     }
 
-    /// Deletes all of a group but its tombstones. The next sync stores that.
+    /// Deletes all data of a group except its tombstones. The next sync makes the deletion durable.
     pub(crate) fn leave(folder: &Folder, group: GroupId) -> Result<(), Error> {
         Self::delete(folder, group, Vec::new())
     }

@@ -16,11 +16,11 @@ fn read<T>(
     Ok(record.and_then(|(_, record)| take(&mut Take(&record))))
 }
 
-/// A record of the host: a recovery has begun and not ended. No host starts on the folder.
+/// A host record that marks an unfinished recovery. No host starts on a folder that has it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Unfinished {
-    /// The subfolder that gets a copy. It is named only until the folder gives up a group: up to
-    /// then the copy can be made again.
+    /// The subfolder that receives a copy of the folder. It is recorded only until the folder drops
+    /// a group: until then the copy can be redone.
     pub(crate) copies_to: Option<String>,
 }
 
@@ -36,16 +36,16 @@ impl Unfinished {
     }
 }
 
-/// A record of the host: the last recovery that changed the folder, to recognise a repetition.
+/// A host record of the last recovery that changed the folder. It detects a retry of that recovery.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct LastRecovery {
-    /// The report that stood for this folder.
+    /// The report that described this folder.
     pub(crate) own_report: String,
     /// A digest of the other reports.
     pub(crate) others: u64,
-    /// How often a host had been started on the folder at its end.
+    /// The folder's start count when the recovery finished.
     pub(crate) starts: u64,
-    /// The subfolder with the folder as it was.
+    /// The subfolder with a copy of the folder from before the recovery.
     pub(crate) set_aside: Option<String>,
 }
 
@@ -72,8 +72,8 @@ impl LastRecovery {
 pub(crate) struct Continued {
     /// The last entry of the old group.
     pub(crate) kept: Index,
-    /// The last entry that the recovery has appended. Before it, the table of members may lack this
-    /// member, or show it as removed.
+    /// The last entry that the recovery has appended. Before that entry, the member table may lack
+    /// this member, or show it as removed.
     pub(crate) appended: Index,
     /// As [`LastRecovery::starts`].
     pub(crate) starts: u64,

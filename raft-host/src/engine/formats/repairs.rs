@@ -1,4 +1,4 @@
-//! The records of a group about commands that fail: the last one, and those that are skipped.
+//! A group's records about failing commands: the last failure, and the skipped commands.
 
 use raftcore::{Index, Storage};
 use raftcore_log::GroupStorage;
@@ -15,18 +15,18 @@ const MAX_REASON: usize = 2000;
 
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
-    /// Sorted.
+    /// The indexes of the skipped commands, sorted.
     pub(crate) skipped: Vec<u64>,
-    /// It is deleted when the member has got past that command.
+    /// The last failure. It is deleted once the member has advanced past that command.
     pub(crate) failed: Option<Failed>,
 }
 
 /// A command at which this member has stopped.
 #[derive(Clone, Debug)]
 pub(crate) struct Failed {
-    /// Its [`At::index`](crate::At::index).
+    /// The command's [`At::index`](crate::At::index).
     pub(crate) command: u64,
-    /// Its entry, and how many commands of any kind come before it there.
+    /// The command's entry, and its position among all commands of that entry.
     pub(crate) entry: Index,
     pub(crate) place: u32,
     pub(crate) reason: String,
@@ -56,7 +56,7 @@ impl Repairs {
         Ok(repairs)
     }
 
-    /// Stores `more` beside the commands that are `skipped`, and syncs. Returns all.
+    /// Adds `more` to the `skipped` commands, and syncs. Returns the combined list.
     pub(crate) fn add_skipped(
         storage: &GroupStorage,
         skipped: &[u64],
@@ -71,7 +71,8 @@ impl Repairs {
             )));
         }
         Self::write_skipped(storage, &all)?;
-        // A full disk keeps the write for a later sync, but the member goes on without the skip.
+        // Roll back if the sync fails. On a full disk the write would stay queued for a later sync,
+        // although the member continues without the skip.
         storage.folder().sync().inspect_err(|_| _ = Self::write_skipped(storage, skipped))?;
         Ok(all)
     }
@@ -105,7 +106,7 @@ impl Failed {
         Some(Self { command, entry, place, reason: from.text()? })
     }
 
-    /// Reads from the log what the state machine was given. A deadline has no bytes.
+    /// Reads the failed command from the log. It is empty if `on_deadline` failed.
     pub(crate) fn read_command(&self, storage: &GroupStorage) -> Result<Vec<u8>, Error> {
         let log = storage.clone().with_blocking_reads(true);
         let unreadable =

@@ -1,33 +1,33 @@
-//! What members tell each other for an operator's calls: upgrading, verifying and skipping.
+//! The reports that members exchange for upgrade, verify and skip calls.
 
 use super::repairs::{put_skipped, take_skipped};
 use crate::codec::{Put, Take};
 use crate::engine::ids::MemberId;
 
-/// The member number in the report of a host that has no member identity. No member has it.
+/// The member number in the report of a host that is not a member. No member has this number.
 const NO_MEMBER: MemberId = MemberId(0);
 
-/// A member's answer to an inquiry.
+/// A member's response to an inquiry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Report {
-    /// The random number of the inquiry.
+    /// The nonce of the inquiry.
     pub(crate) nonce: u64,
-    /// The latest version that its state machine supports.
+    /// The newest version that the member's state machine supports.
     pub(crate) machine_version: u32,
-    /// The last entry that it has applied, and for which it makes no digest for this inquiry.
+    /// The member's applied index. It computes no digest for this inquiry at or before this entry.
     pub(crate) applied: u64,
     pub(crate) is_stopped: bool,
-    /// The digest that it has made for this inquiry.
+    /// The digest that the member has computed for this inquiry.
     pub(crate) digest: Option<Digest>,
     pub(crate) history: History,
 }
 
-/// The digest of a member's state at a certain place in the log.
+/// The digest of a member's state at a certain log position.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Digest {
     pub(crate) entry: u64,
     pub(crate) commands: u64,
-    /// `None` if the state machine has failed to give one.
+    /// `None` if the state machine failed to compute a digest.
     pub(crate) value: Option<u128>,
 }
 
@@ -36,9 +36,9 @@ pub(crate) struct Digest {
 pub(crate) struct History {
     pub(crate) member: MemberId,
     pub(crate) commands: u64,
-    /// Whether that stays so until the member hears a leader.
+    /// Whether the member will apply nothing more until it has contact with a leader.
     pub(crate) is_idle: bool,
-    /// Sorted. It may have commands after `commands`.
+    /// The skipped commands, sorted. They may include commands after `commands`.
     pub(crate) skipped: Vec<u64>,
 }
 

@@ -1,5 +1,5 @@
-//! Closing a group: it hands over, persists, drops its state machine, and syncs. Only then can it
-//! be opened again, because a new node takes all that is in the log for durable.
+//! Closing a group: it hands over leadership, persists, drops its state machine, and syncs. Only
+//! then can it be reopened, because a new node assumes that the whole log is durable.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::error::{Error, ErrorKind};
 const HAND_OVER_ELECTION_TIMEOUTS: u32 = 2;
 
 pub(super) struct Closing {
-    /// The calls that wait, with their deadlines, and the answers that they get in the end.
+    /// The pending close calls, each with its deadline and its eventual result.
     waiters: Vec<(Caller, Duration, Answer)>,
     /// Whether the data is still to be deleted.
     deletes: bool,
@@ -25,7 +25,7 @@ pub(super) struct Closing {
 }
 
 impl Group {
-    /// Begins to close the group. The caller gets this answer when it is closed.
+    /// Starts closing the group. The caller gets the given result once the group is closed.
     pub(crate) fn close(
         &mut self,
         waiter: (Caller, Duration, Answer),
@@ -45,7 +45,7 @@ impl Group {
         closing.deletes |= deletes;
     }
 
-    /// Whether closing has a step to take that waits for nothing.
+    /// Whether the next step of closing can run immediately.
     pub(super) fn can_continue_closing(&self, context: &Context) -> bool {
         self.closing.is_some()
             && match &self.phase {
@@ -89,7 +89,7 @@ impl Group {
         }
     }
 
-    /// Answers the callers if the group is closed, and returns whether it is.
+    /// Completes the close calls if the group is closed, and returns whether it is.
     pub(crate) fn finish_closing(&mut self, is_host_stopped: bool, context: &mut Context) -> bool {
         let is_closed = matches!(&self.phase, Phase::Ended(ended) if ended.is_closed);
         let is_done = |closing: &mut Box<Closing>| {
@@ -105,7 +105,7 @@ impl Group {
         !is_host_stopped
     }
 
-    /// Answers the callers whose time is over. The group closes nevertheless.
+    /// Fails the close calls whose deadline has passed. The group still closes.
     pub(super) fn tick_closing(&mut self, context: &mut Context) {
         let Some(closing) = &mut self.closing else { return };
         let now = context.now();

@@ -1,5 +1,5 @@
-//! A founder before the first start: it asks the other hosts, stores what it learns, and reports
-//! for whom it waits. The rules are in `membership::founding`.
+//! A founder before the group has started: it queries the other hosts, stores their folders, and
+//! reports which hosts it waits for. The rules are in `membership::founding`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,10 +18,10 @@ use crate::event::Event;
 
 pub(super) struct Founder {
     founding: Founding,
-    /// The connected hosts that are no founders, with the time until which each may still object.
-    /// Only a host of version 1 may stay silent, so the others have no limit until they answer.
+    /// The connected hosts that are not founders, each with its deadline for objecting. Only a host
+    /// of protocol version 1 may never respond, so newer hosts have no deadline until they respond.
     non_founders: BTreeMap<Endpoint, Duration>,
-    /// Identifies the first members and their addresses.
+    /// A hash of the initial members and their addresses.
     members_hash: u64,
     next_query: Duration,
     reported_missing: Vec<u64>,
@@ -33,7 +33,7 @@ fn hash_of(members: &BTreeMap<u64, String>) -> u64 {
     numbers.fold(0, |hash, number| mix(hash ^ number))
 }
 
-/// Whether a frame comes from the endpoint that represents its host in a first start. Another
+/// Whether a frame comes from the endpoint that represents its host during founding. Another
 /// endpoint with a founder's id belongs to another cluster.
 fn is_current(sender: Endpoint, context: &Context) -> bool {
     let link = context.peers.directory.link(Route { host: sender.host, folder: None });
@@ -41,7 +41,7 @@ fn is_current(sender: Endpoint, context: &Context) -> bool {
 }
 
 impl Founder {
-    /// Begins with the founders in `members`. They may differ from those of an earlier start.
+    /// Starts founding with the hosts in `members`. They may differ from those of an earlier start.
     pub(super) fn new(
         pending_member: &mut PendingMember,
         members: &BTreeMap<u64, String>,
@@ -74,8 +74,8 @@ impl Founder {
         stored.or_else(|| self.founding.objection().map(ToString::to_string))
     }
 
-    /// The same, unless the mistake may be the other host's: different lists of founders are fixed
-    /// by restarting either side.
+    /// Like `objection`, but ignores objections that may be the other host's fault: different
+    /// founder lists can be fixed by restarting either side.
     pub(super) fn final_objection(&self, pending_member: &PendingMember) -> Option<String> {
         let is_about_lists =
             matches!(self.founding.objection(), Some(Objection::OtherFounders { .. }));
@@ -107,7 +107,7 @@ impl Founder {
         self.complete(pending_member, context)
     }
 
-    /// Asks the hosts that are undecided, and each other connected host until it answers.
+    /// Queries the undecided founders, and every other connected host until it responds.
     fn ask(&mut self, pending_member: &PendingMember, context: &mut Context) {
         let (now, timeout) = (context.now(), context.election_timeout());
         let query = Frame::FoundingQuery { group: pending_member.group() };
@@ -122,7 +122,7 @@ impl Founder {
             }
         }
         if now >= self.next_query {
-            // With many groups the answers take a while. Repeating would only add to that.
+            // With many groups the responses take a while, and resending would only add load.
             let has_left =
                 |host| context.peers.directory.is_connected(Route { host, folder: None });
             let is_delivered = self.founding.unconfirmed().all(has_left);
@@ -133,7 +133,7 @@ impl Founder {
         }
     }
 
-    /// Completes the first start, if all founders have confirmed and nobody may still object.
+    /// Completes the founding if all founders have confirmed and no host can still object.
     fn complete(&mut self, pending_member: &PendingMember, context: &Context) -> Option<Admission> {
         let member_identity = self
             .founding
@@ -152,7 +152,7 @@ impl Founder {
         Some(Admission { member_identity, founders: founders.clone(), is_first: true })
     }
 
-    /// Stores the founders' folders, if one has changed. Answers wait for the sync.
+    /// Stores the founders' folders if one has changed. Responses are sent only after the sync.
     fn store(
         &mut self,
         pending_member: &mut PendingMember,
@@ -168,7 +168,7 @@ impl Founder {
         Ok(())
     }
 
-    /// Stores the first objection of an earlier group.
+    /// Stores the first objection from a member of an existing group.
     fn store_objection(
         &self,
         objection: &Objection,
@@ -191,11 +191,12 @@ impl Founder {
         context: &mut Context,
     ) -> Result<Answer, Failure> {
         if !self.founding.founders().contains(sender.host) {
-            // It may have opened the group since it has answered.
+            // The sender may have opened the group since its last response, so query it again.
             self.non_founders.remove(&sender);
         } else if is_current(sender, context) {
             self.next_query = self.next_query.min(context.now() + context.tick());
-            // Later versions also ask when they join. Only their answer shows that they found.
+            // Hosts of newer versions also send this query when they join. Only their response
+            // shows that they are founders.
             if version < Version::TWO {
                 self.founding.meet(sender);
                 self.store(pending_member, context)?;

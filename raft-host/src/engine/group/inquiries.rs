@@ -1,5 +1,5 @@
-//! Calls that ask all members before they answer or act: upgrading, verifying and skipping. The
-//! question is repeated with each tick, and the latest report of each member counts.
+//! Calls that query all members before they complete or act: upgrade, verify and skip. The query is
+//! repeated on each tick, and the latest report of each member is used.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::engine::ids::{Caller, Endpoint, GroupTag, Route};
 use crate::error::{Error, ErrorKind};
 use crate::verification::Verification;
 
-/// Limit for the inquiries of a group.
+/// The maximum number of concurrent inquiries in a group.
 const MAX_INQUIRIES: usize = 16;
 /// A host that is not connected counts as unreachable after this many election timeouts.
 const UNREACHABLE_ELECTION_TIMEOUTS: u32 = 3;
@@ -38,11 +38,11 @@ pub(super) struct Inquiry {
     reports: Vec<(Endpoint, Report)>,
 }
 
-/// What follows from the reports so far.
+/// The next step of an inquiry, given the reports so far.
 enum Next {
     Wait,
     Answer(Answer),
-    /// A command has taken over the caller.
+    /// A command was proposed, and its result will complete the call.
     Proposed,
 }
 
@@ -54,7 +54,7 @@ impl Group {
     /// Begins an inquiry.
     ///
     /// # Errors
-    /// The group takes none.
+    /// The group accepts no inquiry in its current state.
     pub(crate) fn inquire(
         &mut self,
         purpose: Purpose,
@@ -90,7 +90,7 @@ impl Group {
         Repairs::read(&stopped.storage)?.failed.ok_or_else(none)?.read_command(&stopped.storage)
     }
 
-    /// Another member asks for this one's report.
+    /// Handles another member's request for this member's report.
     pub(super) fn on_inquiry(
         &mut self,
         sender: Endpoint,
@@ -100,8 +100,7 @@ impl Group {
         let version = self.machine_version;
         let report = match &self.phase {
             Phase::Running(running) => Some((running.tag(), running.report(nonce, version))),
-            // A leader may have bound this folder, and stopped before it gave it its member
-            // identity.
+            // A leader may have bound this folder to a member, and stopped before admitting it.
             Phase::Founding(..) | Phase::Joining(_) => {
                 Some((tag, Report::of_non_member(nonce, version)))
             }
@@ -119,7 +118,7 @@ impl Group {
         }
     }
 
-    /// Answers all inquiries, because the host has stopped and gives no more ticks.
+    /// Fails all inquiries, because the host has stopped and no longer ticks.
     pub(crate) fn fail_inquiries(&mut self, reason: &str, context: &mut Context) {
         for inquiry in self.inquiries.drain(..) {
             context.out.answer(inquiry.caller, Err(Error::stopped(reason)));
@@ -177,7 +176,7 @@ impl Inquiry {
         context.now() >= self.began + patience && !context.peers.directory.is_connected(route)
     }
 
-    /// Asks the members, unless that was done within the last tick.
+    /// Queries the members, at most once per half tick.
     fn ask(&mut self, tag: GroupTag, routes: &[Route], context: &mut Context) {
         if context.now() >= self.ask_after {
             self.ask_after = context.now() + context.tick() / 2;
@@ -196,7 +195,7 @@ impl Inquiry {
         Next::Answer(Err(context.peers.timeout_error(ErrorKind::NotAccepted, reason, silent)))
     }
 
-    /// Proposes the version once every member has said that it supports it.
+    /// Proposes the version once every member has reported that it supports the version.
     fn upgrade(&mut self, version: u32, running: &mut Running, context: &mut Context) -> Next {
         if !running.is_caught_up() {
             return self.wait_for(&[], "no leader, or this member has not caught up", context);
@@ -230,13 +229,13 @@ impl Inquiry {
         self.wait_for(&routes, reason, context)
     }
 
-    /// Appends an entry at which all members make a digest, and collects them.
+    /// Appends an entry at which all members compute a digest, and collects the digests.
     fn verify(&mut self, running: &mut Running, context: &mut Context) -> Next {
         if running.has_old_release() {
             return not_accepted(NEEDS_VERSION_TWO);
         }
         let Some(own) = running.digest(self.nonce) else {
-            // An entry that was lost, or that a snapshot has hidden, is replaced by a new one.
+            // Propose a new entry if the earlier one was lost, or was covered by a snapshot.
             let is_under_way =
                 running.calls.proposals.has(Kind::Verify) || running.is_making_digest(self.nonce);
             if !is_under_way && !self.is_late(context) {
@@ -267,7 +266,7 @@ impl Inquiry {
         Next::Answer(Ok(Verification::compare(own.commands, &digests).encode()))
     }
 
-    /// Stores the skip unless a member has applied the command, and then tells the members.
+    /// Stores the skip unless a member has applied the command, and then notifies the members.
     fn skip(&mut self, command: u64, stopped: &mut Stopped, context: &mut Context) -> Next {
         let is_stored = stopped.skips.commands().contains(&command);
         if stopped.failed_command != Some(command) && !is_stored {
@@ -289,8 +288,7 @@ impl Inquiry {
             let reason = format!("host {host} has applied command {command}: {cure}");
             return Next::Answer(Err(Error::rejected(reason.into_bytes())));
         }
-        // A member that has no folder or no member identity yet has applied nothing, and stores no
-        // skip.
+        // A member without a folder or member identity has applied nothing, and stores no skip.
         routes.retain(|route| match history(*route) {
             Some(history) if !history.is_member() => false,
             Some(history) if !is_stored => !history.is_idle,

@@ -1,4 +1,4 @@
-//! One group on this host, and the phases of its life here.
+//! One group on this host, and the phases of its lifecycle.
 //!
 //! ```text
 //! opening ──▶ founding ──▶ running ──▶ ended: stopped, removed or closed
@@ -49,7 +49,7 @@ pub(crate) struct Group {
     phase: Phase,
     closing: Option<Box<Closing>>,
     inquiries: Vec<Inquiry>,
-    /// The latest version that its state machine supports.
+    /// The newest version that the group's state machine supports.
     machine_version: u32,
 }
 
@@ -60,19 +60,20 @@ enum Phase {
     /// This host waits to be invited.
     Joining(Box<PendingMember>),
     Running(Box<Running>),
-    /// This host cannot continue in the group, was removed from it, or closes it.
+    /// This host has stopped in the group, was removed from it, or is closing it.
     Ended(Box<Ended>),
 }
 
-/// What is left of a group that has ended on this host.
+/// The remaining state of a group that has stopped on this host.
 #[derive(Default)]
 struct Ended {
     reason: String,
-    /// The program may rely on its state machine until it closes the group or the host.
+    /// Kept alive, because the application may rely on its state machine until it closes the group
+    /// or the host.
     machine: Option<Machine>,
     /// Whether closing only waits for a sync.
     is_closed: bool,
-    /// Set if the state machine has failed in an entry.
+    /// Set if the state machine failed while applying an entry.
     stopped: Option<Stopped>,
 }
 
@@ -105,7 +106,7 @@ impl Group {
         }
     }
 
-    /// Calls a function if the group runs. If it fails, the group stops here.
+    /// Calls the function if the group is running. An error stops the group on this host.
     pub(crate) fn with_running(
         &mut self,
         context: &mut Context,
@@ -118,10 +119,10 @@ impl Group {
         }
     }
 
-    /// The calls that wait in this group.
+    /// The pending calls of this group.
     ///
     /// # Errors
-    /// Why the group takes none.
+    /// The reason why the group accepts no calls.
     pub(crate) fn calls(&mut self) -> Result<&mut Calls, Error> {
         match self.closing {
             Some(_) => Err(Error::misuse(format!("group {} is being closed", self.id))),
@@ -129,7 +130,7 @@ impl Group {
         }
     }
 
-    /// Takes the steps of opening, inquiries and closing that are possible.
+    /// Makes all possible progress on opening, inquiries and closing.
     pub(crate) fn advance(&mut self, context: &mut Context) {
         if let Err(failure) = self.continue_opening(context) {
             self.end(&failure, context);
@@ -138,7 +139,7 @@ impl Group {
         self.continue_closing(context);
     }
 
-    /// A job has brought the state machine back. Returns whether the group waits to be opened.
+    /// Called when a job returns the state machine. Returns whether the group waits to be opened.
     pub(crate) fn on_called(
         &mut self,
         machine: Machine,
@@ -158,7 +159,7 @@ impl Group {
         matches!(self.phase, Phase::Opening(_))
     }
 
-    /// Whether there is something to do without waiting for anything.
+    /// Whether the group has work that can run immediately.
     pub(crate) fn has_work(&self, context: &Context) -> bool {
         self.running().is_some_and(Running::has_work) || self.can_continue_closing(context)
     }
@@ -174,7 +175,7 @@ impl Group {
             }
     }
 
-    /// When the group needs a turn, also without ticks.
+    /// When the group next needs a turn, independently of ticks.
     pub(crate) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
         self.running()?.alarm(is_ticked)
     }
@@ -193,7 +194,7 @@ impl Group {
         self.publish(context);
     }
 
-    /// Publishes the status, unless the group has ended: then its last status stays.
+    /// Publishes the status. A group that has stopped keeps its last status.
     pub(crate) fn publish(&self, context: &mut Context) {
         if let Some(status) = self.status(context) {
             context.publish(status);
@@ -214,10 +215,10 @@ impl Group {
         }
     }
 
-    /// A frame about the group with this tag.
+    /// Handles a frame for the group with this tag.
     ///
     /// # Errors
-    /// Why the connection must be closed.
+    /// The reason why the connection must be closed.
     pub(crate) fn on_frame(
         &mut self,
         sender: Sender,
@@ -272,7 +273,8 @@ impl Group {
         Ok(())
     }
 
-    /// Takes the member identity that a leader's message is for, if this folder has claimed it.
+    /// Becomes the member that a leader's message is addressed to, if this folder has claimed that
+    /// member identity.
     fn become_member_if_claimed(
         &mut self,
         sender: Sender,
@@ -292,7 +294,7 @@ impl Group {
         }
     }
 
-    /// A host that is no member asks what this one knows of the group.
+    /// Responds to a non-member that asks for this host's view of the group.
     pub(crate) fn on_founding_query(&mut self, sender: Sender, context: &mut Context) {
         let answer = match &mut self.phase {
             Phase::Founding(pending_member, founder) => {
@@ -353,7 +355,7 @@ impl Group {
         }
     }
 
-    /// Ends this host's part in the group. After a removal it deletes the group's data.
+    /// Stops the group on this host. After a removal it also deletes the group's data.
     pub(crate) fn end(&mut self, failure: &Failure, context: &mut Context) {
         let Some(mut status) = self.status(context) else { return };
         let mut reason = failure.to_string();
@@ -400,9 +402,9 @@ impl Group {
         let ended = Ended { reason: reason.clone(), machine, is_closed: false, stopped };
         self.phase = Phase::Ended(Box::new(ended));
         match opener {
-            // It must not matter whether the news of a removal comes before or after the restore.
+            // Opening succeeds whether the notice of removal arrives before or after the restore.
             Some(opener) if is_removed => context.out.answer(opener, Ok(Vec::new())),
-            // A group that has failed to open can be opened again.
+            // Close a group that has failed to open, so that it can be opened again.
             Some(opener) => return self.close((opener, Duration::MAX, Err(error)), false, context),
             None => {}
         }
@@ -412,7 +414,7 @@ impl Group {
     }
 }
 
-/// The answer to a founding query from a group that has started.
+/// The response to a founding query, for a group that has started.
 fn started_answer(
     group: GroupId,
     member_identity: MemberIdentity,
@@ -426,7 +428,8 @@ fn started_answer(
         founders: founders.clone(),
         membership_state,
     };
-    // A founder of version 1 would count the member identity of a later member as a confirmation.
+    // A founder of protocol version 1 would mistake the response for a later member as a
+    // confirmation.
     let as_founder = match membership_state {
         MembershipState::Member(_) if founders.folder_of(asker.host).is_none() => {
             MembershipState::NoFounder
@@ -439,7 +442,7 @@ fn started_answer(
     }
 }
 
-/// Answers a founding query about a group that does not run here, from what the folder holds.
+/// Responds to a founding query about a group that is not running, from the stored records.
 pub(crate) fn answer_from_records(group: GroupId, sender: Sender, context: &mut Context) {
     let read = |storage: GroupStorage| GroupRecords::read(&storage);
     let records = context.disk.folder.group(group.0).and_then(read).unwrap_or_default();
@@ -451,7 +454,7 @@ pub(crate) fn answer_from_records(group: GroupId, sender: Sender, context: &mut 
             &Members::default(),
             &records.founders,
         ),
-        // Version 1 would take any answer for a confirmation or a refusal.
+        // Protocol version 1 would interpret any response as a confirmation or a refusal.
         None if sender.version < super::formats::Version::TWO => return,
         None => Answer { refusal: None, view: Some(View::NotOpen) },
     };

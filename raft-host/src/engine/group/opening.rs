@@ -1,5 +1,5 @@
-//! Opening a group: a job asks the state machine what it has stored, and then the records in the
-//! folder decide whether the group runs, is founded, or waits to be added.
+//! Opening a group: a job asks the state machine for its persisted state. The records in the folder
+//! then decide whether the group runs, is founded, or waits to be added.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,18 +22,18 @@ use crate::options::FirstStart;
 use crate::state_machine::StateMachine;
 
 pub(super) struct Opening {
-    /// The call that opens the group waits here, too.
+    /// The pending calls, including the call that opens the group.
     pub(super) calls: Calls,
-    /// `None` while a job has it.
+    /// `None` while a job owns the state machine.
     pub(super) machine: Option<Machine>,
-    /// The first members, if they are not those of the options.
+    /// The initial members, if they override those of the options.
     members: Option<BTreeMap<u64, String>>,
-    /// Whether the host has time for it. Many groups open a few at a time.
+    /// Whether the group may open now. Only a limited number of groups open per turn.
     is_admitted: bool,
 }
 
 impl Group {
-    /// Begins to open a group. `caller` is answered when the state is restored.
+    /// Starts opening a group. The call completes when the state is restored.
     pub(crate) fn open(
         id: GroupId,
         (machine, members): (Box<dyn StateMachine>, Option<BTreeMap<u64, String>>),
@@ -48,7 +48,7 @@ impl Group {
         Self::new(id, Phase::Opening(Box::new(opening)))
     }
 
-    /// A group that is not open, so that it can be deleted.
+    /// A placeholder for a group that is not open, so that the group can be deleted.
     pub(crate) fn closed(id: GroupId) -> Self {
         let ended = Ended { reason: Failure::Closed.to_string(), ..Ended::default() };
         Self::new(id, Phase::Ended(Box::new(ended)))
@@ -60,7 +60,7 @@ impl Group {
         }
     }
 
-    /// Opens the group that is stored, or creates it, unless it must wait for its turn to restore.
+    /// Opens the stored group or creates it, unless it must wait for its turn to restore.
     pub(super) fn continue_opening(&mut self, context: &mut Context) -> Result<(), Failure> {
         let Phase::Opening(opening) = &mut self.phase else { return Ok(()) };
         if !opening.is_admitted || opening.machine.is_none() {
@@ -77,7 +77,7 @@ impl Group {
         }
         context.out.shared_status.set_stored(self.id.0, !records.is_gone());
         if records.member_identity.is_none() {
-            // Earlier releases have stored only the founders.
+            // Earlier releases stored only the founders, and no claim.
             records.claim_as_founder(context.endpoint());
         }
         let calls = std::mem::replace(&mut opening.calls, Calls::new(Origin(0)));
@@ -101,7 +101,8 @@ impl Group {
         context: &mut Context,
     ) -> Result<(), Failure> {
         let Phase::Joining(pending_member) = &mut self.phase else { return Ok(()) };
-        // A member needs them too, if it has stopped before the addresses were replicated.
+        // A member needs the initial members too, if it stopped before the addresses were
+        // replicated.
         members.iter().for_each(|members| pending_member.list(members, context));
         if let Some(member_identity) = pending_member.records.member_identity {
             self.phase = Phase::Running(pending_member.start(member_identity, context)?);
@@ -121,7 +122,7 @@ impl Group {
         Ok(())
     }
 
-    /// The call that opens the group, if it still waits.
+    /// Takes the call that opens the group, if it is still pending.
     pub(super) fn take_opener(&mut self) -> Option<Caller> {
         let waits = &mut self.phase.calls().ok()?.waits;
         let place = waits.iter().position(|wait| wait.until == Until::Restored)?;

@@ -1,4 +1,5 @@
-//! A group that this host is no member of yet: the calls that wait for that, and invitations.
+//! A group that this host is not a member of yet: the pending calls, and the handling of
+//! invitations.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,19 +22,19 @@ use crate::engine::peers::Sender;
 use crate::engine::peers::directory::Listing;
 use crate::options::FirstStart;
 
-/// Limit for an invitation's wait for the hosts in `members`, in election timeouts.
+/// How long an invitation waits for responses from the hosts in `members`, in election timeouts.
 const REFERENCE_ELECTION_TIMEOUTS: u32 = 2;
 
 /// The admission of this host as a member.
 pub(super) struct Admission {
     pub(super) member_identity: MemberIdentity,
-    /// The log begins with these founders. Without them, it comes from the leader.
+    /// The founders with which the log starts. If empty, the log comes from the leader.
     pub(super) founders: Founders,
-    /// Whether this host has completed the first start, and so tells the other founders.
+    /// Whether this host has completed the founding, and so must notify the other founders.
     pub(super) is_first: bool,
 }
 
-/// The member identity that a message is for, if a leader has sent it.
+/// The member identity that a message is addressed to, if a leader has sent the message.
 pub(super) fn addressed_member(tag: GroupTag, message: &Message) -> Option<MemberIdentity> {
     matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_))
         .then(|| MemberIdentity { member: message.to.into(), identity: tag.identity })
@@ -43,13 +44,14 @@ pub(super) struct PendingMember {
     pub(super) storage: GroupStorage,
     pub(super) records: GroupRecords,
     pub(super) calls: Calls,
-    /// `None` once the running group has it.
+    /// `None` once the running group owns the state machine.
     machine: Option<Machine>,
-    /// The other first members, if the group has its own.
+    /// The other initial members, if the group was opened with its own member list.
     first_members: Option<Vec<Listing>>,
-    /// What the hosts in `members` have said about the group.
+    /// The responses of the hosts in `members` about the group.
     references: BTreeMap<Endpoint, Reference>,
-    /// Keeps those hosts dialed after an invitation. Only a dial shows who is at an address.
+    /// Keeps the hosts in `members` dialed after an invitation. Only dialing shows which host is at
+    /// an address.
     named: Vec<Listing>,
     first_invited: Option<Duration>,
 }
@@ -73,7 +75,7 @@ impl PendingMember {
         }
     }
 
-    /// Notes the group's own first members, so that they are dialed.
+    /// Registers the group's own initial members, so that they are dialed.
     pub(super) fn list(&mut self, members: &BTreeMap<u64, String>, context: &mut Context) {
         let own = context.host();
         let others = members.iter().filter(|(host, _)| **host != own.0);
@@ -93,13 +95,13 @@ impl PendingMember {
         (self.calls, self.machine)
     }
 
-    /// Stores that this host waits to be added. An earlier start may have named it as a founder.
+    /// Stores that this host waits to be added. An earlier start may have listed it as a founder.
     pub(super) fn forget_founders(&mut self) -> Result<(), Failure> {
         (self.records.founders, self.records.objection) = (Founders::default(), None);
         Ok(self.records.write(&self.storage)?)
     }
 
-    /// A tick of a host that waits to be added.
+    /// Handles a tick while this host waits to be added.
     pub(super) fn tick(&mut self, context: &mut Context) {
         let has_failed = |host: &HostId| context.peers.directory.last_error(*host).is_some();
         let silent: Vec<u64> =
@@ -130,7 +132,7 @@ impl PendingMember {
         self.references.insert(sender, reference);
     }
 
-    /// A member says that the group has started, and counts this folder.
+    /// Handles a member's response that the group has started and includes this folder.
     pub(super) fn on_started(&self, answer: &Answer, own: HostId) -> Option<Admission> {
         let Some(View::Started {
             identity,
@@ -146,7 +148,7 @@ impl PendingMember {
         self.records.may_take(member_identity).then_some(admission)
     }
 
-    /// A leader asks whether this folder would join its group.
+    /// Handles a leader's invitation to join its group with this folder.
     pub(super) fn on_invite(
         &mut self,
         sender: Sender,
@@ -194,7 +196,7 @@ impl PendingMember {
         Ok(())
     }
 
-    /// Returns what a host in `members` has said so far, and asks it again.
+    /// Returns the last response of a host in `members`, and queries that host again.
     fn ask_reference(&self, host: HostId, context: &mut Context) -> Reference {
         let directory = &context.peers.directory;
         match directory.named(host).copied() {
@@ -208,8 +210,8 @@ impl PendingMember {
         }
     }
 
-    /// The first message of a leader lets this host take the member identity that it has claimed.
-    /// Without a claim, the leader learns that its member is lost, although the folder is there.
+    /// The leader's first message admits this host under the member identity that it has claimed.
+    /// Without a claim, the leader is told that its member is lost, although the folder exists.
     pub(super) fn on_message(
         &self,
         sender: Sender,
@@ -218,8 +220,8 @@ impl PendingMember {
         context: &mut Context,
     ) -> Option<Admission> {
         let member_identity = addressed_member(tag, message)?;
-        // A leader of version 1 does not invite. It may mean the founder that this host was on a
-        // folder that is lost.
+        // A leader of protocol version 1 sends no invitations. Its message may be meant for the
+        // founder that this host was on a lost folder.
         let is_invitation = sender.version < Version::TWO
             && !self.records.has_left(member_identity)
             && (self.records.founders.0.is_empty()
@@ -238,8 +240,8 @@ impl PendingMember {
         None
     }
 
-    /// A leader that skips commands sends no message until it has an answer. So it learns here that
-    /// its member is lost.
+    /// A leader that skips commands sends no Raft message until its `Skips` frame is answered. So
+    /// it must learn here that its member is lost.
     pub(super) fn on_skips(&self, sender: Endpoint, tag: GroupTag, context: &mut Context) {
         let of_group = |member_identity: &&MemberIdentity| member_identity.identity == tag.identity;
         let mut left: Vec<_> = self.records.tombstones.iter().filter(of_group).collect();
@@ -255,7 +257,7 @@ impl PendingMember {
         }
     }
 
-    /// Stores the member identity and starts. The first sync of the node makes the member identity
+    /// Stores the member identity and starts the node. The node's first sync makes the identity
     /// durable.
     pub(super) fn become_member(
         &mut self,
@@ -268,7 +270,7 @@ impl PendingMember {
         (records.member_identity, records.founders, records.objection) =
             (Some(member_identity), founders, None);
         records.write(&self.storage)?;
-        // A lone founder promises nothing to another host.
+        // A sole founder makes no promise to another host.
         if records.founders.0.len() == 1 {
             context.disk.request_sync();
         } else {
@@ -284,7 +286,8 @@ impl PendingMember {
         Ok(running)
     }
 
-    /// Starts the node of this member identity from what is stored. It takes over the calls.
+    /// Starts the node for this member identity from the stored state. The node takes over the
+    /// pending calls.
     pub(super) fn start(
         &mut self,
         member_identity: MemberIdentity,

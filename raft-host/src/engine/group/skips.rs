@@ -1,11 +1,12 @@
 //! Commands that an operator has skipped, because they fail on every member.
 //!
-//! The log cannot carry a skip: no member runs when it is needed. So each member stores the list in
-//! its folder. A member whose list is not empty exchanges messages of the core only with members
-//! that have shown it the same list. So nobody learns of a commit before it knows what to skip.
+//! The log cannot carry a skip, because no member is running when it is needed. So each member
+//! stores the list in its folder. A member with a non-empty list exchanges Raft messages only with
+//! members that have sent it the same list. So no member learns of a commit before it knows which
+//! commands to skip.
 //!
-//! A member takes over the skips of others, unless it has applied one of those commands. Then the
-//! two have different states for good, and ignore each other.
+//! A member adopts the skips of other members, unless it has applied one of those commands. In that
+//! case the two states differ permanently, and the members ignore each other.
 
 use raftcore_log::GroupStorage;
 
@@ -17,9 +18,10 @@ use crate::error::Error;
 
 #[derive(Default)]
 pub(super) struct Skips {
-    /// Sorted. It is durable before others hear of it, and only a recovery makes it shorter.
+    /// The skipped commands, sorted. The list is durable before it is sent, and only a recovery
+    /// shortens it.
     commands: Vec<u64>,
-    /// The members that have shown their lists, and whether they agree.
+    /// The members that have sent their lists, and whether each list matches ours.
     compared: Vec<(MemberId, bool)>,
 }
 
@@ -53,7 +55,7 @@ impl Skips {
         Ok(())
     }
 
-    /// Forgets the skips of later commands than this one, with the next sync.
+    /// Drops the skips of commands after this one. The next sync makes that durable.
     pub(super) fn drop_after(
         &mut self,
         last: u64,
@@ -64,7 +66,7 @@ impl Skips {
         Repairs::write_skipped(storage, &self.commands)
     }
 
-    /// Compares this member's history with another's, and takes over the skips that are new.
+    /// Compares this member's history with another member's, and adopts the new skips.
     pub(super) fn merge(
         &mut self,
         own: &History,
@@ -88,8 +90,8 @@ impl Skips {
             self.note(other.member, false);
             return context.warn(group, reason);
         }
-        // A member that is busy may be applying its log again after a restart. It will show
-        // whether it has applied the command before.
+        // A busy member may be replaying its log after a restart. The replay will show whether it
+        // has applied the command before.
         let is_new = |command: &u64| !self.commands.contains(command);
         let new: Vec<u64> = other.skipped.iter().copied().filter(is_new).collect();
         if !new.is_empty() && own.is_idle {

@@ -1,5 +1,5 @@
-//! A member whose state machine has failed in an entry. Its node is gone, but it still answers
-//! inquiries and takes skips, so that one call repairs the whole group.
+//! A member whose state machine has failed on an entry. Its node is gone, but it still responds to
+//! inquiries and adopts skips, so that one call repairs the whole group.
 
 use raftcore_log::GroupStorage;
 
@@ -40,7 +40,7 @@ impl Stopped {
         Report { nonce, machine_version, applied, is_stopped: true, digest: None, history }
     }
 
-    /// Another member shows which commands it skips.
+    /// Handles another member's list of skipped commands.
     pub(super) fn on_skips(
         &mut self,
         sender: Endpoint,

@@ -1,5 +1,5 @@
-//! Whether a member keeps up with a log that grows. It does so in rounds: each has to apply what
-//! was committed when it began (as in the thesis, section 4.2.1).
+//! Decides whether a member keeps up with a growing log. Progress is measured in rounds: each round
+//! must apply the entries that were committed at its start (Raft thesis, section 4.2.1).
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ struct Round {
 }
 
 impl Lag {
-    /// Notes what is applied and what is committed. A round may take up to `limit`.
+    /// Records the applied and the committed index. A round may take up to `limit`.
     pub(crate) fn update(&mut self, applied: Index, latest: Index, now: Duration, limit: Duration) {
         if applied >= latest {
             *self = Self { round: None, delay: Duration::ZERO, keeps_up: true };
@@ -41,7 +41,8 @@ impl Lag {
         self.round = Some(Round { from: applied, to: latest, began: now });
     }
 
-    /// The same while more may be committed than is known. The member can then only fall behind.
+    /// Like `update`, while the real commit index may be higher than the known one. The member can
+    /// then fall behind, but not catch up.
     pub(crate) fn update_in_doubt(
         &mut self,
         applied: Index,
@@ -58,7 +59,7 @@ impl Lag {
         self.keeps_up
     }
 
-    /// About how long a committed entry waits.
+    /// Approximately how long a committed entry waits to be applied.
     pub(crate) const fn delay(&self) -> Duration {
         self.delay
     }

@@ -1,5 +1,4 @@
-//! The one answer to "how is that member?". A member uses the same function for itself as its
-//! leader does. Everything here is pure.
+//! Classifies a member's health. The member and its leader use the same pure functions.
 
 mod lag;
 
@@ -12,19 +11,19 @@ pub(crate) use lag::Lag;
 /// A disk is slow if fewer than this many syncs fit into an election timeout.
 const SYNCS_PER_ELECTION: u32 = 3;
 
-/// What is known of a member.
+/// The facts from which a member's health is derived.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Observation {
-    /// Its host runs, but without its data.
+    /// Whether the member's host runs without the member's data.
     pub(crate) is_lost: bool,
-    /// Its host is connected, and was heard within an election timeout.
+    /// Whether the member's host is connected, and has sent something within an election timeout.
     pub(crate) is_host_live: bool,
-    /// The member itself has answered within an election timeout.
+    /// Whether the member itself has responded within an election timeout.
     pub(crate) is_running: bool,
-    /// How it keeps up with the committed entries.
+    /// How far applying lags behind the commit index.
     pub(crate) lag: Lag,
-    /// What it has reported last. A host before version 3 reports nothing: the end of its log
-    /// stands for what it has applied.
+    /// The member's last health report. A host older than protocol version 3 sends none, so its
+    /// last log index substitutes for its applied index.
     pub(crate) health_report: HealthReport,
 }
 
@@ -51,11 +50,11 @@ impl Observation {
         self.health_report.sync_time * SYNCS_PER_ELECTION > election_timeout
     }
 
-    /// Whether this member would clearly lead better. Two members on different sides of a limit may
-    /// be nearly alike, and leadership would then go back and forth.
+    /// Whether this member is clearly healthier than the leader. Without a margin, leadership would
+    /// flap between two similar members on either side of a threshold.
     pub(crate) fn is_better_than(&self, leader: &Self, election_timeout: Duration) -> bool {
         let health = self.health(election_timeout);
-        // A leader with a slow disk is also behind now and then. The disk counts all the time.
+        // A leader with a slow disk is also behind at times. Compare the disks in both states.
         let has_quicker_disk = leader.is_disk_slow(election_timeout)
             && health == Health::Healthy
             && self.health_report.sync_time * 2 <= leader.health_report.sync_time;
@@ -73,7 +72,7 @@ impl Observation {
 }
 
 impl Health {
-    /// Whether the member applies commands as they are committed, and so can answer calls.
+    /// Whether the member applies commands as they are committed, and so can serve calls.
     pub(crate) fn is_ready(self) -> bool {
         self <= Self::SlowDisk
     }
@@ -96,7 +95,7 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(1);
 
-    /// A running member whose syncs take so long, and for which entries have waited so long.
+    /// A running member with this sync latency and this apply delay.
     fn member(sync_millis: u64, wait_millis: u64) -> Observation {
         let (mut lag, wait) = (Lag::default(), Duration::from_millis(wait_millis));
         for (latest, now) in [(0, Duration::ZERO), (9, Duration::ZERO), (9, wait)] {

@@ -1,5 +1,5 @@
-//! Spreads leaders over the hosts that are up. Each host tells the others in its pings how many
-//! groups it leads, and gives some to hosts that lead at least two fewer.
+//! Spreads leaders over the live hosts. Each host reports in its pings how many groups it leads,
+//! and hands some over to hosts that lead at least two fewer.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,9 +8,10 @@ use super::Engine;
 use crate::engine::group::Group;
 use crate::engine::ids::{GroupId, HostId};
 
-/// The pause between two rounds, in election timeouts: the counts must show the last round.
+/// The interval between balancing rounds, in election timeouts. The reported counts must reflect
+/// the previous round.
 const ROUND_ELECTION_TIMEOUTS: u32 = 2;
-/// Limits for one round: the groups that are looked at, and those given to one host.
+/// Limits per round: the groups that are examined, and the groups handed over to one host.
 const MAX_VISITED: usize = 8192;
 const MAX_GIVEN: u64 = 1024;
 
@@ -21,14 +22,14 @@ pub(super) struct Balance {
     next_group: u64,
 }
 
-/// A host that is to get groups.
+/// A host that should receive leadership of some groups.
 struct Recipient {
     leads: u64,
     quota: u64,
 }
 
 impl Engine {
-    /// How many groups this host leads, if it takes part.
+    /// How many groups this host leads; `None` if leader balancing is off.
     pub(super) fn leads(&self) -> Option<u64> {
         let context = &self.context;
         let takes_part = context.settings.options.balance_leaders && !context.is_closing;
@@ -65,7 +66,8 @@ impl Engine {
         }
     }
 
-    /// The other hosts give at the same time, so this one makes up only its share of a difference.
+    /// The hosts that should receive groups. Other hosts hand over concurrently, so this host
+    /// corrects only its share of an imbalance.
     fn recipients(&self, own: u64) -> BTreeMap<HostId, Recipient> {
         let links = self.context.peers.directory.links().filter(|(_, link)| !link.is_silent);
         let counts: Vec<_> = links.filter_map(|(it, link)| Some((it.host, link.leads?))).collect();

@@ -14,7 +14,8 @@ const PERSIST_GRACE: Duration = Duration::from_millis(500);
 pub(super) struct Closing {
     caller: Caller,
     deadline: Duration,
-    /// The groups that have no other leader yet; later those that have not persisted.
+    /// The groups that have no new leader yet; in the second phase, the groups that have not
+    /// persisted.
     awaited: Vec<GroupId>,
     is_persisting: bool,
 }
@@ -28,10 +29,10 @@ impl Engine {
         self.deadlines.tick = self.context.now();
     }
 
-    /// Takes the next step, and answers the call after the last one.
+    /// Runs the next step of closing, and completes the call after the last step.
     pub(super) fn continue_closing(&mut self, env: &mut dyn Environment) {
         let Some(mut closing) = self.closing.take() else { return };
-        // Until the successor is known, the vote of this host may be missing.
+        // Wait until the successor is known, because its election may need this host's vote.
         let is_done =
             if closing.is_persisting { Running::has_persisted } else { Running::has_successor };
         let running = |id: &GroupId| self.groups.get(*id).and_then(Group::running);
@@ -56,7 +57,7 @@ impl Engine {
     }
 
     fn finish_closing(&mut self, caller: Caller, env: &mut dyn Environment) {
-        // The record of the last snapshot may still wait for the next command.
+        // Sync now: the record of the last snapshot may not be durable yet.
         self.store_known();
         self.context.disk.request_sync();
         self.sync(env);

@@ -1,4 +1,4 @@
-//! The groups of a host, and which of them have something to do. The others cost no time.
+//! The groups of a host, and which of them have work. Idle groups cost no CPU time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,31 +9,31 @@ use crate::engine::group::Group;
 use crate::engine::id_map::IdMap;
 use crate::engine::ids::GroupId;
 
-/// How many groups get their tick, or are opened, in one turn. Calls get through between turns.
+/// How many groups are ticked, or opened, in one turn. Calls are served between turns.
 pub(super) const GROUPS_PER_TURN: usize = 256;
 
 struct Slot {
     group: Group,
-    /// Whether it is in `active`, and whether it is in `ticked`.
+    /// Whether the group is in `active`, and whether it is in `ticked`.
     is_active: bool,
     is_ticked: bool,
-    /// Whether something has happened to it since its last tick. It then gets at least one more.
+    /// Whether the group has had input since its last tick. If so, it gets at least one more tick.
     is_touched: bool,
     alarm: Option<Duration>,
 }
 
 #[derive(Default)]
 pub(super) struct Groups {
-    /// The slots are boxed, because a map has much unused space. Its order is arbitrary, so no
-    /// decision may depend on it.
+    /// The slots are boxed, because a hash map has much unused capacity. Its iteration order is
+    /// arbitrary, so no decision may depend on it.
     all: IdMap<GroupId, Box<Slot>>,
     /// The groups that the stages of this turn visit.
     active: Vec<GroupId>,
-    /// The groups that get ticks, and those of them that have not had the current one.
+    /// The groups that get ticks, and those among them that still await the current tick.
     ticked: BTreeSet<GroupId>,
     to_tick: Vec<GroupId>,
     alarms: BTreeSet<(Duration, GroupId)>,
-    /// Whether an active group can continue without waiting for anything.
+    /// Whether an active group has work that can run immediately.
     has_work: bool,
 }
 
@@ -48,7 +48,7 @@ impl Groups {
         ids
     }
 
-    /// The groups that get ticks. The others have nothing in flight.
+    /// The groups that get ticks. All other groups have nothing in flight.
     pub(super) fn ticked_ids(&self) -> Vec<GroupId> {
         self.ticked.iter().copied().collect()
     }
@@ -60,7 +60,7 @@ impl Groups {
         self.touch(id);
     }
 
-    /// Returns a group to change it. This turn visits it, and it gets the next tick.
+    /// Returns a group for modification, and schedules it for this turn and the next tick.
     pub(super) fn touch(&mut self, id: GroupId) -> Option<&mut Group> {
         let slot = self.all.get_mut(&id)?;
         if !std::mem::replace(&mut slot.is_active, true) {
@@ -73,7 +73,7 @@ impl Groups {
         Some(&mut slot.group)
     }
 
-    /// Gives all groups the next tick, because something has changed that concerns all.
+    /// Schedules all groups for the next tick, after a change that affects the whole host.
     pub(super) fn tick_all(&mut self) {
         for (id, slot) in &mut self.all {
             slot.is_touched = true;
@@ -89,14 +89,14 @@ impl Groups {
         }
     }
 
-    /// Begins a tick, unless the last one is still under way.
+    /// Starts a tick, unless the previous tick is still in progress.
     pub(super) fn begin_tick(&mut self) {
         if self.to_tick.is_empty() {
             self.to_tick.extend(self.ticked.iter().rev());
         }
     }
 
-    /// Gives some groups their tick, and wakes some whose alarm is due.
+    /// Ticks a limited number of groups, and wakes a limited number whose alarm is due.
     pub(super) fn continue_tick(&mut self, context: &mut Context) {
         for _ in 0..GROUPS_PER_TURN {
             let Some(&(_, id)) = self.alarms.first().filter(|(at, _)| *at <= context.now()) else {
@@ -116,7 +116,7 @@ impl Groups {
         }
     }
 
-    /// Notes what each active group waits for, and removes those that are closed.
+    /// Records what each active group waits for, and removes the closed groups.
     pub(super) fn end_turn(&mut self, context: &mut Context) {
         self.has_work = false;
         self.active.retain(|&id| {
@@ -143,18 +143,18 @@ impl Groups {
             }
             let has_work = slot.group.has_work(context);
             self.has_work |= has_work;
-            // After a sync has failed, the groups wait here for the next one.
+            // After a failed sync, the groups stay active until the next sync.
             slot.is_active = has_work || context.disk.needs_sync();
             slot.is_active
         });
     }
 
-    /// Whether a turn is needed for a group that can continue.
+    /// Whether a group has work that needs another turn immediately.
     pub(super) const fn has_work(&self) -> bool {
         self.has_work
     }
 
-    /// When a turn is needed for ticks that are under way, or for an alarm.
+    /// When the next turn is needed, for a tick in progress or for an alarm.
     pub(super) fn next_alarm(&self) -> Option<Duration> {
         if self.to_tick.is_empty() {
             self.alarms.first().map(|(at, _)| *at)

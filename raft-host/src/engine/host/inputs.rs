@@ -1,5 +1,5 @@
-//! What has happened since the last turn: frames, closed connections and finished jobs. Each goes
-//! to its group or to the stream of a snapshot.
+//! Dispatches the inputs since the last turn (frames, closed connections and finished jobs) to
+//! their group or snapshot transfer.
 
 use std::time::Duration;
 
@@ -48,7 +48,7 @@ impl Engine {
         self.inputs.done = results;
     }
 
-    /// Hands out jobs and takes their results, until the environment runs none at once.
+    /// Submits jobs and handles their results, until no job completes synchronously.
     pub(super) fn run_jobs(&mut self, env: &mut dyn Environment) {
         loop {
             self.take_results(env);
@@ -59,7 +59,7 @@ impl Engine {
         }
     }
 
-    /// Begins the snapshot transfers whose turn has come, and reports those that have ended.
+    /// Starts the queued snapshot transfers that may run now, and reports those that have finished.
     pub(super) fn continue_transfers(&mut self, env: &mut dyn Environment) {
         while let Some((sender, tag, announcement)) = self.incoming.next_postponed() {
             if let Err(reason) = self.on_group_frame(sender, tag, announcement, env) {
@@ -78,7 +78,7 @@ impl Engine {
         }
     }
 
-    /// Ends the snapshot transfers of a group that is being closed.
+    /// Cancels the snapshot transfers of a group that is being closed.
     pub(super) fn cancel_transfers(&mut self, group: GroupId, env: &mut dyn Environment) {
         let outgoing = self.context.snapshots.connections_of(group);
         for connection in outgoing.chain(self.incoming.cancel(group)).collect::<Vec<_>>() {
@@ -109,12 +109,12 @@ impl Engine {
                     group.on_disconnected(endpoint)
                 });
             }
-            // The host may be gone, and a copy of its folder may come next.
+            // Store the peer's last known epoch now: it may come back on an old copy of its folder.
             self.store_known();
         }
     }
 
-    /// Handles all frames that a connection has brought.
+    /// Handles all frames received on a connection.
     fn read(
         &mut self,
         connection: ConnectionId,
@@ -130,7 +130,7 @@ impl Engine {
                 Received::Opened(sender) => self.on_opened(sender)?,
                 Received::Frame(sender, frame) => self.on_frame(sender, frame, env)?,
                 Received::OldCopy(reason) => {
-                    // If the record cannot be written, the other host refuses the next start, too.
+                    // Ignore a write error: the other host will refuse the next start too.
                     let _ = self.context.disk.record_refusal(&reason);
                     self.stop(&Failure::OldCopy(reason));
                 }
@@ -139,7 +139,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Stores the run of another host durably, and then welcomes it.
+    /// Stores the incarnation of another host durably, and then sends it `Welcome`.
     fn welcome(
         &mut self,
         connection: ConnectionId,
@@ -198,7 +198,7 @@ impl Engine {
                 context.snapshots.on_done(connection, is_stored, &mut context.out);
                 self.close(connection, "the snapshot was sent", env);
             }
-            // The connection itself has dealt with these.
+            // The connection layer has already handled these frames.
             Frame::Hello(_)
             | Frame::Welcome
             | Frame::Refused { .. }
@@ -237,7 +237,8 @@ impl Engine {
                     }
                     return Ok(());
                 }
-                // The sender of the replaced one may be the leader, and would wait forever.
+                // Close the replaced transfer's connection. Its sender may be the leader, and would
+                // otherwise wait forever.
                 if let Some(replaced) =
                     self.incoming.on_announced(sender, tag, (bytes, message), storage, peers)?
                 {
@@ -301,8 +302,8 @@ impl Engine {
                     _ => None,
                 };
                 self.on_chunk_written(stream, result, env);
-                // The stream may have been given up. And the node ignores a snapshot that is
-                // outdated, or whose entries it has.
+                // Delete the file unless the log adopted it. The transfer may have been cancelled,
+                // and the node ignores a snapshot that is outdated or whose entries it already has.
                 written.iter().for_each(|it| self.context.disk.discard_snapshot(group, it));
             }
         }

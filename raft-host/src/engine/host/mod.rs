@@ -41,7 +41,7 @@ use groups::Groups;
 
 /// The longest name of a cluster, in bytes.
 const MAX_CLUSTER_BYTES: usize = 255;
-/// The limit for the table of request ids. It is part of the header of a snapshot.
+/// The upper limit for the size of the request id table, which is stored in the snapshot header.
 const MAX_REQUEST_BYTES: u64 = 1 << 30;
 
 /// The host without sockets, threads and clock.
@@ -54,21 +54,21 @@ pub struct Engine {
     incoming: Incoming,
     inputs: Inputs,
     deadlines: Deadlines,
-    /// The hosts whose clock differs from this one's, and since when.
+    /// The hosts whose clock differs from this host's, and since when.
     skewed: BTreeMap<HostId, Duration>,
     closing: Option<Closing>,
     /// Why the whole host has stopped, if it has.
     stopped: Option<String>,
 }
 
-/// What has happened since the last turn.
+/// The inputs since the last turn.
 #[derive(Default)]
 struct Inputs {
-    /// Connections that have brought something.
+    /// Connections that have received bytes.
     received: Vec<ConnectionId>,
     closed: Vec<(ConnectionId, String)>,
     done: Vec<Done>,
-    /// Whether a job has ended after the last stage of a turn. What follows from it needs another.
+    /// Whether a job finished after the last stage of a turn. Its result needs another turn.
     has_late_results: bool,
     requests: Vec<Request>,
     operations: Vec<Operation>,
@@ -80,13 +80,13 @@ struct Deadlines {
     /// When the epochs of the other hosts are stored next.
     store_epochs: Duration,
     next_chunk: Option<Duration>,
-    /// After a sync has failed for lack of space, the next one waits until this moment.
+    /// The earliest time to retry a sync that failed for lack of space.
     retry_sync: Duration,
-    /// The disk counts as full until this moment.
+    /// The disk counts as full until this time.
     space_is_back: Duration,
     /// When the log deletes its spare files, unless it has grown enough for another survey.
     free_spare_files: Option<Duration>,
-    /// How long a first start waits, until the first turn has read the clock.
+    /// The founding delay. It is kept here until the first turn reads the clock.
     founding_wait: Option<Duration>,
 }
 
@@ -137,11 +137,11 @@ fn check_options(options: &Options) -> Result<(), Error> {
     Ok(())
 }
 
-/// How long a founder waits for the members of an earlier group to dial it. `None`: there are none.
+/// How long a founder waits for members of an existing group to connect. `None` if the options rule
+/// out such a group.
 ///
-/// A founder that has lost its disk cannot tell that from a first start. The wait is longer than
-/// their pause between dials, plus a handshake. It counts from the start of the host, for all
-/// groups.
+/// A founder cannot distinguish a lost disk from a first start. The wait exceeds the other members'
+/// redial interval plus a handshake. It runs from the start of the host, for all groups.
 fn founding_wait(options: &Options) -> Option<Duration> {
     let listen = options.listen.as_ref().or(options.members.get(&options.id));
     let is_port_random =
@@ -153,12 +153,12 @@ fn founding_wait(options: &Options) -> Option<Duration> {
 }
 
 impl Engine {
-    /// Starts a host on a folder. `address` is where others reach it, or empty if its groups know
-    /// that better. `seed` is a random number that no other start has.
+    /// Starts a host on a folder. `address` is the advertised address, or empty to keep the one
+    /// that the groups have stored. `seed` is a random number that is unique to this start.
     ///
     /// # Errors
-    /// Those of the log; options that make no sense; a folder that belongs to another host or was
-    /// refused as an old copy.
+    /// Errors of the log; invalid options; a folder that belongs to another host or was refused as
+    /// an old copy.
     pub fn new(options: &Options, folder: Folder, address: &str, seed: u64) -> Result<Self, Error> {
         check_options(options)?;
         let host = HostId(options.id);
@@ -213,24 +213,24 @@ impl Engine {
         })
     }
 
-    /// Keeps the replay file in the folder, which has this path. No group is open yet.
+    /// Enables the replay file in the folder at this path. Call it before any group is opened.
     #[doc(hidden)]
     pub fn keep_replay_file(&mut self, folder: &Path) {
         let start = self.context.disk.incarnation().start;
         self.context.replay = ReplayFile::open(folder, start).map(Arc::new);
     }
 
-    /// A connection came in. Returns its number.
+    /// Reports an accepted connection. Returns its number.
     pub fn on_accepted(&mut self) -> u64 {
         self.context.peers.on_accepted(self.context.now()).0
     }
 
-    /// A dialed connection is established.
+    /// Reports that a dialed connection is established.
     pub fn on_connected(&mut self, connection: u64) {
         self.context.peers.on_connected(ConnectionId(connection), self.context.clocks);
     }
 
-    /// A connection has brought bytes.
+    /// Reports bytes received on a connection.
     pub fn on_received(&mut self, connection: u64, bytes: &[u8]) {
         let connection = ConnectionId(connection);
         self.context.peers.on_received(connection, bytes);
@@ -239,12 +239,12 @@ impl Engine {
         }
     }
 
-    /// A connection was closed, or could not be established.
+    /// Reports that a connection was closed, or could not be established.
     pub fn on_closed(&mut self, connection: u64, reason: &str) {
         self.inputs.closed.push((ConnectionId(connection), reason.to_owned()));
     }
 
-    /// A job is done.
+    /// Reports the result of a job.
     pub fn on_done(&mut self, done: Done) {
         self.inputs.done.push(done);
     }
@@ -255,17 +255,17 @@ impl Engine {
         self.stopped.as_deref()
     }
 
-    /// The statuses and counters, for an environment that reads them where they are.
+    /// The shared statuses and counters, for an environment that reads them without a copy.
     pub(crate) fn shared_status(&self) -> SharedStatus {
         self.context.out.shared_status.clone()
     }
 
-    /// Calls a function for each group that runs and takes part in this turn.
+    /// Calls the function for each running group that is active in this turn.
     fn each_active(&mut self, act: impl Fn(&mut Running, &mut Context) -> Result<(), Failure>) {
         self.groups.each_active(|group| group.with_running(&mut self.context, &act));
     }
 
-    /// Calls a function for a group, if it runs. If it fails, the group stops here.
+    /// Calls the function for a group if it is running. An error stops the group on this host.
     fn with_running(
         &mut self,
         id: GroupId,
@@ -276,7 +276,7 @@ impl Engine {
         }
     }
 
-    /// This host cannot continue in any group.
+    /// Stops this host in all groups.
     fn stop(&mut self, failure: &Failure) {
         if self.stopped.is_none() {
             let reason = self.stopped.insert(failure.to_string()).clone();

@@ -1,4 +1,5 @@
-//! Calls of the program: each goes to its group, opens or closes one, or closes the host.
+//! Dispatches the application's calls: to a group, or to open or close a group, or to close the
+//! host.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,10 +17,10 @@ use crate::engine::machine::read::{Query, Reader};
 use crate::error::{Error, ErrorKind};
 use crate::state_machine::StateMachine;
 
-/// Limit for the watches of a group, and for its other calls that wait for a state.
+/// The limit for a group's watches, and separately for its other calls that wait for a condition.
 const MAX_WAITS: usize = 65_536;
 
-/// What all calls have.
+/// The fields that all calls share.
 #[derive(Clone, Copy)]
 struct Call {
     group: GroupId,
@@ -35,7 +36,7 @@ impl Call {
 }
 
 impl Engine {
-    /// Begins the new calls in the order in which they were made.
+    /// Starts the new calls in the order in which they were made.
     pub(super) fn take_requests(&mut self, env: &mut dyn Environment) {
         let mut requests = std::mem::take(&mut self.inputs.requests);
         let mut operations = std::mem::take(&mut self.inputs.operations);
@@ -68,7 +69,7 @@ impl Engine {
         self.stopped.as_ref().map_or(Ok(()), |reason| Err(Error::stopped(reason.clone())))
     }
 
-    // This and what it calls for a write or a read is inlined, so that no call copies the request.
+    // This function and its callees for writes and reads are inlined, to avoid copying the request.
     #[inline(always)]
     fn on_request(&mut self, call: Call, what: Ask) -> Result<(), Error> {
         match what {
@@ -188,7 +189,7 @@ impl Engine {
         group.inquire(purpose, (call.caller, call.deadline), &mut self.context)
     }
 
-    /// The calls of a group, if fewer than [`MAX_WAITS`] of one kind wait there.
+    /// The pending calls of a group, if fewer than [`MAX_WAITS`] of this kind are pending.
     fn calls_with_place(
         &mut self,
         id: GroupId,

@@ -1,4 +1,4 @@
-//! The host frees its own disk: it surveys what takes the space, and acts on the budget.
+//! Frees disk space: measures the disk usage, and compacts or snapshots groups as `budget` decides.
 
 use raftcore::Storage;
 use raftcore_log::Usage;
@@ -14,8 +14,8 @@ use crate::event::Event;
 const IDLE_ELECTION_TIMEOUTS: u32 = 10;
 
 impl Engine {
-    /// Notes whether the disk is full, and tells the program of a change. It counts as full until
-    /// it has had space for an election timeout, so that leadership does not follow every file.
+    /// Updates whether the disk is full, and reports a change to the application. The disk counts
+    /// as full until it has had space for an election timeout, so that leadership does not flap.
     pub(super) fn check_space(&mut self) {
         let (now, timeout) = (self.context.now(), self.context.election_timeout());
         let disk = &mut self.context.disk;
@@ -30,7 +30,8 @@ impl Engine {
         }
     }
 
-    /// Runs after the sync of a turn. What it drops is gone before the next snapshot begins.
+    /// Frees space after the sync of a turn. The compacted log is deleted before the next snapshot
+    /// starts.
     pub(super) fn free_space(&mut self, env: &mut dyn Environment) {
         let (now, tick) = (self.context.now(), self.context.tick());
         let is_idle = self.deadlines.free_spare_files.take_if(|at| now >= *at).is_some();
@@ -65,7 +66,8 @@ impl Engine {
         let pressure = pressure_after(0);
         let running = |id| self.groups.get(GroupId(id)).and_then(Group::running);
         let candidates = usage.groups.iter().filter_map(|it| running(it.id)?.as_candidate());
-        // Dropping the covered log costs nothing, so snapshots are made only if that is too little.
+        // Compacting entries that a snapshot covers is free, so take new snapshots only if that
+        // frees too little.
         let covered = usage.groups.iter().map(|group| group.covered).sum();
         let to_save =
             budget::to_save(&candidates.collect::<Vec<_>>(), pressure_after(covered), options);
@@ -98,7 +100,7 @@ impl Engine {
         let running = self.groups.get(id).and_then(Group::running);
         let needed = running.filter(|_| pressure < Pressure::Full).and_then(|it| it.needed_after());
         let last = needed.map_or(snapshot.index(), |needed| needed.min(snapshot.index()));
-        // There may be nothing to drop.
+        // An error means that there is nothing to compact.
         if storage.compact(last).is_err() {
             return;
         }
@@ -112,8 +114,9 @@ impl Engine {
         }
     }
 
-    /// Frees the files of snapshots whose sender is gone, and of replaced ones that are being sent.
-    /// The log after those is dropped, so their receivers need a newer one anyway.
+    /// Cancels incoming transfers whose sender is gone, and outgoing transfers of replaced
+    /// snapshots, to free their files. The log after a replaced snapshot is compacted, so its
+    /// receiver needs a newer one anyway.
     fn end_useless_transfers(&mut self, env: &mut dyn Environment) {
         self.incoming.drop_abandoned(self.context.now(), std::time::Duration::ZERO);
         let folder = &self.context.disk.folder;

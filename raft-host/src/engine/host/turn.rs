@@ -1,4 +1,5 @@
-//! A turn of the host: it processes all inputs, in an order that lets all members work in parallel.
+//! One turn of the engine's event loop. It processes all inputs, in an order that lets all members
+//! sync in parallel.
 
 use std::time::Duration;
 
@@ -13,14 +14,15 @@ use crate::engine::group::Running;
 use crate::engine::peers::Clocks;
 use crate::engine::shared_status::Contacts;
 
-/// A snapshot whose sender has not come back is dropped after this many election timeouts.
+/// A partly received snapshot is deleted if its sender does not reconnect within this many election
+/// timeouts.
 const ABANDONED_ELECTION_TIMEOUTS: u32 = 10;
 /// Clock skew is reported after this many election timeouts, because one reading may be delayed.
 const SKEW_ELECTION_TIMEOUTS: u32 = 2;
 
 impl Engine {
-    /// The stages of a turn. After each, [`exchange`](Self::exchange) gives the program's code its
-    /// calls. A turn may be given up between two stages: the next one does what is left.
+    /// The stages of a turn. After each stage, [`exchange`](Self::exchange) runs the application's
+    /// code. A turn may be abandoned between stages: the next turn does the remaining work.
     pub(crate) const STAGES: [fn(&mut Self, &mut dyn Environment); 3] =
         [Self::receive, Self::replicate, Self::finish];
 
@@ -37,13 +39,14 @@ impl Engine {
         for stage in Self::STAGES {
             stage(self, env);
             self.run_jobs(env);
-            // Callers must find their commands in the status.
+            // Publish the status first, so that callers find their commands in it.
             self.context.out.copy_shared_status(env);
             self.exchange(env);
         }
     }
 
-    /// Takes the results of jobs, and passes new jobs, events and answers to the environment.
+    /// Collects the results of jobs, and passes new jobs, events and call results to the
+    /// environment.
     pub(crate) fn exchange(&mut self, env: &mut dyn Environment) {
         self.run_jobs(env);
         self.context.out.deliver_events(env);
@@ -52,7 +55,8 @@ impl Engine {
 
     /// The first stage: inputs, ticks, and the commands that a leader can apply.
     fn receive(&mut self, env: &mut dyn Environment) {
-        // A pause between the two readings must not make the wall clock seem ahead.
+        // Read the wall clock first, so that a pause between the two readings cannot make it seem
+        // ahead.
         let time = env.time().as_micros() as u64;
         self.context.clocks = Clocks { time, now: env.now() };
         self.context.out.stopwatch = self.context.now();
@@ -81,9 +85,9 @@ impl Engine {
         });
     }
 
-    /// The second stage: new commands, the sync, and what can be applied after it.
+    /// The second stage: proposes new commands, syncs, and applies the entries that this commits.
     fn replicate(&mut self, env: &mut dyn Environment) {
-        // A caller that has just got its answer can have its next command in this same turn.
+        // A caller that has just received a result can propose its next command in the same turn.
         self.take_requests(env);
         for id in self.to_open.drain(..self.to_open.len().min(GROUPS_PER_TURN)) {
             self.groups.touch(id).into_iter().for_each(|group| group.admit_opening());
@@ -103,7 +107,7 @@ impl Engine {
         self.each_active(Running::use_machine);
     }
 
-    /// When the next turn is due, if nothing happens before.
+    /// When the next turn is due if no input arrives earlier.
     #[must_use]
     pub fn next_turn(&self) -> Duration {
         let Self { context, deadlines, groups, .. } = self;
@@ -126,7 +130,7 @@ impl Engine {
             .fold(deadlines.tick, Ord::min)
     }
 
-    /// The turn of a host that has stopped: callers get the reason, and other hosts no connection.
+    /// The turn of a stopped host: it fails all calls with the reason, and closes all connections.
     fn refuse_everything(&mut self, env: &mut dyn Environment) {
         self.context.peers.close_all(env);
         self.inputs.received.clear();
@@ -136,8 +140,8 @@ impl Engine {
         self.take_requests(env);
     }
 
-    /// Makes everything durable that others or callers wait for, and tells the nodes. Returns
-    /// whether that was possible.
+    /// Syncs all writes that peers or callers wait for, and notifies the nodes. Returns whether the
+    /// sync succeeded.
     pub(super) fn sync(&mut self, env: &mut dyn Environment) -> bool {
         if self.context.now() < self.deadlines.retry_sync || self.stopped.is_some() {
             return false;
@@ -164,7 +168,8 @@ impl Engine {
         true
     }
 
-    /// A full disk may get room again. After a failed write or sync the log accepts nothing.
+    /// Handles an error of the log. A full disk is recoverable, but any other failed write or sync
+    /// stops the log.
     pub(super) fn on_log_error(&mut self, error: raftcore_log::Error) {
         if error.is_retryable() {
             self.deadlines.retry_sync = self.context.now() + self.context.tick();
@@ -174,7 +179,7 @@ impl Engine {
         }
     }
 
-    /// Writes what is new about the other hosts' folders. The next sync makes it durable.
+    /// Writes the changed incarnations of other hosts. The next sync makes them durable.
     pub(super) fn store_known(&mut self) {
         let Context { peers, disk, .. } = &mut self.context;
         if let Err(error) = peers.known.write_changed(|host, known| disk.record_other(host, known))
@@ -183,7 +188,7 @@ impl Engine {
         }
     }
 
-    /// The last stage: snapshots in transit, dials, and what each group waits for.
+    /// The last stage: snapshot transfers, dials, and scheduling each group's next turn.
     fn finish(&mut self, env: &mut dyn Environment) {
         self.continue_transfers(env);
         if std::mem::take(&mut self.context.have_members_changed) && self.stopped.is_none() {
@@ -197,7 +202,8 @@ impl Engine {
     }
 
     fn tick(&mut self, env: &mut dyn Environment) {
-        // Missed ticks are not repeated: the messages that arrived meanwhile come first.
+        // Missed ticks are not made up for, so that messages that arrived meanwhile are handled
+        // first.
         let now = self.context.now();
         let due = std::mem::replace(&mut self.deadlines.tick, now + self.context.tick());
         if !due.is_zero() && now > due + self.context.election_timeout() {
@@ -217,7 +223,7 @@ impl Engine {
             self.deadlines.store_epochs = now + self.context.election_timeout();
             self.store_known();
             self.compare_clocks();
-            // Only a sync notices that there is space again.
+            // Only a sync detects that the disk has space again.
             if self.context.disk.is_space_short {
                 self.context.disk.request_sync();
             }
@@ -234,7 +240,7 @@ impl Engine {
         out.publish_host(Contacts { now, last_heard: peers.directory.last_heard() });
     }
 
-    /// Reports the hosts whose wall clock differs from this one's.
+    /// Warns about hosts whose wall clock differs from this host's.
     fn compare_clocks(&mut self) {
         let (Clocks { now, time }, timeout) =
             (self.context.clocks, self.context.election_timeout());
@@ -247,7 +253,7 @@ impl Engine {
             let host = endpoint.host;
             let since = before.get(&host).copied().unwrap_or(now);
             let is_due = now.saturating_sub(since) >= timeout * SKEW_ELECTION_TIMEOUTS;
-            // It is reported once, until the clocks have agreed again.
+            // Warn only once, until the clocks have agreed again.
             self.skewed.insert(host, if is_due { Duration::MAX } else { since });
             if is_due {
                 let (seconds, side) =

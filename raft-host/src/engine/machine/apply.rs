@@ -1,5 +1,5 @@
-//! The part of applying that involves the state machine: commands, sessions, request ids and
-//! timers. The group does the rest when the job is back, in `group::running::apply`.
+//! Applies entries to the state machine: commands, sessions, request ids and timers.
+//! `group::running::apply` does the rest when the job has finished.
 
 use std::time::Duration;
 
@@ -20,9 +20,10 @@ use crate::state_machine::{ApplyError, At, StateMachine};
 /// Committed entries, the state that their commands change, and the results.
 pub(crate) struct Application {
     pub(crate) batches: Vec<StorageApply>,
-    /// A snapshot may contain the first entries: those up to this one.
+    /// Entries up to this index are skipped, because a restored snapshot already contains them.
     after: Index,
-    /// The entries up to this one were committed before the start. Nobody waits for their digests.
+    /// Entries up to this index were committed before startup, so no inquiry waits for their
+    /// digests.
     pub(crate) last_old: Index,
     /// The commands that are not given to the state machine.
     pub(crate) skipped: Vec<u64>,
@@ -33,10 +34,11 @@ pub(crate) struct Application {
     time: u64,
     sessions: Sessions,
     requests: Requests,
-    /// One for each command, up to a failure. A request about members has an empty one.
+    /// One result per command, up to the first failure. A membership request has an empty result.
     pub(crate) results: Vec<Answer>,
     pub(crate) has_member_requests: bool,
-    /// The entry that asks for a digest, and the numbers of its inquiries. It ends the job.
+    /// The entry that requests a digest, and the nonces of its inquiries. The job stops at that
+    /// entry.
     pub(crate) to_digest: Option<(Index, Vec<u64>)>,
     /// The entry that could not be applied.
     pub(crate) failure: Option<(Index, Failure)>,
@@ -95,7 +97,7 @@ impl Application {
         self.notes.take().into_iter().for_each(|notes| notes.end(self.has_failed()));
     }
 
-    /// Lets `apply` give the latest command to the state machine, with a note if it needs one.
+    /// Runs `apply` for the current command, and records the command in the replay file if needed.
     fn noted<T>(&mut self, apply: impl FnOnce(&mut Vec<Answer>) -> T) -> T {
         self.notes.iter().for_each(|notes| notes.enter(self.commands, self.results.len()));
         let result = apply(&mut self.results);
@@ -125,7 +127,7 @@ impl Application {
         Ok(())
     }
 
-    /// Applies what one host has proposed at once, and adds a result for each command.
+    /// Applies a batch of commands from one host, and adds a result for each command.
     fn apply_part(
         &mut self,
         part: Part<'_>,
@@ -162,7 +164,8 @@ impl Application {
         self.skipped.binary_search(&(self.commands + 1)).is_ok()
     }
 
-    /// Gives one command its index, and calls the state machine unless the command is skipped.
+    /// Assigns the next index to a command, and calls the state machine unless the command is
+    /// skipped.
     fn apply_one(
         &mut self,
         apply: impl FnOnce(At) -> Result<Vec<u8>, ApplyError>,
@@ -187,7 +190,7 @@ impl Application {
     ) -> Result<Answer, Failure> {
         let machine = &mut *whole.program;
         Ok(match command {
-            // The other plain commands are applied in batches.
+            // A plain command gets here only if it is skipped. All others are applied in batches.
             Command::Plain => self.skip().map_err(Error::rejected),
             Command::Upgrade(version) => {
                 whole.raise_machine_version(version)?;
@@ -216,7 +219,8 @@ impl Application {
         })
     }
 
-    /// The deadline may have moved since the leader has appended the entry.
+    /// Calls `on_deadline` if it is still due. The deadline may have moved since the entry was
+    /// appended.
     fn apply_timer(&mut self, machine: &mut dyn StateMachine) -> Result<(), Failure> {
         let time = Duration::from_micros(self.time);
         if machine.next_deadline().is_some_and(|deadline| deadline <= time) {
@@ -225,7 +229,7 @@ impl Application {
         Ok(())
     }
 
-    /// Applies a command unless its session knows its result.
+    /// Applies a command unless its session already has its result.
     fn apply_in_session(
         &mut self,
         header: SessionHeader,
@@ -281,7 +285,7 @@ impl Application {
     }
 }
 
-/// Gives commands to the state machine, and adds their results.
+/// Applies plain commands to the state machine, and adds their results.
 fn apply_plain(
     machine: &mut dyn StateMachine,
     commands: &mut Vec<(&[u8], At)>,
@@ -297,7 +301,7 @@ fn apply_plain(
         return Err(Failure::MachineFailed(reason.clone()));
     }
     let has_failed = outcomes.iter().any(|outcome| matches!(outcome, Err(ApplyError::Failed(_))));
-    // After a skipped or doubled result, callers would get the answers to other commands.
+    // With a missing or extra result, callers would get the results of other commands.
     if count > commands.len() || count < commands.len() && !has_failed && panic.is_none() {
         return Err(Failure::WrongResultCount { results: count, commands: commands.len() });
     }
@@ -314,7 +318,8 @@ fn apply_plain(
     Ok(())
 }
 
-/// Names the command that has failed. [`Application::run`] fills in its place.
+/// Wraps a failure with the command's index. [`Application::run`] fills in its position in the
+/// entry.
 fn in_command(at: At, cause: Failure) -> Failure {
     Failure::InCommand { command: at.index, place: 0, cause: Box::new(cause) }
 }

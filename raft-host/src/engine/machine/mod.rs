@@ -1,5 +1,5 @@
-//! The program's state machine, and the tasks that call it. A task takes the state machine along in
-//! a job, so the engine never waits for it, and its methods run one at a time.
+//! The application's state machine, and the tasks that call it. A task moves the state machine into
+//! a job, so the engine never blocks on it, and its methods run one at a time.
 
 pub(crate) mod apply;
 mod digest;
@@ -20,17 +20,17 @@ use read::ReadBatch;
 
 pub(crate) struct Machine {
     program: Box<dyn StateMachine>,
-    /// The versions that the state machine was told last.
+    /// The versions that were last passed to the state machine.
     versions: Versions,
-    /// The latest version of its own that it supports, once it has been asked.
+    /// The result of `machine_version`, once it has been called.
     pub(crate) supported: u32,
-    /// What `next_deadline` has returned since the state last changed.
+    /// The result of `next_deadline` for the current state.
     pub(crate) deadline: Option<Duration>,
-    /// What `persisted` has returned, until the member starts. `None` if that was nothing.
+    /// The result of `persisted`, kept until the member starts. `None` if there was no mark.
     pub(crate) stored_mark: Option<Box<Result<Vec<u8>, Failure>>>,
 }
 
-/// The versions that are in force in a group: of the host's format, and of the state machine.
+/// The active versions of a group: the host's format version and the state machine version.
 #[derive(Clone, Copy)]
 pub(crate) struct Versions {
     pub(crate) format: Version,
@@ -42,17 +42,17 @@ impl Versions {
 }
 
 pub(crate) enum Task {
-    /// Asks a state machine for its version, and what it has stored.
+    /// Asks a state machine for its version and its persisted mark.
     Recall,
     Apply(Box<Application>),
     Read(ReadBatch),
-    /// If a snapshot follows, it also asks for a frozen copy of the state.
+    /// Calls `persist`. If a snapshot follows, it also asks for a frozen copy of the state.
     Persist {
         mark: Vec<u8>,
         freezes: bool,
     },
     Save(Box<Save>),
-    /// It persists first, because `save` may rely on a committed database.
+    /// Computes a digest. It persists first, because `save` may rely on a committed database.
     Digest {
         mark: Vec<u8>,
     },
@@ -76,7 +76,7 @@ pub(crate) enum Output {
         copy: Option<Frozen>,
     },
     Saved(Saved),
-    /// A state machine that gives no digest has changed nothing, so the member goes on.
+    /// The digest. An error does not stop the member, because the state is unchanged.
     Digested {
         is_durable: bool,
         digest: Box<Result<u128, Failure>>,
@@ -104,7 +104,7 @@ impl Save {
         let mut writer = self.storage.write_snapshot(self.position, self.conf_state)?;
         writer.write_all(&self.header)?;
         let written = guarded(|| write_state(&mut writer));
-        // If the disk has failed, the program's error is only the consequence.
+        // Report a disk error first: the application's error would only be its consequence.
         writer.flush()?;
         written??;
         let bytes = writer.bytes();
@@ -113,7 +113,7 @@ impl Save {
 }
 
 impl Task {
-    /// The method of the state machine that it calls.
+    /// The name of the state machine method that the task calls.
     pub(crate) const fn name(&self) -> &'static str {
         match self {
             Self::Recall => "persisted",
@@ -189,7 +189,7 @@ impl Machine {
             }
             Task::Restore { mut reader, mark } => {
                 self.program.restore(&mut *reader).map_err(Failure::NotRestored)?;
-                // `restore` may have replaced the whole object, and with it the version.
+                // Pass the version again, because `restore` may have replaced the whole object.
                 if self.versions.machine > 1 {
                     self.tell_machine_version()?;
                 }

@@ -1,4 +1,4 @@
-//! What a job notes in the replay file while it applies entries after a crash.
+//! Records in the replay file which commands a job is applying after a crash.
 
 use std::sync::Arc;
 
@@ -7,12 +7,12 @@ use raftcore::{Index, Position};
 use crate::engine::ids::GroupId;
 use crate::replay::{ReplayFile, Span};
 
-/// So many entries before the commit index count as recent. A member that dies in a command has
-/// seldom learned of many more commits.
+/// This many entries before the commit index count as recent. A member that crashes on a command
+/// has rarely learned of many later commits.
 const RECENT_ENTRIES: u64 = 16;
 
-/// A note for each command would slow a long replay down. So most entries share one note, and are
-/// taken apart only if the process ends in them.
+/// Recording each command would slow down a long replay. So most entries share one record, and are
+/// applied command by command only if the process has crashed in them.
 pub(crate) struct Notes {
     replay: Arc<ReplayFile>,
     group: u64,
@@ -34,7 +34,7 @@ impl Notes {
         Self { replay, group: group.0, commit, last, stepped: None, is_in_entries: false }
     }
 
-    /// An entry is next, after so many results.
+    /// Called before each entry, with the number of results so far.
     pub(super) fn on_entry(&mut self, entry: Position, results: usize) {
         let is_recent = entry.index.0.saturating_add(RECENT_ENTRIES) > self.commit.0;
         let steps = self.replay.wants_steps(self.group, entry.index, is_recent);
@@ -46,12 +46,12 @@ impl Notes {
         }
     }
 
-    /// Whether each command needs a call of its own.
+    /// Whether each command must be applied in a separate call.
     pub(super) const fn is_stepping(&self) -> bool {
         self.stepped.is_some()
     }
 
-    /// The state machine gets this command, after so many results.
+    /// Records that the state machine is about to apply this command, after `results` results.
     pub(super) fn enter(&self, command: u64, results: usize) {
         if let Some((entry, before)) = self.stepped {
             let place = (results - before) as u32;
@@ -65,7 +65,8 @@ impl Notes {
         }
     }
 
-    /// The job ends. A failure that the state machine has returned is recorded in the log.
+    /// Called at the end of the job. A failure that the state machine returned is recorded in the
+    /// log instead.
     pub(super) fn end(self, has_failed: bool) {
         if self.is_in_entries {
             self.replay.leave(self.group);

@@ -1,4 +1,4 @@
-//! Reads that a job gives to the state machine, one after the other.
+//! Reads that a job runs on the state machine, one after the other.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -8,15 +8,15 @@ use crate::calls::lock;
 use crate::engine::ids::{CallId, Caller};
 use crate::state_machine::StateMachine;
 
-/// What answers a read.
+/// How a read is executed.
 #[doc(hidden)]
 #[non_exhaustive]
 pub enum Reader {
     /// The state machine's `read`, with this query.
     Query(Vec<u8>),
-    /// This function runs, and the answer is empty.
+    /// This function is called, and the result is empty.
     Function(Box<dyn FnOnce() + Send>),
-    /// The answer is the number of the last applied command.
+    /// The result is the index of the last applied command.
     Index,
 }
 
@@ -26,7 +26,7 @@ impl std::fmt::Debug for Reader {
     }
 }
 
-/// A read whose caller waits.
+/// A pending read and its caller.
 #[derive(Debug)]
 pub(crate) struct Query {
     pub(crate) caller: Caller,
@@ -34,8 +34,8 @@ pub(crate) struct Query {
     pub(crate) deadline: Duration,
 }
 
-/// The engine shares the batch with the job. So while one read is slow, the earlier ones get their
-/// answers, and the others still end at their deadlines.
+/// A batch of reads, shared between the engine and the job. So while one read is slow, earlier
+/// reads still complete, and later reads still time out on schedule.
 #[derive(Clone, Debug)]
 pub(crate) struct ReadBatch(Arc<Mutex<Progress>>);
 
@@ -77,7 +77,7 @@ impl ReadBatch {
         std::mem::take(&mut lock(&self.0).answers)
     }
 
-    /// Gives up the reads whose deadline is not after this moment, and returns their callers.
+    /// Removes the reads whose deadline has passed, and returns their callers.
     pub(crate) fn take_late(&self, now: Duration) -> Vec<Caller> {
         let mut progress = lock(&self.0);
         let running = progress.running.take_if(|(_, deadline)| *deadline <= now);

@@ -1,12 +1,12 @@
-//! Who may act as a member.
+//! The rules for when a folder may act as a member.
 //!
 //! **A folder acts as a member only by a stored founding, invitation, restore or recovery of that
 //! group, and only until a peer shows that it has seen a later state of the folder.**
 //!
 //! A restore and a recovery store the member identity itself. A founding and an invitation store a
-//! claim to it, before any other host can rely on this folder. What others say never gives a member
-//! identity: a folder that they count as a member, and that has neither member identity nor claim,
-//! has forgotten its votes and entries. `peers::known` has the second half of the rule.
+//! claim to it, before any other host can rely on this folder. Messages from peers never grant an
+//! identity: a folder that peers count as a member, but that has neither identity nor claim, has
+//! lost its votes and entries. `peers::known` has the second half of the rule.
 
 use crate::engine::formats::records::{GroupRecords, MemberIdentity};
 use crate::engine::ids::Endpoint;
@@ -21,10 +21,11 @@ impl GroupRecords {
         self.claims.contains(&member_identity)
     }
 
-    /// Notes that this folder agrees to take a member identity. Returns whether that must be
-    /// stored.
+    /// Records that this folder agrees to assume a member identity. Returns whether the records
+    /// changed.
     ///
-    /// A group gives out its numbers in rising order, so only the highest claim can still count.
+    /// A group assigns member numbers in increasing order, so only the highest claim can still be
+    /// valid.
     pub(crate) fn claim(&mut self, member_identity: MemberIdentity) -> bool {
         if self.has_left(member_identity)
             || self.claims.iter().any(|claim| claim.is_at_least(member_identity))
@@ -36,8 +37,8 @@ impl GroupRecords {
         true
     }
 
-    /// Claims a founder's member identity once all founders' folders are known. The others may
-    /// start then.
+    /// Claims a founder's member identity once all founders' folders are known, because the other
+    /// founders may start from then on.
     pub(crate) fn claim_as_founder(&mut self, own: Endpoint) {
         if self.founders.is_complete() && self.founders.folder_of(own.host) == Some(own.folder) {
             self.claim(MemberIdentity {
@@ -47,7 +48,7 @@ impl GroupRecords {
         }
     }
 
-    /// Whether this folder has had this member identity or a later one.
+    /// Whether this folder has already had this member identity or a later one.
     pub(crate) fn has_left(&self, member_identity: MemberIdentity) -> bool {
         self.tombstones.iter().any(|old| old.is_at_least(member_identity))
     }

@@ -1,8 +1,8 @@
-//! The leader's next step towards the members that the table wants.
+//! Plans the leader's next step to bring the Raft configuration in line with the member table.
 //!
-//! A new member is bound to a folder, becomes a learner, and votes when it is ready. A leaving
-//! one is removed from the core's configuration, and from the table when that is settled. The
-//! leader takes one step, and plans the next when it has applied it.
+//! A new member is bound to a folder, becomes a learner, and is promoted when it is ready. A
+//! leaving member is removed from the configuration, and from the table once that change is
+//! settled. The leader plans the next step after it has applied the previous one.
 
 use raftcore::{ConfChangeKind, Membership};
 
@@ -12,17 +12,18 @@ use crate::engine::ids::{FolderId, MemberId};
 use crate::engine::state::members::{Member, Members};
 use crate::status::Health;
 
-/// What the leader knows of a member.
+/// The leader's view of a member.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Facts {
     pub(crate) health: Health,
-    /// It runs, and has the log up to the last request or step. So it was alive after that.
+    /// Whether the member is running and has the entry of the last request or step, so that it was
+    /// alive after that entry.
     pub(crate) has_last_step: bool,
-    /// Whether its host is connected on the member's folder.
+    /// Whether the member's host is connected, and runs on the member's folder.
     pub(crate) is_connected: bool,
-    /// Its folder, from the table or from the first start, and the version that it supports.
+    /// The member's folder, from the table or from the founding, and the version that it supports.
     pub(crate) supports: Option<(FolderId, Version)>,
-    /// A folder of its host that has accepted an invitation.
+    /// A folder of the member's host that has accepted an invitation.
     pub(crate) invitee: Option<FolderId>,
 }
 
@@ -34,7 +35,7 @@ pub(crate) enum Step {
     RaiseVersion(Vec<(MemberId, FolderId)>),
     Decide(Decision),
     Change(ConfChangeKind, MemberId),
-    /// The leader itself is to leave. Its successor removes it.
+    /// The leader itself must be removed. It hands over, and its successor removes it.
     HandOver,
 }
 
@@ -57,13 +58,13 @@ impl Situation<'_> {
             .or_else(|| self.members.iter().find_map(|member| self.admit(member)))
     }
 
-    /// The version rises once every member supports the latest one.
+    /// Raises the format version once every member supports the latest one.
     pub(crate) fn raise_version(&self) -> Option<Step> {
         if self.version >= Version::LATEST_REPLICATED {
             return None;
         }
         let mut unbound = Vec::new();
-        // A member that no folder has answered for may have a wrong address. It does not count.
+        // Ignore a member for which no folder has responded yet: its address may be wrong.
         let has_begun =
             |member: &&Member| member.folder.is_some() || member.is_in(self.configuration);
         for member in self.members.iter().filter(has_begun) {
@@ -75,16 +76,17 @@ impl Situation<'_> {
         Some(Step::RaiseVersion(unbound))
     }
 
-    /// A change is settled before the next one begins.
+    /// Settles the last change, which must happen before the next change starts.
     fn settle(&self) -> Option<Step> {
         let is_due = self.version >= Version::TWO && !self.members.is_settled(self.configuration);
         is_due.then_some(Step::Decide(Decision::Settle))
     }
 
-    /// Removals happen in the order of their requests, and never without a live majority after
-    /// them.
+    /// Plans the next removal. Removals happen in request order, and only if a live majority
+    /// remains.
     fn remove(&self) -> Option<Step> {
-        // Version 1 could drop a member from the table while the leader was adding it as a learner.
+        // Format version 1 could drop a member from the table while the leader was adding it as a
+        // learner.
         let mut learners = self.configuration.learners().iter().map(|node| MemberId::from(*node));
         if let Some(unknown) = learners.find(|id| self.members.get(*id).is_none()) {
             return Some(Step::Change(ConfChangeKind::Remove, unknown));
@@ -93,7 +95,7 @@ impl Situation<'_> {
             match self.check_majority_without(member) {
                 Ok(()) if member.id == self.leader => return Some(Step::HandOver),
                 Ok(()) => return Some(Step::Change(ConfChangeKind::Remove, member.id)),
-                // Version 1 can neither order nor refuse removals: this one waits.
+                // Format version 1 can neither order nor refuse removals, so this removal waits.
                 Err(_) if self.version < Version::TWO => {}
                 Err(reason) => {
                     let refusal = Decision::RefuseRemoval { member: member.id, reason };
@@ -104,14 +106,14 @@ impl Situation<'_> {
         None
     }
 
-    /// Checks that a majority of the other voters is live. If the leaving one is ready, they must
-    /// be so too. The error is for the caller.
+    /// Checks that a majority of the other voters is live, and also ready if the leaving voter is
+    /// ready. The error message is for the caller.
     fn check_majority_without(&self, leaving: &Member) -> Result<(), String> {
         if !leaving.votes_in(self.configuration) {
             return Ok(());
         }
         let is_ready = |member: &Member| (self.facts)(member).health.is_ready();
-        // A new leader knows of nobody yet that it is ready.
+        // A new leader does not know yet who is ready, so trust "not ready" only after the wait.
         let is_no_loss = self.is_removal_overdue && !is_ready(leaving);
         let is_live = |member: &&Member| {
             (self.facts)(member).has_last_step && (is_ready(member) || is_no_loss)
@@ -133,9 +135,9 @@ impl Situation<'_> {
         ))
     }
 
-    /// The next step of a member on its way to vote, or to be replaced.
+    /// The next step towards promoting or replacing a member.
     fn admit(&self, member: &Member) -> Option<Step> {
-        // One host never has two members in the core: it can run only one of them.
+        // The configuration never has two members of one host, because a host can run only one.
         if member.leaving.is_some() || self.members.has_predecessor(member) {
             return None;
         }
@@ -159,7 +161,7 @@ impl Situation<'_> {
             .then_some(Step::Change(ConfChangeKind::AddVoter, member.id))
     }
 
-    /// Whether the leader looks for a folder that would join for this member.
+    /// Whether the leader must invite a folder for this member.
     pub(crate) fn needs_invitee(&self, member: &Member) -> bool {
         let is_unbound = member.folder.is_none() && !member.votes_in(self.configuration);
         (is_unbound || member.may_be_replaced && !(self.facts)(member).is_connected)

@@ -1,4 +1,4 @@
-//! The first start of a group.
+//! The rules for founding a group at its first start.
 //!
 //! A founder with an empty folder may be new, or may have lost its disk and with it its votes. So
 //! it starts only when all founders have stored the same folder for each of them, and no connected
@@ -12,23 +12,23 @@ use crate::engine::formats::records::{Founders, MemberIdentity};
 use crate::engine::ids::{Endpoint, GroupId, HostId};
 use crate::engine::state::members::Members;
 
-/// What version 1 says when it knows a host under another folder.
+/// The phrase in a protocol version 1 refusal for a host that is known with another folder.
 const ANOTHER_FOLDER: &str = "had another folder";
 
 /// Why a host cannot found a group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Objection {
-    /// The group has started, and knows the host under another folder.
+    /// The group has started, and has recorded a different folder for the host.
     AnotherFolder { reporter: HostId, host: HostId },
     /// The group has started without the host.
     NoFounder { reporter: HostId, host: HostId },
-    /// The group counts this folder as a member, and the folder does not know of that.
+    /// The group counts this folder as a member, but the folder has no record of that.
     Forgotten { reporter: HostId, host: HostId },
-    /// Two hosts were given different founders.
+    /// Two hosts were configured with different founders.
     OtherFounders { reporter: HostId, founders: Vec<u64> },
     /// A founder's folder changed while the others were starting.
     FolderChanged(HostId),
-    /// The text of a host of version 1.
+    /// The refusal message from a host of protocol version 1.
     Text(String),
 }
 
@@ -73,8 +73,7 @@ impl fmt::Display for Objection {
 }
 
 impl Objection {
-    /// What follows for `host` if the group has started, and `host` has no claim to a member
-    /// identity in it.
+    /// The objection for `host` if the group has started and `host` has no claim to be a member.
     const fn of_started_group(
         membership_state: MembershipState,
         reporter: HostId,
@@ -94,27 +93,27 @@ impl Objection {
     }
 }
 
-/// What another host's last answer means for the first start.
+/// The meaning of another host's last response for the founding.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Reply {
-    /// It has stored the same founders, with the same folders.
+    /// The host has stored the same founders, with the same folders.
     Confirms,
-    /// It is a founder that cannot confirm yet.
+    /// The host is a founder that cannot confirm yet.
     Waits,
     Objects(Objection),
 }
 
-/// A first start that is not complete.
+/// A founding in progress.
 #[derive(Debug)]
 pub(crate) struct Founding {
     own: HostId,
     founders: Founders,
-    /// The founders that have answered, and the other hosts that object.
+    /// The replies of the founders that have responded, and of other hosts that object.
     replies: BTreeMap<HostId, Reply>,
 }
 
 impl Founding {
-    /// Begins with these founders. Folders that an earlier run has stored stay.
+    /// Starts founding with these founders. Folders stored by an earlier run are kept.
     pub(crate) fn new(
         own: Endpoint,
         hosts: impl Iterator<Item = HostId>,
@@ -135,13 +134,14 @@ impl Founding {
         self.founders.hosts().filter(move |host| *host != self.own && !confirms(host))
     }
 
-    /// The hosts whose next answer can allow the first start.
+    /// The hosts whose confirmation is still needed, or that still object.
     pub(crate) fn undecided(&self) -> impl Iterator<Item = HostId> + Clone + '_ {
         let others = self.replies.keys().copied().filter(|host| !self.founders.contains(*host));
         self.unconfirmed().chain(others)
     }
 
-    /// The founders to report as missing: those that have not answered, or else not confirmed.
+    /// The founders to report as missing: those that have not responded or, if all have, those that
+    /// have not confirmed.
     pub(crate) fn missing(&self) -> Vec<u64> {
         let has_answered = |host: &HostId| self.replies.get(host) == Some(&Reply::Waits);
         let are_all_here = self.unconfirmed().all(|host| has_answered(&host));
@@ -156,10 +156,11 @@ impl Founding {
         })
     }
 
-    /// Stores the folder of a founder. Returns `false` if it is bound to another one.
+    /// Records the folder of a founder. Returns `false` if the founder is bound to a different
+    /// folder.
     ///
-    /// A folder may still change while some founder's is unknown: no group can have started yet,
-    /// because that takes this host's confirmation of all folders.
+    /// A folder may still change while any founder's folder is unknown: the group cannot have
+    /// started, because that needs this host's confirmation of all folders.
     pub(crate) fn meet(&mut self, founder: Endpoint) -> bool {
         if self.founders.folder_of(founder.host) == Some(founder.folder) {
             return true;
@@ -172,7 +173,7 @@ impl Founding {
         true
     }
 
-    /// This host's answer to a query.
+    /// This host's response to a founding query.
     pub(crate) fn answer(&self, asker: Endpoint, group: GroupId, is_refused: bool) -> Answer {
         let membership_state = membership_state(asker, &Members::default(), &self.founders);
         let view = Some(View::Founding { founders: self.founders.clone(), is_refused });
@@ -198,8 +199,8 @@ impl Founding {
         self.replies.insert(reporter, reply);
     }
 
-    /// The answer of a host that is no founder. Returns its objection if it knows an earlier group.
-    /// That must be stored, because the host may not be there at the next start.
+    /// Handles the response of a non-founder. Returns its objection if it knows an existing group.
+    /// The objection must be stored, because that host may be unreachable at the next start.
     pub(crate) fn on_other_answer(
         &mut self,
         reporter: HostId,
@@ -222,7 +223,7 @@ impl Founding {
         }
     }
 
-    /// Compares the founders of another one with this host's.
+    /// Compares another founder's list of founders with this host's.
     fn compare(&mut self, sender: Endpoint, theirs: &Founders) -> Reply {
         if !theirs.hosts().eq(self.founders.hosts()) {
             return Reply::Objects(Objection::other_founders(sender.host, theirs));
@@ -238,7 +239,7 @@ impl Founding {
         changed.map_or(Reply::Confirms, |host| Reply::Objects(Objection::FolderChanged(host)))
     }
 
-    /// Version 1 confirms only this host's folder.
+    /// Handles a response of protocol version 1, which confirms only this host's folder.
     fn on_version_one_answer(&mut self, sender: Endpoint, refusal: Option<String>) -> Reply {
         match refusal {
             Some(text) => Reply::Objects(Objection::Text(text)),
@@ -247,7 +248,7 @@ impl Founding {
         }
     }
 
-    /// The member identity of this host, once all founders have confirmed and nobody objects.
+    /// This host's member identity, once all founders have confirmed and no host objects.
     pub(crate) fn member_identity(&self) -> Option<MemberIdentity> {
         let member_identity =
             || MemberIdentity { member: self.own.as_founder(), identity: self.founders.identity() };
@@ -255,7 +256,7 @@ impl Founding {
     }
 }
 
-/// What a group knows of a host that asks about it. `members` may be behind, or empty.
+/// The membership state of a host that asks about the group. `members` may be stale or empty.
 pub(crate) fn membership_state(
     asker: Endpoint,
     members: &Members,
@@ -278,7 +279,7 @@ pub(crate) fn membership_state(
     }
 }
 
-/// The answer that a founder of version 1 understands: `None` confirms it as a founder.
+/// The response for a founder of protocol version 1: `None` confirms it as a founder.
 pub(crate) fn refusal_for_version_one(
     membership_state: MembershipState,
     host: HostId,
@@ -310,7 +311,7 @@ mod tests {
         Founder(own, Founding::new(own, hosts, &Founders::default()))
     }
 
-    /// Each asks each other one, twice.
+    /// Every founder queries every other founder, twice.
     fn talk(all: &mut [&mut Founder]) {
         let pairs = (0..all.len()).flat_map(|a| (0..all.len()).map(move |b| (a, b)));
         let pairs: Vec<_> = pairs.filter(|(a, b)| a != b).collect();

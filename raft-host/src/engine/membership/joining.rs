@@ -1,18 +1,18 @@
-//! Whether a host that is no member accepts a leader's invitation.
+//! Decides whether a non-member accepts a leader's invitation.
 //!
-//! Its `members` option names its cluster. Another cluster may invite it too, if that one has an
-//! outdated or mistyped address. So it asks the named hosts which group they belong to.
+//! The host's `members` option identifies its cluster. Another cluster with a stale or mistyped
+//! address may invite it too. So the host asks the hosts in `members` which group they belong to.
 
 use crate::engine::ids::{GroupIdentity, HostId};
 
-/// What a host from the `members` option has said about the group.
+/// The response of a host in the `members` option about the group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Reference {
-    /// It has not answered yet, but may.
+    /// The host has not responded yet, but still may.
     Pending,
-    /// It cannot be reached, or is no member either.
+    /// The host is unreachable, or is not a member either.
     Silent,
-    /// It is founding a new group, and no earlier group has objected.
+    /// The host is founding a new group, and no existing group has objected.
     Founding,
     Member(GroupIdentity),
 }
@@ -20,14 +20,14 @@ pub(crate) enum Reference {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Reply {
     Accept,
-    /// The leader will ask again.
+    /// Undecided. The leader will repeat the invitation.
     Wait,
-    /// This named host belongs to another group than the one that invites, or is founding one.
+    /// This host in `members` belongs to a different group than the inviter, or is founding one.
     OtherCluster(HostId),
 }
 
-/// Accepts unless the named hosts speak against it. They may all be gone: groups outlive their
-/// founders.
+/// Accepts the invitation unless the hosts in `members` contradict it. They may all be gone,
+/// because groups outlive their founders.
 pub(crate) fn reply(inviter: GroupIdentity, references: &[(HostId, Reference)]) -> Reply {
     let find = |is_it: &dyn Fn(Reference) -> bool| references.iter().find(|(_, said)| is_it(*said));
     if find(&|said| said == Reference::Member(inviter)).is_some() {

@@ -1,5 +1,5 @@
-//! The rules for founding, joining and changing a group. They decide, and have no side effects:
-//! `group` gathers their inputs and carries out their results.
+//! The rules for founding, joining and changing a group. They have no side effects: `group` gathers
+//! their inputs and executes their decisions.
 
 pub(crate) mod admission;
 pub(crate) mod changes;

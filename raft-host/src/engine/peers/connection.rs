@@ -1,4 +1,4 @@
-//! One connection: its buffers, and how far its handshake has come.
+//! One connection: its buffers and its handshake state.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::engine::formats::Version;
 use crate::engine::formats::records::Incarnation;
 use crate::engine::ids::{Endpoint, HostId};
 
-/// The other side, as its hello describes it.
+/// The peer, as its hello describes it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Remote {
     pub(super) host: HostId,
@@ -25,14 +25,15 @@ impl Remote {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Phase {
-    /// The network has not connected it yet.
+    /// The connection is not established yet.
     Dialing,
     AwaitsHello,
-    /// The hello has passed. This side welcomes the other once it has stored its incarnation.
+    /// The peer's hello was accepted. This side sends `Welcome` once it has stored the peer's
+    /// incarnation.
     Identified(Remote),
     /// This side has sent its welcome, and accepts all frames.
     Welcomed(Remote),
-    /// Both sides have: this side may send all frames.
+    /// Both sides have sent their welcome, so this side may send all frames.
     Open(Remote),
 }
 
@@ -44,7 +45,7 @@ pub(super) struct Connection {
     pub(super) phase: Phase,
     pub(super) input: BytesMut,
     pub(super) output: BytesMut,
-    /// The last epoch of this host that the other side was told.
+    /// The last epoch of this host that was announced to the peer.
     pub(super) told_epoch: u64,
     pub(super) created: Duration,
     pub(super) last_heard: Duration,
@@ -70,7 +71,8 @@ impl Connection {
         }
     }
 
-    /// A buffer never shrinks by itself, and a burst may have made it megabytes long.
+    /// Frees empty buffers. They never shrink by themselves, and a burst may have grown them to
+    /// megabytes.
     pub(super) fn free_empty_buffers(&mut self) {
         for buffer in [&mut self.input, &mut self.output] {
             if buffer.is_empty() {
@@ -88,7 +90,7 @@ impl Connection {
         }
     }
 
-    /// The other side, once this side accepts its frames.
+    /// The peer, once this side accepts its frames.
     pub(super) const fn welcomed(&self) -> Option<Remote> {
         match self.phase {
             Phase::Welcomed(remote) | Phase::Open(remote) => Some(remote),
@@ -96,7 +98,7 @@ impl Connection {
         }
     }
 
-    /// The other side, if this connection can carry the frames of groups.
+    /// The peer, if this connection can carry group frames.
     pub(super) const fn carries_groups(&self) -> Option<Endpoint> {
         match &self.phase {
             Phase::Open(remote) if !self.is_for_snapshot => Some(remote.endpoint()),

@@ -1,7 +1,7 @@
-//! The other hosts: where each may be, on which folders it was met, and when to dial it.
+//! The directory of other hosts: their addresses, their known folders, and when to dial them.
 //!
-//! Frames are routed by host and folder. So a host of another cluster with the same id, or a member
-//! that has lost its disk, never receives what is meant for the member.
+//! Frames are routed by host and folder. So a member's frames never reach a host with the same id
+//! in another cluster, or a host that has lost the member's disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,61 +11,64 @@ use crate::engine::formats::Version;
 use crate::engine::ids::{ConnectionId, Endpoint, FolderId, HostId, Route};
 use crate::event::Event;
 
-/// The pause after the first failed dial. It doubles up to the limit that the caller gives.
+/// The backoff after the first failed dial. It doubles up to the limit that the caller gives.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
-/// Limit for the different reasons that are reported while a host is not connected.
+/// The maximum number of distinct errors that are reported while a host is disconnected.
 const MAX_REASONS: usize = 8;
 
-/// Each address is dialed by itself, so a silent one does not delay the others.
+/// One address of a host. Each address is dialed independently, so an unresponsive one delays no
+/// other.
 #[derive(Debug, Default)]
 struct Address {
     text: String,
-    /// Whether it comes from the `members` option. The others are replicated.
+    /// Whether the address comes from the `members` option rather than from a replicated member
+    /// table.
     is_given: bool,
-    /// The folder of the host that last answered there.
+    /// The folder of the host that last responded at this address.
     leads_to: Option<FolderId>,
-    /// Dials since one last succeeded.
+    /// The number of dials since the last success.
     attempts: usize,
     next_dial: Duration,
     is_dialing: bool,
-    /// Whether a dial has ended in any way, since this host started.
+    /// Whether any dial has finished, successfully or not, since this host started.
     was_tried: bool,
 }
 
-/// A host on one folder.
+/// The connection state for one folder of a host.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Link {
     pub(crate) folder: FolderId,
-    /// Frames leave by this connection.
+    /// The connection on which frames are sent.
     pub(crate) connection: Option<ConnectionId>,
     pub(crate) version: Version,
     pub(crate) last_heard: Duration,
-    /// Its wall clock minus this host's monotonic clock, in microseconds.
+    /// The peer's wall clock minus this host's monotonic clock, in microseconds.
     pub(crate) clock_offset: Option<i128>,
-    /// Whether it was not heard for an election timeout.
+    /// Whether nothing was received from the peer for an election timeout.
     pub(crate) is_silent: bool,
-    /// How many groups it leads, if it balances leaders.
+    /// How many groups the peer leads, if it balances leaders.
     pub(crate) leads: Option<u64>,
 }
 
-/// A host that a group needs to reach, and an address of it. Groups with the same member share one
-/// listing, so a change in one group costs the same however many there are.
+/// A host that a group needs to reach, with one of its addresses. Groups with the same member share
+/// one listing, so the cost of a change does not depend on the number of groups.
 pub(crate) type Listing = Arc<(Route, Option<String>)>;
 
 #[derive(Debug, Default)]
 struct Peer {
-    /// The given address comes first.
+    /// The address from the `members` option comes first.
     addresses: Vec<Address>,
-    /// The folders that this host's groups know it by; `None` for a member without one.
+    /// The folders that the local groups expect the peer to have; `None` for a member without a
+    /// folder.
     wanted: BTreeSet<Option<FolderId>>,
-    /// The link that was opened last comes last.
+    /// In the order in which they were opened.
     links: Vec<Link>,
     failed_snapshot_dials: usize,
     is_reported_connected: bool,
-    /// Why it is not connected, as reported since it last was.
+    /// The connection errors reported since the peer was last connected.
     reported_reasons: Vec<String>,
     last_error: Option<String>,
-    /// When a connection last began, ended, fell silent or was heard again.
+    /// When a connection last opened, closed, went silent or became responsive again.
     changed: Duration,
 }
 
@@ -86,11 +89,11 @@ impl Peer {
         self.links.iter().rfind(|link| link.connection.is_some())
     }
 
-    /// A host is dialed until all its wanted folders are connected. If a folder is unknown, until
-    /// it is known who is at each address.
+    /// A host is dialed until all its expected folders are connected or, if a folder is unknown,
+    /// until each of its addresses has been identified.
     ///
-    /// A silent connection does not count. Another machine may have the address by now, and a
-    /// founder with an empty folder waits only a short time for the members of its group.
+    /// A silent connection counts as disconnected. Another machine may have the address by now, and
+    /// a founder with an empty folder waits only briefly for the members of its group.
     fn needs_dial(&self, address: &Address) -> bool {
         let is_live = |folder: &Option<FolderId>| {
             let link = folder.and_then(|folder| self.connected(folder));
@@ -105,7 +108,7 @@ impl Peer {
 pub(crate) struct Directory {
     peers: BTreeMap<HostId, Peer>,
     listings: BTreeSet<Listing>,
-    /// Whether the connection to a member has changed. Resting groups must then look at it.
+    /// Whether the connection to a member has changed. Resting groups must then check it.
     pub(crate) has_changed: bool,
 }
 
@@ -118,7 +121,8 @@ impl Directory {
         Self { peers: given.map(peer).collect(), listings: BTreeSet::new(), has_changed: false }
     }
 
-    /// Lists a member while a group keeps the result. [`refresh`](Self::refresh) must follow.
+    /// Registers a member for as long as a group holds the returned listing. Call
+    /// [`refresh`](Self::refresh) afterwards.
     pub(crate) fn list(&mut self, route: Route, address: Option<&str>) -> Listing {
         let listing = Arc::new((route, address.map(str::to_owned)));
         self.listings.get(&listing).cloned().unwrap_or_else(|| {
@@ -127,7 +131,7 @@ impl Directory {
         })
     }
 
-    /// Follows the listings that groups have taken and dropped.
+    /// Updates the directory after groups have acquired or dropped listings.
     pub(crate) fn refresh(&mut self) {
         let mut listings = std::mem::take(&mut self.listings);
         listings.retain(|listing| Arc::strong_count(listing) > 1);
@@ -135,8 +139,8 @@ impl Directory {
         self.listings = listings;
     }
 
-    /// Takes the other members of all groups, with their replicated addresses. The addresses of all
-    /// groups are tried, so a wrong one in one group does not harm another.
+    /// Sets the other members of all groups, with their replicated addresses. The addresses from
+    /// all groups are tried, so a wrong address in one group does not harm another group.
     fn set_members<'a>(&mut self, members: impl Iterator<Item = (Route, Option<&'a str>)>) {
         let mut addresses = BTreeSet::new();
         self.peers.values_mut().for_each(|peer| peer.wanted.clear());
@@ -155,7 +159,7 @@ impl Directory {
         }
     }
 
-    /// Forgets the hosts and folders that are neither connected nor named anywhere.
+    /// Removes the hosts and folders that are neither connected nor referenced.
     pub(super) fn forget_unused(&mut self) {
         self.peers.retain(|_, peer| {
             let Peer { links, wanted, addresses, .. } = peer;
@@ -177,8 +181,8 @@ impl Directory {
         addresses.map(|address| address.text.as_str()).collect()
     }
 
-    /// The link that a route uses or last used. Without a folder, that is the host at the given
-    /// address, or else the one that connected last.
+    /// The link that a route uses or last used. For a route without a folder, that is the link at
+    /// the configured address, or else the most recently connected link.
     pub(crate) fn link(&self, route: Route) -> Option<&Link> {
         let peer = self.peers.get(&route.host)?;
         match route.folder {
@@ -201,12 +205,12 @@ impl Directory {
         self.connected(route).is_some()
     }
 
-    /// Whether the route is connected, and its host was heard within an election timeout.
+    /// Whether the route is connected, and its host has sent something within an election timeout.
     pub(crate) fn is_live(&self, route: Route) -> bool {
         self.connected(route).is_some_and(|link| !link.is_silent)
     }
 
-    /// Whether a connection to this host has changed at this moment or later.
+    /// Whether a connection to this host has changed at or after `since`.
     pub(crate) fn has_changed_since(&self, host: HostId, since: Duration) -> bool {
         self.peers.get(&host).is_none_or(|peer| peer.changed >= since)
     }
@@ -226,7 +230,7 @@ impl Directory {
         }
     }
 
-    /// Marks the links that were not heard for this long.
+    /// Marks the links that have received nothing for `limit` as silent.
     pub(super) fn find_silent(&mut self, now: Duration, limit: Duration) {
         for peer in self.peers.values_mut() {
             for link in peer.links.iter_mut().filter(|link| link.connection.is_some()) {
@@ -237,7 +241,7 @@ impl Directory {
         }
     }
 
-    /// When each host was last heard, on any folder.
+    /// When something was last received from each host, on any folder.
     pub(crate) fn last_heard(&self) -> BTreeMap<u64, Duration> {
         let latest = |peer: &Peer| peer.links.iter().map(|link| link.last_heard).max();
         self.peers.iter().filter_map(|(host, peer)| Some((host.0, latest(peer)?))).collect()
@@ -260,8 +264,8 @@ impl Directory {
         self.peers.get(&host)?.named()
     }
 
-    /// The link by which a host could join on another folder than the route's: preferably the one
-    /// at this address, or else the one that connected last.
+    /// A link on which the host could join with a different folder than the route's: preferably the
+    /// link at this address, or else the most recently connected link.
     pub(crate) fn joining_link(&self, route: Route, address: Option<&str>) -> Option<&Link> {
         let peer = self.peers.get(&route.host)?;
         let at_address = peer.addresses.iter().find(|known| Some(&*known.text) == address);
@@ -282,7 +286,7 @@ impl Directory {
         self.peers.get(&host)?.last_error.as_deref()
     }
 
-    /// Returns the dials that are due, and counts them as begun.
+    /// Returns the dials that are due, and marks them as started.
     pub(super) fn begin_dials(
         &mut self,
         now: Duration,
@@ -304,7 +308,8 @@ impl Directory {
         dials
     }
 
-    /// The address for a snapshot's connection: first the one that is known to lead to the folder.
+    /// The address to dial for a snapshot transfer, preferably one known to reach the route's
+    /// folder.
     pub(super) fn address_for_snapshot(&self, route: Route) -> Option<&str> {
         let peer = self.peers.get(&route.host)?;
         let is_right =
@@ -320,7 +325,7 @@ impl Directory {
         }
     }
 
-    /// A dial has ended: with the folder that answered, or with none.
+    /// Records the result of a dial: the folder that responded, or `None`.
     pub(super) fn on_dial_finished(
         &mut self,
         host: HostId,
@@ -339,7 +344,7 @@ impl Directory {
         }
     }
 
-    /// A connection can be used. Returns the event to report, if any.
+    /// Records that a connection is open. Returns the event to report, if any.
     pub(super) fn on_opened(&mut self, host: HostId, link: Link) -> Option<Event> {
         let peer = self.peers.entry(host).or_default();
         peer.links.retain(|old| old.folder != link.folder);
@@ -350,8 +355,8 @@ impl Directory {
         (!was_reported).then_some(Event::Connection { host: host.0, error: None })
     }
 
-    /// A connection has failed or ended. Returns the event to report: each reason is reported once,
-    /// because a host that was down may come back with another fault.
+    /// Records that a connection has failed or closed. Returns the event to report: each distinct
+    /// reason is reported once, because a host that was down may come back with another fault.
     pub(super) fn on_closed(&mut self, host: HostId, reason: &str, now: Duration) -> Option<Event> {
         let peer = self.peers.get_mut(&host).filter(|peer| peer.latest().is_none())?;
         if peer.is_reported_connected {

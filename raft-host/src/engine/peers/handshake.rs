@@ -1,4 +1,4 @@
-//! The checks of a peer's hello that need no other state.
+//! The stateless checks of a peer's hello.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,23 +13,23 @@ use crate::engine::ids::{GroupId, GroupIdentity, GroupTag, HostId};
 #[derive(Debug)]
 pub(crate) struct Local {
     pub(crate) host: HostId,
-    /// Its epoch is durable.
+    /// The current incarnation, with an epoch that is already durable.
     pub(crate) incarnation: Incarnation,
     pub(crate) cluster: Option<String>,
     /// The groups that this host is a member of.
     pub(crate) groups: BTreeMap<GroupId, GroupIdentity>,
 }
 
-/// Why a hello is refused. The text is shown on both hosts.
+/// Why a hello is refused. The message is shown on both hosts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Refusal {
     Version(Version),
-    /// The connection has reached another host than the one that was dialed.
+    /// The connection has reached a different host than the one that was dialed.
     WrongHost {
         expected: HostId,
         found: HostId,
     },
-    /// The hello has this host's own id, or an impossible one.
+    /// The hello has this host's own id, or an invalid id.
     WrongId(HostId),
     Certificate {
         host: HostId,
@@ -62,7 +62,8 @@ impl Local {
         }
     }
 
-    /// Checks that a hello is meant for this host. `dialed` is the host that this one has dialed.
+    /// Checks that a hello is addressed to this host. `dialed` is the host that this side has
+    /// dialed, if any.
     pub(super) fn check_addressing(
         &self,
         hello: &Hello,
@@ -85,8 +86,9 @@ impl Local {
 
     /// Checks that the sender belongs to this cluster.
     ///
-    /// Two names must be equal. Without names, the identities of the groups tell. One common group
-    /// is enough, because the recovery of a lost quorum gives a new identity to single groups.
+    /// If both hosts have a cluster name, the names must be equal. Otherwise the group identities
+    /// decide. One matching group is enough, because quorum recovery changes the identity of
+    /// individual groups.
     pub(super) fn check_cluster(&self, hello: &Hello) -> Result<(), Refusal> {
         if let Some((own, other)) = self.cluster.as_ref().zip(hello.cluster.as_ref())
             && own != other

@@ -1,34 +1,34 @@
-//! What this host knows of the other hosts' folders, and the rule that recognises an old copy.
+//! The known incarnations of other hosts' folders, and the rule that detects an old copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::engine::formats::records::Incarnation;
 use crate::engine::ids::HostId;
 
-/// Limit for the remembered folders of one host. The one with the fewest promises is evicted.
+/// The maximum number of remembered folders per host. The folder with the lowest epoch is evicted.
 const MAX_FOLDERS: usize = 16;
 
-/// The latest incarnation of each folder of each host. A new folder does not displace an earlier
-/// one: its copy may still come back.
+/// The latest incarnation of each folder of each host. A new folder does not replace an earlier
+/// folder, because a copy of the earlier one may still come back.
 #[derive(Debug)]
 pub(crate) struct Known {
-    /// The folder that was seen last comes first. Version 1 reads only that one.
+    /// The most recently seen folder comes first. Format version 1 reads only that folder.
     hosts: BTreeMap<HostId, Vec<Incarnation>>,
-    /// The hosts whose record on the disk is behind.
+    /// The hosts whose stored record is out of date.
     changed: BTreeSet<HostId>,
-    /// Whether a run was seen that is not durable yet.
+    /// Whether a new incarnation was seen that is not durable yet.
     has_new_run: bool,
 }
 
-/// Whether both are of the same run of a process.
+/// Whether both incarnations belong to the same run of a process.
 pub(super) fn is_same_run(a: &Incarnation, b: &Incarnation) -> bool {
     (a.folder, a.start, a.nonce) == (b.folder, b.start, b.nonce)
 }
 
-/// Whether `seen` runs on a copy that lacks something of what the folder had when it was `known`.
+/// Whether `seen` runs on a copy that lacks writes which the folder had at `known`.
 ///
-/// A later run on the folder itself has a higher start and has kept the epoch. A run cannot be a
-/// copy of itself: its frames may arrive out of order on different connections.
+/// A later run on the real folder has a higher start count and at least the same epoch. The same
+/// run is never an old copy: its frames may arrive out of order on different connections.
 fn is_old_copy(seen: &Incarnation, known: &Incarnation) -> bool {
     let is_behind = seen.start <= known.start || seen.epoch < known.epoch;
     seen.folder == known.folder && !is_same_run(seen, known) && is_behind
@@ -47,7 +47,7 @@ impl Known {
         self.hosts.get(&host).into_iter().flatten().any(|known| is_old_copy(seen, known))
     }
 
-    /// Notes an incarnation, unless a later one is known.
+    /// Records an incarnation, unless a later one is known.
     pub(super) fn update(&mut self, host: HostId, seen: Incarnation) {
         if self.is_old_copy(host, &seen) {
             return;
@@ -75,7 +75,7 @@ impl Known {
         self.has_new_run
     }
 
-    /// Passes on the records that have changed.
+    /// Passes each changed record to the given write function.
     pub(crate) fn write_changed<E>(
         &mut self,
         mut write: impl FnMut(HostId, &[Incarnation]) -> Result<(), E>,

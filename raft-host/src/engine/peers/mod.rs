@@ -1,12 +1,13 @@
 //! The connections to other hosts.
 //!
-//! Both sides begin with a hello. Each stores the other's incarnation durably before it sends its
-//! welcome, and only then do other frames follow. Later a host announces each new epoch ahead of
-//! the frames that rely on it. So whoever has seen a promise recognises a copy that lacks it.
+//! Both sides start with a hello. Each stores the other's incarnation durably before it sends its
+//! welcome, and only then do other frames follow. Later a host announces each new epoch before the
+//! frames that rely on it. So a peer that has seen a promise (a vote or an acknowledged entry)
+//! detects a copy of the folder that lacks it.
 //!
-//! Both sides may dial at the same time. Each sends on the connection that was opened last, and
-//! receives on all. After a while, the host with the higher id closes those that it does not send
-//! on.
+//! Both sides may dial at the same time. Each sends on the most recently opened connection, and
+//! receives on all. After a while, the host with the higher id closes the connections that it does
+//! not send on.
 
 mod connection;
 pub(crate) mod directory;
@@ -33,8 +34,9 @@ use handshake::Local;
 use known::Known;
 pub(crate) use receive::{Received, Sender};
 
-/// Limits for the unsent bytes of a connection: at which forwarded commands wait, at which entries
-/// do, and at which it is closed. So a frame is lost only together with its connection.
+/// Thresholds for a connection's unsent bytes: forwarded commands wait at the first, entries wait
+/// at the second, and the connection is closed at the third. So a frame is lost only together with
+/// its connection.
 pub(crate) const MAX_UNSENT_BEFORE_COMMANDS: usize = 8 << 20;
 pub(crate) const MAX_UNSENT_BEFORE_ENTRIES: usize = 64 << 20;
 const MAX_UNSENT_BYTES: usize = 128 << 20;
@@ -48,12 +50,12 @@ const SILENT_ELECTION_TIMEOUTS: u32 = 4;
 /// host syncs for each one.
 const EPOCH_INTERVAL_FOR_VERSION_ONE: u32 = 10;
 
-/// The two clocks, read once in a turn.
+/// The two clocks, read once per turn.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Clocks {
     /// The monotonic clock.
     pub(crate) now: Duration,
-    /// The wall clock, in microseconds since 1970.
+    /// The wall clock, as Unix time in microseconds.
     pub(crate) time: u64,
 }
 
@@ -89,13 +91,13 @@ impl Peers {
         }
     }
 
-    /// After how long without a frame a connection is closed.
+    /// The time without a received frame after which a connection is closed.
     pub(crate) fn silence_limit(&self) -> Duration {
         self.election_timeout * SILENT_ELECTION_TIMEOUTS
     }
 
-    /// The error of a call whose time is over. It names the silent hosts, and why their connections
-    /// have failed.
+    /// Builds the error for a timed-out call. It lists the silent hosts and their connection
+    /// errors.
     pub(crate) fn timeout_error(&self, kind: ErrorKind, reason: &str, silent: Vec<u64>) -> Error {
         let cause = |host: &u64| {
             Some(format!("host {host}: {}", self.directory.last_error(HostId(*host))?))
@@ -175,14 +177,16 @@ impl Peers {
         unwanted.collect()
     }
 
-    /// Whether this host is to close a connection, because another one has worked for a while.
+    /// Whether this host should close a redundant connection, because another one has worked for a
+    /// while.
     fn is_spare(&self, id: ConnectionId, connection: &Connection, now: Duration) -> bool {
         let Some(endpoint) = connection.carries_groups() else { return false };
         let used = self.directory.link(endpoint.into()).and_then(|link| link.connection);
         let Some(used) = used.filter(|used| *used != id) else { return false };
         let has_lasted = |other: &Connection| now > other.created + self.silence_limit();
-        // If a host falls silent again and again, the connection in use is always new. Then both
-        // sides close the old ones. They may disagree on the order of those that began together.
+        // If a host repeatedly goes silent, the connection in use is always new. Both sides then
+        // close the old connections. They may disagree on the order of connections that opened
+        // together.
         let has_replaced_it = |(other_id, other): (&ConnectionId, &Connection)| {
             *other_id != used
                 && other.carries_groups() == Some(endpoint)
@@ -197,7 +201,7 @@ impl Peers {
         self.add(Connection::new(None, false, now))
     }
 
-    /// The network has connected a dial.
+    /// Called when a dialed connection is established.
     pub(crate) fn on_connected(&mut self, id: ConnectionId, clocks: Clocks) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         let (Some((host, _)), Phase::Dialing) = (&connection.dialed, connection.phase) else {
@@ -209,7 +213,7 @@ impl Peers {
         (connection.phase, connection.last_heard) = (Phase::AwaitsHello, clocks.now);
     }
 
-    /// Forgets a connection. Returns its endpoint if frames left by it.
+    /// Removes a connection. Returns its endpoint if it was the sending connection.
     pub(crate) fn on_closed(
         &mut self,
         id: ConnectionId,
@@ -222,7 +226,7 @@ impl Peers {
         if let (Some((host, address)), None) = (&connection.dialed, endpoint) {
             self.directory.on_dial_finished(*host, address, None);
         }
-        // The other side may have sent on it, even if this side did not.
+        // The peer may have sent on this connection, even if this side did not.
         endpoint.iter().for_each(|endpoint| self.directory.on_changed(endpoint.host, now));
         let link = endpoint.and_then(|endpoint| self.directory.link_mut(endpoint));
         let was_used = link.filter(|link| link.connection == Some(id)).map(|link| {
@@ -243,13 +247,13 @@ impl Peers {
         self.directory.clear();
     }
 
-    /// Everything that was written is durable, and with it this incarnation.
+    /// Called after a sync, which has made this incarnation durable.
     pub(crate) fn on_synced(&mut self, incarnation: Incarnation) {
         self.local.incarnation = incarnation;
         self.known.on_synced();
     }
 
-    /// Whether a route is connected, and has fewer unsent bytes than this.
+    /// Whether a route is connected, and has fewer than `limit` unsent bytes.
     pub(crate) fn has_room(&self, route: Route, limit: usize) -> bool {
         let id = self.directory.link(route).and_then(|link| link.connection);
         id.and_then(|id| self.connections.get(&id)).is_some_and(|it| it.output.len() < limit)
@@ -265,7 +269,7 @@ impl Peers {
         Some(&mut connection.output)
     }
 
-    /// Sends a message of the core, if the route is connected.
+    /// Sends a Raft message, if the route is connected.
     pub(crate) fn send_raft(&mut self, route: Route, tag: GroupTag, message: &Message) {
         if let Some(output) = self.output(route) {
             frame::put_raft(output, tag, message);
@@ -295,7 +299,7 @@ impl Peers {
         }
     }
 
-    /// Begins the new dials, and gives the network all bytes that it takes.
+    /// Starts the new dials, and sends as many buffered bytes as the network accepts.
     pub(crate) fn flush(&mut self, env: &mut dyn Environment) {
         for id in self.to_dial.drain(..) {
             if let Some((host, address)) =
@@ -312,7 +316,7 @@ impl Peers {
     }
 }
 
-/// Announces this host's epoch on a connection, if it is new there.
+/// Announces this host's epoch on a connection, unless it was already announced.
 fn tell_epoch(connection: &mut Connection, own: Incarnation) {
     if connection.told_epoch < own.epoch {
         connection.told_epoch = own.epoch;

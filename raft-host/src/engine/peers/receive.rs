@@ -12,7 +12,7 @@ use crate::engine::formats::hello::Hello;
 use crate::engine::ids::{ConnectionId, Endpoint};
 use crate::engine::outbox::Outbox;
 
-/// Each host that connects is stored permanently. Beyond this limit, only members are accepted.
+/// Each host that connects is recorded permanently. Beyond this limit, only members are accepted.
 const MAX_KNOWN_HOSTS: usize = 1024;
 
 /// The sender of a frame.
@@ -23,15 +23,15 @@ pub(crate) struct Sender {
     pub(crate) version: Version,
 }
 
-/// What a connection brings.
+/// An event received on a connection.
 #[derive(Debug)]
 pub(crate) enum Received {
-    /// The hello has passed. Make what is known durable, then call [`Peers::welcome`].
+    /// The hello was accepted. Sync the peer's incarnation, then call [`Peers::welcome`].
     Identified,
-    /// The connection can be used.
+    /// The handshake is complete.
     Opened(Sender),
     Frame(Sender, Frame),
-    /// Another host knows a later state of this folder.
+    /// Another host has seen a later state of this folder.
     OldCopy(String),
 }
 
@@ -46,7 +46,7 @@ impl Peers {
         }
     }
 
-    /// Notes that a connection has brought bytes.
+    /// Records that a connection has received bytes.
     pub(crate) fn on_heard(&mut self, id: ConnectionId, clocks: Clocks) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         connection.last_heard = clocks.now;
@@ -55,10 +55,10 @@ impl Peers {
         }
     }
 
-    /// Returns what a connection has brought next.
+    /// Returns the next event received on a connection.
     ///
     /// # Errors
-    /// Why the connection must be closed.
+    /// The reason why the connection must be closed.
     pub(crate) fn next(
         &mut self,
         id: ConnectionId,
@@ -162,7 +162,7 @@ impl Peers {
         self.local.check_addressing(hello, dialed.map(|(host, _)| *host))?;
         let host = hello.host;
         let addresses = self.directory.addresses(host);
-        // A host without a known address can invite this one, but cannot speak for a member.
+        // A host without a known address can invite this host, but cannot act as a member.
         if !addresses.is_empty() {
             let checked = env.check_identity(id.0, &addresses);
             checked.map_err(|reason| Refusal::Certificate { host, reason })?;
@@ -177,8 +177,8 @@ impl Peers {
         Ok(())
     }
 
-    /// Welcomes an identified host. Returns the connections of earlier runs on its folder, which
-    /// must be closed: only one process may speak for a folder.
+    /// Sends `Welcome` to an identified host. Returns the connections of earlier incarnations on
+    /// its folder, which must be closed: only one process may act for a folder.
     pub(crate) fn welcome(&mut self, id: ConnectionId) -> Vec<ConnectionId> {
         let Some(connection) = self.connections.get_mut(&id) else { return Vec::new() };
         let Phase::Identified(remote) = connection.phase else { return Vec::new() };
@@ -193,7 +193,7 @@ impl Peers {
         superseded.map(|(&id, _)| id).collect()
     }
 
-    /// Both sides have sent their welcome. Frames for the endpoint leave by this connection now.
+    /// Completes the handshake. Frames for the endpoint are sent on this connection from now on.
     fn open(&mut self, id: ConnectionId, remote: Remote, clocks: Clocks, out: &mut Outbox) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         connection.phase = Phase::Open(remote);

@@ -1,5 +1,5 @@
-//! The bound for the log of the whole host: which groups drop the log that their snapshot covers,
-//! and which make a snapshot before their own schedule asks for one. Pure functions.
+//! Bounds the log of the whole host. These pure functions choose the groups that compact their log
+//! up to their snapshot, and the groups that take a snapshot ahead of schedule.
 
 use std::cmp::Reverse;
 
@@ -8,34 +8,34 @@ use raftcore_log::Usage;
 use crate::engine::ids::GroupId;
 use crate::options::Options;
 
-/// A snapshot takes at least a block of the disk.
+/// A snapshot occupies at least one disk block.
 const MIN_SNAPSHOT_BYTES: u64 = 4096;
 
 /// Limit for the files that the log keeps for reuse.
 const MAX_SPARE_FILES: u64 = 8;
 
-/// How much room the disk has beyond that for the next snapshot.
+/// How much disk space is free beyond the space needed for the next snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Pressure {
     None,
-    /// The log cannot double.
+    /// There is not enough space for the log to double.
     Tight,
-    /// The log is about to reach its reserve. Nothing is kept for other members.
+    /// The log is about to reach its reserve. No entries are retained for other members.
     Full,
-    /// It has, or a snapshot has found no room.
+    /// The log has reached its reserve, or a snapshot has failed for lack of space.
     Exhausted,
 }
 
-/// A group that could make a snapshot.
+/// A group that could take a snapshot.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Candidate {
     pub(crate) group: GroupId,
-    /// What it has applied since its last snapshot, and the size of that.
+    /// The bytes applied since the group's last snapshot, and the size of that snapshot.
     pub(crate) log_bytes: u64,
     pub(crate) snapshot_bytes: u64,
 }
 
-/// The pressure on a disk that is not exhausted, once so many bytes are freed.
+/// The pressure on a disk that is not exhausted, after `freed` bytes are released.
 pub(crate) fn pressure(usage: &Usage, freed: u64, options: &Options) -> Pressure {
     let Some(free) = usage.free_bytes else { return Pressure::None };
     let spare = (free + freed).saturating_sub(usage.snapshot_room());
@@ -54,13 +54,14 @@ pub(crate) fn spare_files(usage: &Usage, options: &Options) -> usize {
     if usage.free_bytes.is_none() || pressure(usage, 0, options) > Pressure::None {
         return 0;
     }
-    // With padding, the log between two snapshots can take much more than its entries.
+    // With padding, the log between two snapshots can occupy much more space than its entries.
     let files = options.snapshot_bytes.saturating_mul(2) / options.log.segment_bytes.max(1);
     files.saturating_add(1).min(MAX_SPARE_FILES) as usize
 }
 
-/// The groups that drop the log which their snapshot covers. It spares a member that is a little
-/// behind a snapshot, so one group keeps all of it, and the others a share of `snapshot_bytes`.
+/// The groups that should compact their log up to their snapshot. Retained entries save a slightly
+/// lagging member a snapshot transfer, so one group keeps all of them, and the others a share of
+/// `snapshot_bytes`.
 pub(crate) fn to_compact(usage: &Usage, pressure: Pressure, options: &Options) -> Vec<GroupId> {
     let mut groups: Vec<_> = usage.groups.iter().filter(|group| group.covered > 0).collect();
     if pressure == Pressure::None {
@@ -73,7 +74,7 @@ pub(crate) fn to_compact(usage: &Usage, pressure: Pressure, options: &Options) -
     groups.iter().map(|group| GroupId(group.id)).collect()
 }
 
-/// The groups that make a snapshot now.
+/// The groups that should take a snapshot now.
 pub(crate) fn to_save(groups: &[Candidate], pressure: Pressure, options: &Options) -> Vec<GroupId> {
     // With room on the disk, a snapshot must free more than it writes.
     let gain = |group: &Candidate| match pressure {

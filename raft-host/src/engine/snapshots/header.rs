@@ -1,5 +1,5 @@
-//! The host's own state beside the program's: at the start of a snapshot, or in the mark that a
-//! durable state machine stores.
+//! The host's replicated state, stored beside the application's: at the start of a snapshot, or in
+//! the mark that a durable state machine persists.
 
 use raftcore::{Index, Position, Term};
 use raftcore_log::SnapshotReader;
@@ -10,12 +10,13 @@ use crate::engine::ids::{FolderId, GroupId, MemberId};
 pub(crate) use crate::engine::state::prefix::encode;
 use crate::engine::state::{State, prefix};
 
-/// Reads the start of a snapshot. The reader is then at the program's state.
+/// Reads the header of a snapshot, and leaves the reader at the start of the application state.
 pub(crate) fn read(reader: &mut SnapshotReader) -> Result<State, Failure> {
     prefix::read(reader)?.ok_or(Failure::UnknownFormat)
 }
 
-/// Whose state a durable state machine holds: the lower half of a folder's id, and a member.
+/// The owner of a durable state machine's state: the lower half of a folder id, and a member
+/// number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Owner(u64, MemberId);
 
@@ -25,16 +26,16 @@ impl Owner {
     }
 }
 
-/// What a durable state machine stores with its state.
+/// The metadata that a durable state machine persists together with its state.
 #[derive(Debug)]
 pub(crate) struct Mark {
     pub(crate) owner: Owner,
     /// The last entry that the state contains.
     pub(crate) position: Position,
     pub(crate) state: State,
-    /// The size of the entries since the last snapshot. Version 1 did not store it.
+    /// The size of the entries since the last snapshot. Format version 1 did not store it.
     pub(crate) log_bytes: u64,
-    /// Version 1 did not store this either.
+    /// The group id. Format version 1 did not store it.
     pub(crate) group: Option<GroupId>,
 }
 

@@ -1,5 +1,5 @@
-//! Snapshots that arrive from other hosts. The receiver asks for each chunk, so that a stream
-//! continues where its connection broke.
+//! Receives snapshots from other hosts. The receiver requests each chunk, so that a transfer
+//! resumes after a broken connection.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -22,19 +22,19 @@ const MAX_STREAMS: usize = 16;
 /// A snapshot that is being received, or waits for its sender to connect again.
 #[derive(Debug)]
 struct Stream {
-    /// The connection that it began with. Jobs name the stream by it.
+    /// The connection on which the transfer started. Jobs use it as the transfer's id.
     id: ConnectionId,
     arrival: Arrival,
     position: Position,
-    /// `None` while a job has it.
+    /// `None` while a job owns the writer.
     writer: Option<SnapshotWriter>,
     bytes: u64,
     received: u64,
-    /// When its connection ended, unless the sender has connected again.
+    /// When the connection closed, unless the sender has reconnected.
     abandoned: Option<Duration>,
 }
 
-/// The core's message that brings a snapshot.
+/// The Raft message that carries a snapshot, and its sender.
 #[derive(Debug)]
 pub(crate) struct Arrival {
     pub(crate) sender: Sender,
@@ -42,28 +42,28 @@ pub(crate) struct Arrival {
     pub(crate) message: Message,
 }
 
-/// What follows from a written chunk.
+/// The result of writing a chunk.
 #[derive(Debug)]
 pub(crate) enum Progress {
     Continues,
-    /// The snapshot is here, and the message is for its group.
+    /// The snapshot is complete. Pass the message to its group.
     Complete(Arrival),
     /// The connection must be closed.
     Failed(ConnectionId, Failure),
 }
 
-/// At most one stream for each group.
+/// The incoming snapshot transfers, at most one per group.
 #[derive(Debug, Default)]
 pub(crate) struct Incoming {
     streams: BTreeMap<GroupId, Stream>,
-    /// Connections that this host has dialed because a sender asked it to, until they are open.
+    /// Connections that this host has dialed at a sender's request, until they are open.
     dialed: BTreeMap<ConnectionId, GroupTag>,
-    /// Announcements that wait for their turn, at most one for each connection.
+    /// Queued snapshot announcements, at most one per connection.
     waiting: VecDeque<(Sender, GroupTag, GroupFrame)>,
 }
 
 impl Incoming {
-    /// A sender cannot connect to this host, and asks it to dial.
+    /// Dials a sender that cannot connect to this host and has asked to be dialed.
     pub(crate) fn dial(&mut self, sender: Sender, tag: GroupTag, now: Duration, peers: &mut Peers) {
         if self.dialed.values().all(|other| *other != tag) {
             let connection = peers.dial_for_snapshot(sender.endpoint.into(), now);
@@ -86,7 +86,7 @@ impl Incoming {
         }
     }
 
-    /// Frees the files of the streams whose sender has not come back within `patience`.
+    /// Deletes the files of transfers whose sender has not reconnected within `patience`.
     pub(crate) fn drop_abandoned(&mut self, now: Duration, patience: Duration) {
         self.streams.retain(|_, stream| stream.abandoned.is_none_or(|at| now < at + patience));
     }
@@ -100,12 +100,12 @@ impl Incoming {
         self.streams.values().map(|stream| stream.bytes).fold(0, u64::saturating_add)
     }
 
-    /// Frees the file of a group's stream, and returns its connection.
+    /// Cancels a group's transfer, deletes its file, and returns its connection.
     pub(crate) fn cancel(&mut self, group: GroupId) -> Option<ConnectionId> {
         self.streams.remove(&group).map(|stream| stream.arrival.sender.connection)
     }
 
-    /// Whether a snapshot for this group may begin. An abandoned stream gives way to it.
+    /// Whether a transfer for this group may start. An abandoned transfer is evicted if necessary.
     pub(crate) fn make_room(&mut self, group: GroupId) -> bool {
         if self.streams.len() < MAX_STREAMS || self.streams.contains_key(&group) {
             return true;
@@ -119,17 +119,17 @@ impl Incoming {
         self.waiting.push_back((sender, tag, announcement));
     }
 
-    /// The next announcement whose turn has come.
+    /// The next queued announcement that may start now.
     pub(crate) fn next_postponed(&mut self) -> Option<(Sender, GroupTag, GroupFrame)> {
         let group = self.waiting.front()?.1.group;
         self.make_room(group).then(|| self.waiting.pop_front())?
     }
 
-    /// Starts to receive a snapshot of this size. It replaces any other transfer for its group, and
-    /// returns the connection of that one.
+    /// Starts receiving a snapshot of this size. It replaces any other transfer for the group, and
+    /// returns the replaced transfer's connection.
     ///
     /// # Errors
-    /// Why the sender's connection must be closed.
+    /// The reason why the sender's connection must be closed.
     pub(crate) fn on_announced(
         &mut self,
         sender: Sender,
@@ -146,8 +146,9 @@ impl Incoming {
         let arrival = Arrival { sender, tag, message };
         let old = self.streams.get_mut(&tag.group);
         let replaced = old.as_ref().map(|old| old.arrival.sender.connection);
-        // Another host may write the same state in other bytes, and so may the same host between
-        // two of its terms, when it replaces a damaged file.
+        // Resume only with the same sender and term. Another host may encode the same state
+        // differently, and so may the same host after it has replaced a corrupt file between two
+        // terms.
         let is_same = |old: &&mut Stream| {
             (old.arrival.sender.endpoint, old.arrival.tag, old.position, old.bytes)
                 == (sender.endpoint, tag, position, bytes)
@@ -176,10 +177,10 @@ impl Incoming {
         Ok(replaced.filter(|old| *old != sender.connection))
     }
 
-    /// A chunk has arrived.
+    /// Handles a received chunk.
     ///
     /// # Errors
-    /// Why the connection must be closed.
+    /// The reason why the connection must be closed.
     pub(crate) fn on_chunk(
         &mut self,
         connection: ConnectionId,
@@ -211,7 +212,7 @@ impl Incoming {
         self.streams.iter().find(|(_, stream)| stream.id == id).map(|(&group, _)| group)
     }
 
-    /// A job has written a chunk for this group.
+    /// Called when a job has written a chunk for this group.
     pub(crate) fn on_written(
         &mut self,
         group: GroupId,
@@ -219,7 +220,7 @@ impl Incoming {
         peers: &mut Peers,
     ) -> Progress {
         let Some(mut stream) = self.streams.remove(&group) else { return Progress::Continues };
-        // The chunk may have come by an earlier connection.
+        // Use the current connection: the chunk may have arrived on an earlier one.
         let connection = stream.arrival.sender.connection;
         match result {
             Ok(Written::Chunk(writer)) => {

@@ -1,4 +1,4 @@
-//! Snapshots: when one is made, what it begins with, and how it travels.
+//! Snapshots: their schedule, their header, and their transfer between hosts.
 
 pub(crate) mod budget;
 pub(crate) mod header;

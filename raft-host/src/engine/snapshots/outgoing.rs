@@ -1,7 +1,8 @@
-//! Snapshots on their way to other hosts: each over a connection of its own, chunk by chunk.
+//! Sends snapshots to other hosts, each in chunks over a separate connection.
 //!
-//! The sender dials. If that fails, it asks the receiver to dial, which may be behind a firewall.
-//! Snapshots above the limits wait for their turn, without a file or a connection.
+//! The sender dials. If that fails, it asks the receiver to dial, because the receiver may be
+//! behind a firewall. Transfers beyond the concurrency limits are queued, without an open file or
+//! connection.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -31,17 +32,17 @@ pub(crate) struct Order {
     pub(crate) term: u64,
 }
 
-/// One snapshot for one member.
+/// The transfer of one snapshot to one member.
 #[derive(Debug)]
 pub(crate) struct Stream {
     route: Route,
     tag: GroupTag,
     member: NodeId,
     index: Index,
-    /// The core's message, without the contents.
+    /// The Raft message, without the snapshot data.
     message: Bytes,
     bytes: u64,
-    /// `None` while a job has it.
+    /// `None` while a job owns the reader.
     reader: Option<SnapshotReader>,
     is_announced: bool,
     /// The offset of the chunk that the receiver has asked for.
@@ -49,7 +50,7 @@ pub(crate) struct Stream {
     next_chunk: Duration,
 }
 
-/// How a stream has ended, for the group's node.
+/// The outcome of a transfer, to be reported to the group's node.
 #[derive(Debug)]
 pub(crate) struct Report {
     pub(crate) group: GroupId,
@@ -67,7 +68,7 @@ pub(crate) struct Outgoing {
 }
 
 impl Stream {
-    /// `message` is the core's, and holds `snapshot`.
+    /// `message` is the Raft message that carries `snapshot`.
     pub(crate) fn new(
         route: Route,
         tag: GroupTag,
@@ -106,7 +107,8 @@ impl Outgoing {
         self.waiting.entry(host).or_default().push_back(order);
     }
 
-    /// The next snapshot that may begin. It is for the host that is being sent the fewest.
+    /// The next queued transfer that may start. The host with the fewest running transfers goes
+    /// first.
     pub(crate) fn next_order(&mut self) -> Option<Order> {
         let streams = self.streams.values().chain(self.awaiting_dial.iter().map(|(it, _)| it));
         let count = |host: &HostId| streams.clone().filter(|it| it.route.host == *host).count();
@@ -122,14 +124,15 @@ impl Outgoing {
         order
     }
 
-    /// The connections by which snapshots of this group leave.
+    /// The connections on which snapshots of this group are being sent.
     pub(crate) fn connections_of(&self, group: GroupId) -> impl Iterator<Item = ConnectionId> {
         self.streams.iter().filter(move |(_, it)| it.tag.group == group).map(|(id, _)| *id)
     }
 
-    /// The connections of the snapshots that are older than the stored one of their group.
+    /// The connections that are sending a snapshot older than their group's stored snapshot.
     pub(crate) fn outdated(&self, stored: impl Fn(GroupId) -> Option<Index>) -> Vec<ConnectionId> {
-        // The end of a connection that is still being dialed would be blamed on the network.
+        // Skip connections that are still being dialed: closing one would be reported as a network
+        // error.
         let announced = self.streams.iter().filter(|(_, it)| it.is_announced);
         let outdated = announced.filter(|(_, it)| Some(it.index) < stored(it.tag.group));
         outdated.map(|(connection, _)| *connection).collect()
@@ -171,10 +174,10 @@ impl Outgoing {
         }
     }
 
-    /// A connection can be used.
+    /// Called when the handshake of a snapshot connection is complete.
     ///
     /// # Errors
-    /// Why it must be closed.
+    /// The reason why the connection must be closed.
     pub(crate) fn on_opened(&mut self, sender: Sender, peers: &mut Peers) -> Result<(), String> {
         let Some(stream) = self.streams.get_mut(&sender.connection) else { return Ok(()) };
         if !stream.route.leads_to(sender.endpoint) {
@@ -186,10 +189,10 @@ impl Outgoing {
         Ok(())
     }
 
-    /// The receiver has dialed, as it was asked to.
+    /// Called when the receiver has dialed this host, as requested.
     ///
     /// # Errors
-    /// Why the connection must be closed.
+    /// The reason why the connection must be closed.
     pub(crate) fn on_dialed(
         &mut self,
         sender: Sender,
@@ -208,14 +211,14 @@ impl Outgoing {
         Ok(())
     }
 
-    /// The receiver asks for a chunk.
+    /// Handles the receiver's request for a chunk.
     pub(crate) fn on_wanted(&mut self, connection: ConnectionId, offset: u64) {
         if let Some(stream) = self.streams.get_mut(&connection) {
             stream.wanted = Some(offset);
         }
     }
 
-    /// Reads the chunks that are wanted, as fast as the limit allows. Returns when the next is due.
+    /// Reads the requested chunks within the rate limit. Returns when the next chunk is due.
     pub(crate) fn turn(&mut self, now: Duration, out: &mut Outbox) -> Option<Duration> {
         for (stream, _) in self.awaiting_dial.extract_if(.., |(_, deadline)| *deadline <= now) {
             self.reports.push(stream.report(SnapshotStatus::Failed));
@@ -233,12 +236,12 @@ impl Outgoing {
         next
     }
 
-    /// The group whose snapshot leaves by this connection.
+    /// The group whose snapshot is being sent on this connection.
     pub(crate) fn group_of(&self, connection: ConnectionId) -> Option<GroupId> {
         self.streams.get(&connection).map(|stream| stream.tag.group)
     }
 
-    /// A job has read a chunk. The next one is not read before `next_chunk`.
+    /// Called when a job has read a chunk. The next chunk is not read before `next_chunk`.
     pub(crate) fn on_chunk_read(
         &mut self,
         connection: ConnectionId,
@@ -250,7 +253,7 @@ impl Outgoing {
         }
     }
 
-    /// The receiver has the snapshot, or cannot take it.
+    /// Called when the receiver has stored the snapshot, or cannot accept it.
     pub(crate) fn on_done(&mut self, connection: ConnectionId, is_stored: bool, out: &mut Outbox) {
         let Some(stream) = self.streams.remove(&connection) else { return };
         let (host, bytes) = (stream.route.host, stream.bytes);

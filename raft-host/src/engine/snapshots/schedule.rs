@@ -1,4 +1,4 @@
-//! When a group makes a snapshot, and how much of the log it may drop then.
+//! Decides when a group takes a snapshot, and how much of the log it may then compact.
 
 use std::time::Duration;
 
@@ -9,15 +9,15 @@ use super::budget::Candidate;
 use crate::engine::ids::{GroupId, MemberId};
 use crate::options::Options;
 
-/// What an entry takes in the log besides its data.
+/// The log's overhead per entry, in bytes.
 pub(crate) const ENTRY_BYTES: u64 = 32;
 
-/// What is known of the file of the stored snapshot.
+/// The verification state of the stored snapshot file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Condition {
     #[default]
     Trusted,
-    /// A job reads it.
+    /// A job is verifying the file.
     InCheck,
     Unreadable,
 }
@@ -30,15 +30,15 @@ pub(crate) struct Schedule {
     /// The last command in the stored snapshot, if that is known, and in the one being written.
     pub(crate) last_command: Option<u64>,
     saving_command: u64,
-    /// What was applied since the last snapshot began.
+    /// The entries and bytes applied since the last snapshot started.
     entries: u64,
     bytes: u64,
     is_saving: bool,
-    /// Whether one is needed that is newer than the last.
+    /// Whether a newer snapshot was requested.
     is_wanted: bool,
     retry_after: Duration,
     condition: Condition,
-    /// An unreadable snapshot is not replaced before this moment: the last one just was.
+    /// The earliest time to replace an unreadable snapshot again.
     replace_after: Duration,
     held: Vec<Hold>,
 }
@@ -52,18 +52,19 @@ impl Schedule {
         self.bytes
     }
 
-    /// How large the next snapshot may be.
+    /// The expected size of the next snapshot.
     pub(crate) const fn expected_bytes(&self) -> u64 {
         self.last_bytes + self.bytes
     }
 
-    /// What another snapshot would free, unless one is under way.
+    /// The space that a new snapshot would free; `None` if a snapshot is in progress.
     pub(crate) fn as_candidate(&self, group: GroupId) -> Option<Candidate> {
         let candidate = Candidate { group, log_bytes: self.bytes, snapshot_bytes: self.last_bytes };
         (!self.is_saving && !self.is_wanted).then_some(candidate)
     }
 
-    /// Notes that the state was loaded from this snapshot, plus these entries and bytes after it.
+    /// Records that the state was loaded from this snapshot, plus this many entries and bytes after
+    /// it.
     pub(crate) const fn on_loaded(
         &mut self,
         last: Index,
@@ -80,7 +81,7 @@ impl Schedule {
         self.bytes += bytes as u64 + ENTRY_BYTES;
     }
 
-    /// Asks for a snapshot as soon as an entry was applied since the last one.
+    /// Requests a snapshot as soon as at least one entry was applied since the last snapshot.
     pub(crate) const fn request(&mut self) {
         self.is_wanted = true;
     }
@@ -89,7 +90,8 @@ impl Schedule {
         self.is_wanted
     }
 
-    /// Whether the stored snapshot has this entry, and is neither in doubt nor unreadable.
+    /// Whether the stored snapshot includes this entry, and is neither being verified nor
+    /// unreadable.
     pub(crate) fn has_intact(&self, index: Index) -> bool {
         index <= self.last && self.condition == Condition::Trusted
     }
@@ -98,12 +100,12 @@ impl Schedule {
         self.condition == Condition::Unreadable
     }
 
-    /// Whether the snapshot with this last entry is the stored one, and is being checked.
+    /// Whether the stored snapshot ends at this index and is being verified.
     pub(crate) fn is_in_check(&self, index: Index) -> bool {
         index == self.last && self.condition == Condition::InCheck
     }
 
-    /// Returns whether a check begins: there is a snapshot, and no reason yet to doubt it.
+    /// Returns whether a verification starts: there is a snapshot, and it is not already suspect.
     pub(crate) fn begin_check(&mut self) -> bool {
         let begins = self.last.0 > 0 && self.condition == Condition::Trusted;
         if begins {
@@ -116,7 +118,7 @@ impl Schedule {
         self.condition = Condition::Trusted;
     }
 
-    /// Asks for a new snapshot in place of an unreadable one.
+    /// Requests a new snapshot to replace an unreadable one.
     pub(crate) fn request_replacement(&mut self, now: Duration, pause: Duration) {
         self.condition = Condition::Unreadable;
         self.is_wanted |= !self.is_saving;
@@ -147,17 +149,17 @@ impl Schedule {
         is_due && self.has_news() && !self.is_saving && now >= self.retry_after
     }
 
-    /// Whether a snapshot is wanted, and waits for something other than an entry.
+    /// Whether a snapshot was requested, and is not merely waiting for a new entry.
     pub(crate) fn is_pending(&self) -> bool {
         self.is_wanted && self.has_news()
     }
 
-    /// Whether another snapshot would be better than the stored one.
+    /// Whether a new snapshot would be an improvement on the stored one.
     fn has_news(&self) -> bool {
         self.entries > 0 || self.is_unreadable()
     }
 
-    /// A snapshot with this last command is being written.
+    /// Records that a snapshot ending at this command is being written.
     pub(crate) const fn on_begun(&mut self, command: u64) {
         self.saving_command = command;
         (self.is_saving, self.is_wanted, self.entries, self.bytes) = (true, false, 0, 0);
@@ -168,19 +170,19 @@ impl Schedule {
         self.entries += 1;
     }
 
-    /// A snapshot from the leader has overtaken the one that was being written.
+    /// Called when a snapshot from the leader has superseded the one being written.
     pub(crate) const fn on_overtaken(&mut self) {
         self.is_saving = false;
     }
 
-    /// The disk has got room, so a snapshot that has failed is tried again at once.
+    /// Called when the disk has space again, so that a failed snapshot is retried immediately.
     pub(crate) const fn on_room(&mut self) {
         self.retry_after = Duration::ZERO;
     }
 
-    /// A snapshot is stored. Returns up to which entry the log may be dropped: up to the snapshot
-    /// before it, so that a member that is a little behind needs none, and never what a member
-    /// needs after its snapshot while it catches up.
+    /// Records a stored snapshot. Returns the index up to which the log may be compacted: at most
+    /// the previous snapshot, so that a slightly lagging member needs no transfer, and never
+    /// entries that a member needs to catch up after receiving a snapshot.
     pub(crate) fn on_stored(&mut self, index: Index, bytes: u64, peers: &[PeerStatus]) -> Index {
         let before = std::mem::replace(&mut self.last, index);
         (self.is_saving, self.last_bytes, self.condition) = (false, bytes, Condition::Trusted);
@@ -191,7 +193,8 @@ impl Schedule {
             if matches!(peer.progress.state(), ProgressState::Snapshot { .. }) {
                 return true;
             }
-            // A member that falls further behind would keep an ever longer log.
+            // Release a member whose lag is growing. Otherwise the retained log would grow without
+            // bound.
             let lag = index.since(hold.from.min(index));
             let gains = hold.lag.replace(lag).is_none_or(|earlier| lag < earlier);
             lag > 0 && gains && peer.progress.is_recent_active()
@@ -201,7 +204,8 @@ impl Schedule {
         self.held.iter().map(|hold| hold.from).fold(before, Index::min)
     }
 
-    /// The entry after which a member needs the log: one that gets a snapshot, or gets entries.
+    /// The index after which some member still needs the log, following a snapshot or by plain
+    /// replication.
     pub(crate) fn needed_after(&self, peers: &[PeerStatus]) -> Option<Index> {
         let from = |hold: &Hold| Some(hold.peer(peers)?.progress.match_index().max(hold.from));
         let progress = peers.iter().map(|peer| &peer.progress);
@@ -209,7 +213,7 @@ impl Schedule {
         following.map(|it| it.match_index()).chain(self.held.iter().filter_map(from)).min()
     }
 
-    /// A member is being sent the snapshot with this last entry.
+    /// Retains the log after `index` for a member that is being sent the snapshot at that index.
     pub(crate) fn hold(&mut self, member: MemberId, index: Index) {
         self.release(member);
         self.held.push(Hold { member, from: index, lag: None });
@@ -221,12 +225,12 @@ impl Schedule {
     }
 }
 
-/// A member that got a snapshot. What follows it stays in the log while the member catches up.
+/// A member that was sent a snapshot. The following entries stay in the log while it catches up.
 #[derive(Debug)]
 struct Hold {
     member: MemberId,
     from: Index,
-    /// How many entries it lacked of the last snapshot that was made after its own had arrived.
+    /// The member's lag, in entries, behind the last snapshot taken since its own snapshot arrived.
     lag: Option<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! The table of members: who should belong to the group, with which folder and address.
+//! The member table: the desired members of the group, each with its folder and address.
 //!
 //! Requests change this table. The leader then brings the configuration of the consensus core in
 //! line with it, one step at a time, so any leader can continue the work.
@@ -17,15 +17,16 @@ pub(crate) struct Member {
     pub(crate) id: MemberId,
     pub(crate) host: HostId,
     pub(crate) address: Option<String>,
-    /// Once it is set it never changes: the host on another folder is another member.
+    /// Never changes once set: the same host on another folder is another member.
     pub(crate) folder: Option<FolderId>,
-    /// Set while its removal is pending: its place in the order of requests.
+    /// Set while the member's removal is pending: its position in the order of removal requests.
     pub(crate) leaving: Option<u64>,
-    /// Whether it was a voter when the last change was settled.
+    /// Whether the member was a voter when the last change was settled.
     pub(crate) is_settled_voter: bool,
-    /// Whether it was added again. That allows the leader to replace it if its folder is lost.
+    /// Whether the member was added again, which allows the leader to replace it if its folder is
+    /// lost.
     pub(crate) may_be_replaced: bool,
-    /// Whether it stays a learner.
+    /// Whether the member is a permanent learner.
     pub(crate) never_votes: bool,
     pub(crate) metadata: Box<[u8]>,
 }
@@ -49,7 +50,7 @@ impl Member {
         Route { host: self.host, folder: self.folder }
     }
 
-    /// Whether the core's configuration has it, as a voter or as a learner.
+    /// Whether the Raft configuration contains the member, as a voter or as a learner.
     pub(crate) fn is_in(&self, configuration: &Membership) -> bool {
         self.id.node().is_some_and(|node| configuration.contains(node))
     }
@@ -58,7 +59,7 @@ impl Member {
         self.id.node().is_some_and(|node| configuration.is_voter(node))
     }
 
-    /// Whether it was to leave and the core's configuration no longer has it.
+    /// Whether the member's removal was requested and the Raft configuration no longer contains it.
     fn has_left(&self, configuration: &Membership) -> bool {
         self.leaving.is_some() && !self.is_in(configuration)
     }
@@ -82,9 +83,9 @@ impl fmt::Display for CannotRemove {
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Members {
-    /// Sorted by number.
+    /// Sorted by member number.
     all: Vec<Member>,
-    /// The next number to give out.
+    /// The next member number to assign.
     next: u64,
 }
 
@@ -106,12 +107,12 @@ impl Members {
         self.all.iter().find(|member| member.host == host && member.leaving.is_none())
     }
 
-    /// Whether this number was given out and is no member's any more.
+    /// Whether this number was assigned to a member that has since been removed.
     pub(crate) fn was_removed(&self, id: MemberId) -> bool {
         id.0 < self.next && self.get(id).is_none()
     }
 
-    /// The members that are to leave, in the order of the requests.
+    /// The members with a pending removal, in request order.
     pub(crate) fn leaving(&self) -> Vec<&Member> {
         let mut leaving: Vec<_> = self.iter().filter(|member| member.leaving.is_some()).collect();
         leaving.sort_by_key(|member| member.leaving);
@@ -129,7 +130,7 @@ impl Members {
         self.all.insert(self.all.partition_point(|other| other.id < member.id), member);
     }
 
-    /// Adds a host and returns its number. A host that is a member keeps its number; since
+    /// Adds a host and returns its member number. An existing member keeps its number; since format
     /// version 2 it gets the new address, and may be replaced.
     pub(crate) fn add(
         &mut self,
@@ -150,7 +151,8 @@ impl Members {
         id
     }
 
-    /// As [`add`](Self::add), for a member that never votes. `None` if the host was added to vote.
+    /// As [`add`](Self::add), for a permanent learner. `None` if the host was already added as a
+    /// voter.
     pub(crate) fn add_learner(
         &mut self,
         host: HostId,
@@ -170,8 +172,8 @@ impl Members {
         }
     }
 
-    /// Notes that a host is to leave, and returns its number. Since version 2 the request can be
-    /// repeated while it is pending, and returns the host's lowest number: only that one can vote.
+    /// Marks a host for removal, and returns its member number. Since format version 2 a pending
+    /// request can be repeated, and returns the host's lowest number, the only one that can vote.
     pub(crate) fn remove(
         &mut self,
         version: Version,
@@ -191,7 +193,7 @@ impl Members {
 
     fn mark_leaving(&mut self, version: Version, id: MemberId) {
         let last = self.iter().filter_map(|member| member.leaving).max().unwrap_or(0);
-        // Version 1 does not store the order.
+        // Format version 1 does not store the order.
         let place = if version >= Version::TWO { last.saturating_add(1) } else { 0 };
         if let Some(member) = self.get_mut(id) {
             member.leaving.get_or_insert(place);
@@ -199,7 +201,8 @@ impl Members {
         }
     }
 
-    /// Notes a member's folder, and its address if one is given. Ignores another folder.
+    /// Records a member's folder, and its address if one is given. Does nothing if the member has a
+    /// different folder.
     pub(crate) fn register(&mut self, id: MemberId, folder: FolderId, address: Option<String>) {
         let has_folder = |member: &&mut Member| member.folder.is_none_or(|own| own == folder);
         if let Some(member) = self.get_mut(id).filter(has_folder) {
@@ -208,14 +211,14 @@ impl Members {
         }
     }
 
-    /// Follows a change of the core's configuration.
+    /// Updates the table after a change of the Raft configuration.
     pub(crate) fn on_configuration(
         &mut self,
         version: Version,
         old: &Membership,
         new: &Membership,
     ) {
-        // The log adds founders without a request.
+        // Founders enter the configuration without a request, so add them to the table here.
         for id in new.voters().iter().map(|node| MemberId::from(*node)) {
             if self.get(id).is_none() {
                 self.insert(Member::new(id, HostId(id.0), None));
@@ -240,7 +243,7 @@ impl Members {
         })
     }
 
-    /// Notes that this configuration is settled. Returns the members that are gone now.
+    /// Marks this configuration as settled. Returns the members that this drops from the table.
     pub(crate) fn settle(&mut self, configuration: &Membership) -> Vec<Member> {
         for member in &mut self.all {
             member.is_settled_voter = member.votes_in(configuration);
@@ -248,7 +251,7 @@ impl Members {
         self.drop_departed(configuration)
     }
 
-    /// Takes a removal back. A request to add the same host again is then met, too.
+    /// Cancels a removal. That also satisfies a pending request to add the same host again.
     pub(crate) fn cancel_removal(&mut self, id: MemberId) {
         let Some(member) = self.get_mut(id) else { return };
         member.leaving = None;
@@ -272,14 +275,14 @@ impl Members {
         }
     }
 
-    /// Notes that a member that was added again still has its folder.
+    /// Records that a member that was added again still has its folder.
     pub(crate) fn keep(&mut self, id: MemberId) {
         if let Some(member) = self.get_mut(id) {
             member.may_be_replaced = false;
         }
     }
 
-    /// Makes this the only member, whatever the table has said of it.
+    /// Makes this member the only member, regardless of its previous state in the table.
     fn recover(&mut self, id: MemberId, Endpoint { host, folder }: Endpoint) {
         let address = self.get(id).filter(|it| it.host == host).and_then(|it| it.address.clone());
         self.all.clear();
@@ -287,7 +290,7 @@ impl Members {
         self.insert(Member { folder: Some(folder), is_settled_voter: true, ..member });
     }
 
-    /// Carries out a decision from the log. Returns the members whose removal it settles.
+    /// Applies a leader's decision from the log. Returns the members whose removal it settles.
     pub(crate) fn decide(
         &mut self,
         version: &mut Version,

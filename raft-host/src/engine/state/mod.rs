@@ -1,6 +1,5 @@
-//! What the host itself replicates in a group, beside the program's state: the version, members,
-//! sessions, request ids, the time and the number of commands. All members change it alike, as
-//! they apply the same entries. It is part of every snapshot.
+//! The host's own replicated state in a group: the format version, members, sessions, request ids,
+//! the time and the command count. It is identical on all members, and is part of every snapshot.
 
 pub(crate) mod members;
 pub(crate) mod prefix;
@@ -16,17 +15,17 @@ use sessions::Sessions;
 /// The replicated state of the host in one group.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct State {
-    /// The version in force. It is the first byte of the encoded state.
+    /// The active format version. It is the first byte of the encoded state.
     pub(crate) version: Version,
-    /// The version of the program's state machine that is in force. It is 1 in version 1.
+    /// The active state machine version. It is always 1 in format version 1.
     pub(crate) machine_version: u32,
     /// How many commands were applied.
     pub(crate) commands: u64,
-    /// The time of the last entry, in microseconds since 1970.
+    /// The timestamp of the last entry, as Unix time in microseconds.
     pub(crate) time: u64,
     pub(crate) members: Members,
     pub(crate) sessions: Sessions,
-    /// Empty in version 1.
+    /// Empty in format version 1.
     pub(crate) requests: Requests,
 }
 

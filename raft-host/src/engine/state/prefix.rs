@@ -13,7 +13,7 @@ pub(crate) fn encode(state: &State) -> Vec<u8> {
     prefix
 }
 
-/// Returns `None` if the state has a form that this release does not know.
+/// Returns `None` if the state has a format that this release does not know.
 pub(crate) fn read(snapshot: &mut dyn Read) -> io::Result<Option<State>> {
     let mut take = |bytes: u32| {
         let mut taken = Vec::new();

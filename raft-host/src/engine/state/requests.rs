@@ -1,7 +1,7 @@
 //! Request ids: a command that a client repeats under the same id is applied once.
 //!
-//! Each command carries its window and the limit of the table, so all members decide alike, also
-//! when their options differ.
+//! Each command carries its retention window and the table's size limit, so all members make the
+//! same decision even if their options differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,13 +12,13 @@ use super::sessions::{Outcome, put_outcome, take_outcome};
 use crate::codec::{Put, Take};
 use crate::engine::formats::command::RequestHeader;
 
-/// What a request counts for, besides its id and its result.
+/// The memory charged per request, besides its id and its result.
 const REQUEST_BYTES: u64 = 200;
 
 #[derive(Clone, PartialEq, Debug)]
 struct Request {
     digest: u128,
-    /// It is forgotten after this time of the group.
+    /// The group time after which the request id is forgotten.
     expires: u64,
     outcome: Outcome,
 }
@@ -30,17 +30,18 @@ pub(crate) struct Requests {
     bytes: u64,
 }
 
-/// What is known of a request id.
+/// The result of looking up a request id.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Seen {
     New,
     Applied(Outcome),
     OtherCommand,
-    /// It is new, and the table is full.
+    /// The id is new, and the table is full.
     NoRoom,
 }
 
-/// The first half of the command's SHA-256. Clients choose the commands, so it must resist them.
+/// The first half of the command's SHA-256. Clients choose the commands, so the hash must be
+/// collision-resistant.
 pub(crate) fn digest(command: &[u8]) -> u128 {
     let hash = TLS13_AES_128_GCM_SHA256.tls13().map(|it| it.common.hash_provider.hash(command));
     hash.and_then(|hash| Take(hash.as_ref()).u128()).unwrap_or_default()
@@ -70,7 +71,7 @@ impl Requests {
         }
     }
 
-    /// Keeps the result of a new request that was applied at this time.
+    /// Stores the result of a new request that was applied at this time.
     pub(crate) fn note(
         &mut self,
         header: RequestHeader<'_>,

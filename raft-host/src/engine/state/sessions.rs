@@ -1,7 +1,7 @@
 //! Sessions: a command that a client repeats is applied once.
 //!
-//! A session keeps the results of its commands until the client says that it has them. One that
-//! was not used for many entries is forgotten, on all members at the same entry.
+//! A session keeps the results of its commands until the client acknowledges them. A session that
+//! is unused for many entries expires, at the same entry on all members.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ const MAX_IDLE_ENTRIES: u64 = 1 << 20;
 /// Limit for the number of sessions. The least recently used one is evicted.
 const MAX_SESSIONS: usize = 10_000;
 
-/// What the state machine answered: a result or a rejection.
+/// The state machine's result or rejection.
 pub(crate) type Outcome = Result<Vec<u8>, Vec<u8>>;
 
 pub(super) fn put_outcome(out: &mut Vec<u8>, outcome: &Outcome) {
@@ -29,7 +29,7 @@ pub(super) fn take_outcome(from: &mut Take<'_>) -> Option<Outcome> {
 
 #[derive(Clone, PartialEq, Debug, Default)]
 struct Session {
-    /// The entry of its last command.
+    /// The log index of the session's last command.
     last_used: u64,
     /// The client has the results of all commands before this one.
     acknowledged: u64,
@@ -43,14 +43,14 @@ pub(crate) struct Sessions {
     sessions: BTreeMap<u64, Session>,
 }
 
-/// What is known of a command in a session.
+/// The result of looking up a command in a session.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Known {
-    /// It was not applied yet.
+    /// The command has not been applied yet.
     New,
-    /// It was, with this result.
+    /// The command was applied, with this result.
     Applied(Outcome),
-    /// It was, or the client gave it up. The result is no longer kept.
+    /// The command was applied, or the client abandoned it. Its result is no longer kept.
     Forgotten,
     /// The session does not exist or has expired.
     Expired,
@@ -72,7 +72,7 @@ impl Sessions {
         self.last
     }
 
-    /// What is known of a command that the entry at this index holds.
+    /// Looks up a command that is contained in the entry at `index`.
     pub(crate) fn look_up(&self, header: SessionHeader, index: u64) -> Known {
         let Some(session) = self.sessions.get(&header.session) else { return Known::Expired };
         if index.saturating_sub(session.last_used) > MAX_IDLE_ENTRIES {
@@ -84,7 +84,7 @@ impl Sessions {
         session.results.get(&header.command).cloned().map_or(Known::New, Known::Applied)
     }
 
-    /// Keeps the result of a command, and forgets those that the client has.
+    /// Stores the result of a command, and drops the results that the client has acknowledged.
     pub(crate) fn note(&mut self, header: SessionHeader, index: u64, outcome: &Outcome) {
         let SessionHeader { session, command, acknowledged } = header;
         let Some(session) = self.sessions.get_mut(&session) else { return };

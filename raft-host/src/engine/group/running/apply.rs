@@ -1,5 +1,5 @@
-//! Applying committed entries to the members and the configuration, and answering their callers.
-//! A job has given their commands to the state machine before, in `machine::apply`.
+//! Applies committed entries to the member table and the configuration, and completes their calls.
+//! A job has already applied their commands to the state machine, in `machine::apply`.
 
 use std::time::Duration;
 
@@ -21,22 +21,22 @@ use crate::engine::ids::MemberId;
 use crate::engine::machine::apply::Application;
 use crate::error::{Error, ErrorKind};
 
-/// The results of an [`Application`], as they are handed out.
+/// The results of an [`Application`] that have not been delivered yet.
 struct Results {
     rest: std::vec::IntoIter<Answer>,
     has_member_requests: bool,
-    /// The answer after a failure. The other members may apply what this one could not.
+    /// The error for the calls after a failure. Other members may still apply their commands.
     unknown: Option<Error>,
 }
 
-/// How long one batch of commands may keep the state machine busy. One more waits
-/// meanwhile, so the member stays ready, and a read waits for a small part of its timeout.
+/// The time budget for applying one batch of commands. One more batch waits meanwhile, so the
+/// member stays ready, and a read waits for only a small part of its timeout.
 fn apply_budget(context: &Context) -> Duration {
     (context.election_timeout() / 3).min(context.settings.options.timeout / 10)
 }
 
 impl Running {
-    /// A job has given these entries to the state machine.
+    /// Called when a job has applied these entries to the state machine.
     pub(super) fn on_applied(
         &mut self,
         mut application: Application,
@@ -55,7 +55,7 @@ impl Running {
         let mut unfinished = Vec::new();
         for batch in batches {
             for entry in batch.entries.iter().take_while(|entry| entry.index <= last) {
-                // A snapshot may contain the first of them.
+                // Skip entries that a restored snapshot already contains.
                 if entry.index <= self.applied.position.index {
                     continue;
                 }
@@ -89,7 +89,7 @@ impl Running {
             context.publish(self.status(context));
         }
         context.out.publish_applied(self.tag.group, applied, commands);
-        // Freed now, their memory is still in the processor's cache for the next entries.
+        // Free the entries now, while their memory is still in the CPU cache for the next entries.
         self.storage.release_memory(self.needless_entries());
         Ok(())
     }
@@ -128,7 +128,8 @@ impl Running {
     }
 
     fn apply_configuration(&mut self, entry: &Entry) -> Result<(), Failure> {
-        // The node may have this change already, from a stored configuration. The table may not.
+        // The node may already have this change from a stored configuration, but the member table
+        // may not.
         self.node.apply_conf_change_entry(entry)?;
         let applied = &mut self.applied;
         if let Some(new) = configuration_after(entry, &applied.configuration) {
@@ -143,7 +144,7 @@ impl Running {
         Ok(())
     }
 
-    /// Version 1 does not wait until a removal is settled.
+    /// In format version 1, a removed member is dropped without waiting for the removal to settle.
     fn drop_departed_in_version_one(&mut self) {
         if self.applied.state.version < Version::TWO {
             self.applied.state.members.drop_departed(&self.applied.configuration);
@@ -157,7 +158,8 @@ impl Running {
             context.peers.send_to_group(member.route(), self.tag, notice);
         }
         match decision {
-            // The new version may store the state more exactly.
+            // Take a new snapshot, because the new format version may encode the state more
+            // exactly.
             Decision::RaiseVersion(_) if self.snapshots.has_any() => self.snapshots.request(),
             Decision::RefuseRemoval { member, reason } => {
                 let refusal = || Err(Error::rejected(reason.clone().into_bytes()));
@@ -169,7 +171,7 @@ impl Running {
         }
     }
 
-    /// Answers the callers of an entry. Returns whether it has requests about members.
+    /// Completes the calls of an entry. Returns whether the entry has membership requests.
     fn apply_commands(
         &mut self,
         entry: &Entry,
@@ -200,7 +202,7 @@ impl Running {
         Ok(changes_members)
     }
 
-    /// Answers a caller. A removal is answered when it is settled.
+    /// Completes a call. A removal completes only once it is settled.
     fn answer(&mut self, proposal: &Proposal, result: Answer, context: &mut Context) {
         if proposal.kind == Kind::Timer {
             self.on_timer_applied(context);

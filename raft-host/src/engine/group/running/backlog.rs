@@ -1,6 +1,6 @@
-//! The entries that are stored and not applied. No snapshot can drop them, so a member whose state
-//! machine is slower than the group asks the leader to send no more. It then falls behind as a
-//! member that is down does, and catches up from a snapshot.
+//! Limits the entries that are stored but not applied. They cannot be compacted, so a member with a
+//! slow state machine asks the leader to stop sending entries. It then falls behind like a member
+//! that is down, and catches up from a snapshot.
 
 use raftcore::{Entries, Index};
 
@@ -9,21 +9,22 @@ use crate::engine::context::Context;
 use crate::engine::snapshots::schedule::ENTRY_BYTES;
 use crate::engine::state::members::Member;
 
-/// The limit is so much higher during a restore. Stopping then would end in another snapshot, and
-/// in another restore.
+/// The limit is multiplied by this factor during a restore. Pausing replication then would cause
+/// another snapshot and another restore.
 const RESTORE_FACTOR: u64 = 8;
 
 #[derive(Default)]
 pub(super) struct Backlog {
-    /// The size of those that were stored since the start. The context has the sum of all groups.
+    /// The size of the unapplied entries stored since the start. The context has the sum over all
+    /// groups.
     bytes: u64,
     /// The commit index at the last tick.
     commit: Index,
     pub(super) has_commit_advanced: bool,
-    /// Whether entries that were committed then still wait.
+    /// Whether entries that were committed at the last tick are still unapplied.
     pub(super) is_late: bool,
     pub(super) is_too_long: bool,
-    /// Whether it is too long because nothing is committed.
+    /// Whether the backlog is over the limit because nothing is being committed.
     is_blocked: bool,
 }
 
@@ -48,7 +49,8 @@ impl Backlog {
 }
 
 impl Running {
-    /// The limit is for the whole host, but only groups whose state machine is late must stop.
+    /// Checks the backlog limit. It is shared by the whole host, but only groups with a lagging
+    /// state machine are paused.
     pub(super) fn tick_backlog(&mut self, context: &mut Context) {
         let applied = self.applied.position.index;
         if applied >= self.node.last_position().index {
@@ -75,8 +77,8 @@ impl Running {
         }
     }
 
-    /// On the leader: whether new commands must wait for its backlog. They need not if a voter
-    /// without one is going to take over.
+    /// On the leader: whether new commands must wait for the leader's backlog. They need not wait
+    /// if a voter without a backlog is about to take over.
     pub(super) fn is_overloaded(&self, context: &Context) -> bool {
         let is_free = |voter: &Member| !self.observe(voter, context).health_report.has_backlog;
         self.backlog.is_blocked

@@ -1,5 +1,5 @@
-//! Asking the other voters whether they are ready. Any member may need to know that before it
-//! stops. A leader asks the hosts before version 3, which do not report by themselves.
+//! Asks the other voters whether they are ready. Any member may need that before it stops. A leader
+//! also asks hosts older than protocol version 3, which send no health reports.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, MemberId};
 use crate::engine::state::members::Member;
 
-/// What a member that is ready has applied, as it said after this host asked.
+/// The applied index that a ready member has reported in response to a query.
 pub(super) struct Confirmation {
     member: MemberId,
     asked: Duration,
@@ -25,7 +25,7 @@ impl Running {
         context.peers.send_to_group(self.route_of(voter), self.tag, query);
     }
 
-    /// A member that is about to end, or is not ready, does not answer.
+    /// Responds with the applied index, unless this member is shutting down or is not ready.
     pub(super) fn on_applied_query(&self, sender: Endpoint, asked: u64, context: &mut Context) {
         if !self.is_closing && !context.is_closing && self.own_health(context).is_ready() {
             let index = self.applied.position.index.0;
@@ -41,8 +41,8 @@ impl Running {
         self.confirmations.push(Confirmation { member, asked, applied });
     }
 
-    /// Whether another member has said, after this moment, that it has applied this entry. A host
-    /// of version 1 cannot say so, but falls silent when its state machine hangs.
+    /// Whether another member has reported, after the given time, that it has applied this entry. A
+    /// host of protocol version 1 cannot report that, but goes silent when its state machine hangs.
     pub(super) fn has_confirmed(
         &self,
         member: &Member,

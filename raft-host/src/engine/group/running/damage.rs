@@ -1,4 +1,4 @@
-//! Finding out that the stored snapshot cannot be read, and replacing it from the intact state.
+//! Detects an unreadable stored snapshot, and replaces it from the intact state.
 
 use raftcore::{Index, Storage};
 use raftcore_log::SnapshotReader;
@@ -10,10 +10,10 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::command::Kind;
 use crate::engine::jobs::Work;
 
-/// A snapshot up to this size is read at once, which costs less than a job.
+/// A snapshot up to this size is read synchronously, which is cheaper than a job.
 const SMALL_BYTES: u64 = 64 << 10;
 
-/// Returns the reader if the snapshot is still to be read.
+/// Reads a small snapshot completely. Returns the reader if the snapshot is too large for that.
 fn read_if_small(mut reader: SnapshotReader) -> Result<Option<SnapshotReader>, Failure> {
     if SnapshotReader::bytes(&reader) > SMALL_BYTES {
         return Ok(Some(reader));
@@ -23,7 +23,8 @@ fn read_if_small(mut reader: SnapshotReader) -> Result<Option<SnapshotReader>, F
 }
 
 impl Running {
-    /// Begins to read the stored snapshot. Calls that wait for a snapshot wait for that, too.
+    /// Starts verifying the stored snapshot. Calls that wait for a snapshot also wait for this
+    /// check.
     pub(crate) fn check_snapshot(&mut self, context: &mut Context) {
         let Ok(snapshot) = self.storage.snapshot() else { return };
         if snapshot.index() == self.snapshots.last() && self.snapshots.begin_check() {
@@ -32,7 +33,8 @@ impl Running {
         }
     }
 
-    /// A job has read a part of the snapshot with this last entry. `rest` is `None` at the end.
+    /// Called when a job has read a chunk of the snapshot with this last index. `rest` is `None` at
+    /// EOF.
     pub(crate) fn on_checked(
         &mut self,
         index: Index,
@@ -54,7 +56,7 @@ impl Running {
         }
     }
 
-    /// The stored snapshot cannot be read. The state is still here, so a new one replaces it.
+    /// Replaces an unreadable stored snapshot with a new snapshot of the current state.
     pub(crate) fn on_unreadable_snapshot(&mut self, failure: &Failure, context: &mut Context) {
         if !self.snapshots.is_unreadable() {
             self.snapshots.request_replacement(context.now(), retry_pause(context));
@@ -64,9 +66,9 @@ impl Running {
         }
     }
 
-    /// Whether a replacement waits for an entry. A leader may have sent a part of the old file, and
-    /// a transfer continues if the term, the last entry and the size are the same. Other members
-    /// need no entry, and so no quorum.
+    /// Whether the replacement must wait for a new entry. A leader may have sent part of the old
+    /// file, and a transfer resumes if the term, the last index and the size match. Followers need
+    /// no new entry, and so no quorum.
     pub(super) fn awaits_later_entry(&self) -> bool {
         self.snapshots.lacks_entry_for_replacement() && self.is_leader()
     }

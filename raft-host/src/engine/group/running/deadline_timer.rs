@@ -7,21 +7,22 @@ use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
 use crate::engine::formats::command::Kind;
 
-/// The leader looks at its clock again after this time, because the wall clocks may be set.
+/// The leader rechecks the deadline after at most this time, because the wall clocks may be
+/// adjusted.
 const MAX_ALARM: Duration = Duration::from_secs(60);
 
-/// A deadline that has not moved after this many entries is reported.
+/// A warning is issued if the deadline is unchanged after this many timer entries.
 const STUCK_ATTEMPTS: u32 = 10;
 
 #[derive(Default)]
 pub(super) struct DeadlineTimer {
-    /// The state machine's next deadline, in microseconds since 1970.
+    /// The state machine's next deadline, as Unix time in microseconds.
     deadline: Option<u64>,
-    /// The entry for a deadline that has not moved is not repeated before this moment.
+    /// The earliest time for another timer entry for the same deadline.
     repeat_after: Duration,
-    /// How many entries were applied for this deadline.
+    /// How many timer entries were applied for this deadline.
     attempts: u32,
-    /// When the leader must look again.
+    /// When the leader must check the deadline again.
     pub(super) alarm: Option<Duration>,
 }
 
@@ -49,7 +50,7 @@ impl Running {
         }
     }
 
-    /// Proposes the entry if the deadline has come, and else sets the alarm.
+    /// Proposes a timer entry if the deadline has passed, and otherwise sets the alarm.
     pub(super) fn check_deadline(&mut self, context: &mut Context) {
         self.deadline_timer.alarm = None;
         let is_due_here = self.leading_term() > 0 && self.calls.proposals.has_version_two;

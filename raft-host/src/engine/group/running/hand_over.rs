@@ -1,5 +1,5 @@
-//! Handing leadership over: because the program wants it, because this member cannot work, or for
-//! the balance between hosts.
+//! Hands over leadership: at the application's request, because this member is unhealthy, or to
+//! balance leaders across hosts.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -16,32 +16,35 @@ use crate::engine::ids::{MemberId, mix};
 use crate::engine::state::members::Member;
 use crate::status::Health;
 
-/// How long a leader is unwell before it hands over, in election timeouts. The fault may pass.
+/// How long a leader must be unhealthy before it hands over, in election timeouts. The fault may be
+/// transient.
 const UNWELL_ELECTION_TIMEOUTS: u32 = 2;
-/// Limit for the time that another voter must have been better, in election timeouts.
+/// Upper limit for how long another voter must have been healthier, in election timeouts.
 const MAX_BETTER_ELECTION_TIMEOUTS: u32 = 5;
 
 #[derive(Default)]
 pub(super) struct HandOver {
-    /// A transfer blocks commands for up to an election timeout. The next one waits until this
-    /// moment, so that they get through in between.
+    /// The earliest time for the next transfer. A transfer blocks commands for up to an election
+    /// timeout, so commands need a gap between transfers.
     not_before: Duration,
-    /// Since when the leader is not healthy, and since when another voter would lead better.
+    /// Since when the leader has been unhealthy, and since when another voter has been healthier.
     unwell_since: Option<Duration>,
     better_since: Option<Duration>,
-    /// The voter that may take over when it has applied this entry, and until when.
+    /// The voter that is offered leadership, the entry that it must have applied, and the offer's
+    /// deadline.
     offer: Option<(MemberId, Index, Duration)>,
 }
 
 impl Running {
-    /// Whether the program wants another member to lead, whichever that is.
+    /// Whether the application has asked for any other member to lead.
     pub(super) fn must_hand_over(&self, context: &Context) -> bool {
         self.is_closing
             || context.is_closing
             || self.calls.waits.iter().any(|wait| wait.until == Until::AnotherLeads)
     }
 
-    /// Whether a transfer of leadership is wanted. It needs fresh answers, and so heartbeats.
+    /// Whether a leadership transfer is wanted. It needs recent responses, so the group must not
+    /// rest.
     pub(super) fn is_handing_over(&self, context: &Context) -> bool {
         let is_planned = |it: &HandOver| it.offer.is_some() || it.better_since.is_some();
         self.must_hand_over(context)
@@ -64,8 +67,9 @@ impl Running {
         self.hand_over_if_unwell(context);
     }
 
-    /// A command that is slow on all members ends at about the same time on all. So another voter
-    /// must have been better for a good part of the time.
+    /// Hands over if this leader stays unhealthy. A command that is slow everywhere finishes at
+    /// about the same time on all members, so another voter must have been healthier for a good
+    /// part of that time.
     fn hand_over_if_unwell(&mut self, context: &mut Context) {
         let (now, timeout, health) =
             (context.now(), context.election_timeout(), self.own_health(context));
@@ -95,8 +99,8 @@ impl Running {
         }
     }
 
-    /// Whether a majority takes entries. A voter with a full disk or a backlog does not, but it
-    /// answers heartbeats. So Raft keeps a leader that is cut off from the voters that do.
+    /// Whether a majority accepts entries. A voter with a full disk or a backlog rejects entries
+    /// but responds to heartbeats. So Raft alone would keep a leader that reaches only such voters.
     pub(super) fn can_commit(&self, context: &Context) -> bool {
         self.is_majority(|voter| {
             let seen = self.observe(voter, context);
@@ -112,24 +116,25 @@ impl Running {
         self.successors(context).filter(reaches_more).map(|voter| voter.id).collect()
     }
 
-    /// The voters that would lead better than this member.
+    /// The voters that are healthier than this member.
     fn better_voters(&self, context: &mut Context) -> Vec<MemberId> {
-        // The successor needs a majority with room. It may reach a voter that is down from here. If
-        // it does not, it needs the vote of this member, which must have room for that.
+        // The successor needs a majority with disk space. It may reach a voter that this member
+        // cannot. Otherwise it needs this member's vote, which needs disk space too.
         let can_vote = context.disk.folder.allocated_bytes() > 0;
         let may_store = |health: Health| health.can_store() || health == Health::Down && can_vote;
         if !self.is_majority(|voter| may_store(self.health_of(voter, context))) {
             return Vec::new();
         }
         let (own, timeout) = (self.observe_self(context), context.election_timeout());
-        // One that is to leave counts too: a stuck leader can neither remove it nor refuse that.
+        // A voter with a pending removal is eligible too: a stuck leader can neither complete nor
+        // refuse the removal.
         let is_better =
             |voter: &&Member| self.observe(voter, context).is_better_than(&own, timeout);
         self.having_applied(self.voters().filter(is_better).collect(), Index::ZERO, context)
     }
 
-    /// Those of the voters that have applied this entry. A host before version 3 must say so, and
-    /// that it is ready, because its log shows neither.
+    /// The given voters that have applied this entry. A host older than protocol version 3 must
+    /// confirm that, and its readiness, because its match index shows neither.
     fn having_applied(
         &self,
         voters: Vec<&Member>,
@@ -147,7 +152,7 @@ impl Running {
         voters.into_iter().filter(has_applied).map(|voter| voter.id).collect()
     }
 
-    /// On the leader: the voters that may take over for the balance.
+    /// On the leader: the voters that may take over for leader balancing.
     pub(crate) fn successors(&self, context: &Context) -> impl Iterator<Item = &Member> {
         self.voters().filter(|voter| {
             voter.id != self.own
@@ -156,7 +161,8 @@ impl Running {
         })
     }
 
-    /// On the leader: hands over to this voter within the next election timeout, if it is healthy.
+    /// On the leader: hands over to this voter within the next election timeout, if the voter is
+    /// healthy.
     pub(crate) fn offer_leadership(&mut self, member: MemberId, context: &Context) {
         if let Some(leadership) = &mut self.leadership {
             let until = context.now() + context.election_timeout();
@@ -169,8 +175,8 @@ impl Running {
         self.hand_over_among(|_| true, context);
     }
 
-    /// On the leader: hands over to the healthiest voter, if possible one that stays. Among equals,
-    /// different groups choose different ones.
+    /// On the leader: hands over to the healthiest voter, preferably one that is not being removed.
+    /// Different groups break ties differently.
     fn hand_over_among(&mut self, is_eligible: impl Fn(MemberId) -> bool, context: &Context) {
         let Some(leadership) = &self.leadership else { return };
         if self.node.basic_status().transferring_to.is_some() {
@@ -192,16 +198,17 @@ impl Running {
             Some((rank, voter.id))
         });
         let Some(((_, Reverse(health), true, ..), successor)) = ranked.max() else { return };
-        // A new leader has not heard yet who is better.
+        // A new leader has no health reports yet, so there may be no successor.
         if let Some(successor) = successor.node()
             && (health.is_ready() || leadership.clock >= timeout)
         {
-            // If the node refuses, the caller tries again with the next tick.
+            // If the node rejects the transfer, the caller retries on the next tick.
             let _ = self.node.transfer_leader(successor);
         }
     }
 
-    /// A transfer blocks commands, so it begins only for a voter that can take over soon.
+    /// Whether the voter can take over soon. A transfer blocks commands, so it is not started
+    /// otherwise.
     pub(super) fn may_transfer_to(&self, id: MemberId, context: &Context) -> bool {
         let (Some(leadership), Some(member)) =
             (&self.leadership, self.applied.state.members.get(id))

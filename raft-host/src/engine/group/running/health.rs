@@ -1,5 +1,5 @@
-//! The health of the members. Each member observes itself, and reports to its leader. The leader
-//! observes all. `engine::health` draws the conclusion.
+//! Tracks the health of the members. Each member observes itself and reports to its leader.
+//! `engine::health` classifies the observations.
 
 use std::time::Duration;
 
@@ -15,18 +15,18 @@ use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::state::members::Member;
 use crate::status::Health;
 
-/// What a member knows of itself.
+/// A member's view of its own health.
 #[derive(Default)]
 pub(super) struct OwnHealth {
-    /// The highest commit index that the leader has named. The node's may be lower. A snapshot
-    /// names none.
+    /// The highest commit index that the leader has sent. The node's own may be lower. A snapshot
+    /// does not set it.
     pub(super) leader_commit: Option<Index>,
     /// `None` until the member has had a leader for a tick.
     lag: Option<Lag>,
-    /// Its last report, and whether the next one goes with the next answer to a heartbeat.
+    /// The last health report, and whether the next report is due with the next heartbeat response.
     reported: HealthReport,
     is_report_due: bool,
-    /// Until when its disk counts as full for this group, because a snapshot did not fit.
+    /// Until this time the disk counts as full for this group, because a snapshot did not fit.
     lacks_room_until: Duration,
 }
 
@@ -39,20 +39,20 @@ impl OwnHealth {
         self.lag.is_some_and(|lag| lag.keeps_up())
     }
 
-    /// Whether only a tick can show a change: for the better, or of the disk's speed.
+    /// Whether ticks are needed to detect a recovery, or a change in disk latency.
     pub(super) fn needs_ticks(&self) -> bool {
         !self.keeps_up() || !self.reported.sync_time.is_zero()
     }
 }
 
-/// What the leader knows of another member.
+/// The leader's view of another member.
 #[derive(Default)]
 pub(super) struct Contact {
-    /// When it last answered.
+    /// When the member last responded.
     pub(super) answered: Option<Duration>,
-    /// The heartbeats that it has not answered. There are none at rest.
+    /// The number of unanswered heartbeats. A resting group sends no heartbeats.
     missed_heartbeats: u32,
-    /// The last entry that it has acknowledged.
+    /// The last entry that the member has acknowledged.
     stored: Index,
     lag: Lag,
     pub(super) health_report: HealthReport,
@@ -69,14 +69,15 @@ impl Running {
         }
     }
 
-    /// The leader's snapshot does not fit on the disk. It is offered again at each heartbeat.
+    /// Called when the leader's snapshot does not fit on the disk. The leader offers it again on
+    /// each heartbeat.
     pub(crate) fn on_no_room_for_snapshot(&mut self, bytes: u64, context: &mut Context) {
         self.health.lacks_room_until = context.now() + context.election_timeout();
         let reason = format!("the disk has no room for a snapshot of {bytes} bytes");
         context.warn(self.tag.group, reason);
     }
 
-    /// Whether this member has a leader to keep up with, and a state.
+    /// Whether this member has both a leader to follow and a restored state.
     fn is_following(&self) -> bool {
         let hears_leader = self.leader().is_some() && !self.rest.has_lost_leader();
         let is_led = self.is_leader() || hears_leader && self.health.leader_commit.is_some();
@@ -92,14 +93,15 @@ impl Running {
             return;
         }
         let (commit, applied) = self.indexes();
-        // A new leader's first entry shows how much is committed.
+        // The commit index is reliable only once an entry of the current term is applied.
         let is_current = self.applied.position.term.0 == self.term();
         let has_all = is_current && applied >= commit;
         let (now, limit) = (context.now(), context.election_timeout());
         match &mut self.health.lag {
-            // The heartbeats of a leader before version 3 name no more than is here.
+            // A leader older than protocol version 3 never sends a commit index beyond this
+            // member's log.
             None => self.health.lag = Some(Lag::default()),
-            // The entries may have been waiting for as long as this host stood still.
+            // This host was paused, so the entries may have been waiting for the whole pause.
             Some(lag) if context.has_just_resumed() && lag.keeps_up() && !has_all => {
                 *lag = Lag::default();
             }
@@ -108,8 +110,8 @@ impl Running {
         }
     }
 
-    /// The clock of the rounds counts ticks. If the leader's own turns are slow, it hears late what
-    /// the members have applied, and that is not their fault.
+    /// Updates each member's lag. Lag is measured in ticks, not in wall time: if the leader itself
+    /// is slow, it receives the members' reports late, which is not their fault.
     fn tick_contacts(&mut self, context: &Context) {
         let Some(mut leadership) = self.leadership.take() else { return };
         leadership.clock += context.tick();
@@ -153,7 +155,7 @@ impl Running {
         }
     }
 
-    /// Called with each answer to a heartbeat, so that a report needs no packet of its own.
+    /// Called with each heartbeat response, so that a health report needs no separate packet.
     pub(super) fn send_health_report_if_due(&mut self, context: &mut Context) {
         if self.health.is_report_due {
             self.send_health_report(context);
@@ -176,7 +178,8 @@ impl Running {
         }
     }
 
-    /// A heartbeat names no entry that the member lacks, so it does not show a lag.
+    /// Sends the real commit index. A heartbeat caps it at the member's match index, which hides
+    /// the lag.
     pub(super) fn tell_commit(&self, heartbeat: &Heartbeat, route: Route, context: &mut Context) {
         let index = self.node.hard_state().commit;
         if heartbeat.commit < index && reports_health(route, context) {
@@ -195,7 +198,7 @@ impl Running {
         let Some(leadership) = self.leadership.as_mut().filter(|_| is_sender) else { return };
         let contact = leadership.contact_mut(id);
         if health_report.applied < contact.health_report.applied {
-            // It has restarted, or restores a snapshot.
+            // The member has restarted, or is restoring a snapshot.
             contact.lag = Lag::default();
         }
         contact.health_report = health_report;
@@ -203,7 +206,8 @@ impl Running {
             contact.missed_heartbeats = u32::MAX;
         }
         if health_report.has_backlog {
-            // It may never catch up, and this log would grow without end.
+            // Stop retaining the log for this member: it may never catch up, and the log would grow
+            // without bound.
             self.snapshots.release(id);
         }
     }
@@ -221,7 +225,7 @@ impl Running {
         }
     }
 
-    /// The last entry that is applied and, on the leader, that all others have acknowledged.
+    /// The last entry that is applied and, on the leader, acknowledged by all other members.
     pub(super) fn needless_entries(&self) -> Index {
         let applied = self.applied.position.index;
         if !self.is_leader() {
@@ -232,7 +236,8 @@ impl Running {
         others.map(stored).fold(applied, Index::min)
     }
 
-    /// `None` unless this host leads, and for a tick after that.
+    /// The leader's view of a member. `None` unless this host leads, and during its first tick as
+    /// leader.
     pub(super) fn contact(&self, member: MemberId) -> Option<&Contact> {
         let contacts = &self.leadership.as_ref()?.contacts;
         contacts.iter().find(|(known, _)| *known == member).map(|(_, contact)| contact)
@@ -248,7 +253,7 @@ impl Running {
         }
     }
 
-    /// On the leader: what it knows of a member.
+    /// On the leader: the current observation of a member.
     pub(super) fn observe(&self, member: &Member, context: &Context) -> Observation {
         if member.id == self.own {
             return self.observe_self(context);
@@ -282,7 +287,7 @@ impl Running {
                 && directory.is_connected(Route { folder: None, ..route })
     }
 
-    /// On the leader: whether the voters that pass the test are a majority.
+    /// On the leader: whether the voters that satisfy `counts` are a majority.
     pub(super) fn is_majority(&self, counts: impl Fn(&Member) -> bool) -> bool {
         let voters = self.voters().filter(|member| counts(member));
         voters.count() > self.applied.configuration.voters().len() / 2

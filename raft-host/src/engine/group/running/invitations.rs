@@ -1,4 +1,4 @@
-//! The leader's search for folders: for new members, and for members that have lost theirs.
+//! The leader invites hosts to provide a folder: for new members, and for members that lost theirs.
 
 use super::Running;
 use crate::engine::context::Context;
@@ -15,7 +15,8 @@ impl Running {
             member.id == self.own
                 || member.folder.is_some() && context.peers.directory.is_connected(member.route())
         };
-        // An outdated table may lack the folder of a member that has long been voting.
+        // A leader that has not caught up may have a stale member table, which lacks the folder of
+        // an established voter.
         if members.iter().all(is_in_place) || self.leading_term() == 0 {
             return;
         }
@@ -47,7 +48,7 @@ impl Running {
                 let reason = "its release does not know the group's format. Upgrade it";
                 context.warn(group, format!("host {host} cannot join: {reason}"));
             } else if let Some(leadership) = &mut self.leadership {
-                // Version 1 knows no invitations.
+                // Protocol version 1 has no invitations.
                 leadership.invitees.insert(member.id, link.folder);
             }
         }
@@ -71,7 +72,8 @@ impl Running {
         }
     }
 
-    /// A host says that its folder no longer has the data of this member, or with zero, of any.
+    /// Handles a host's notice that its folder no longer has the data of this member. Zero means
+    /// any member.
     pub(super) fn on_left(&mut self, sender: Endpoint, id: MemberId, context: &mut Context) {
         let id = if id.0 == 0 { self.member_at(sender).unwrap_or(id) } else { id };
         let member = self.applied.state.members.get(id).filter(|member| member.leaving.is_none());

@@ -1,5 +1,5 @@
-//! The leader's own work: it observes the members, carries out the steps that
-//! `membership::changes` plans, and agrees on the time.
+//! The leader's duties: it observes the members, executes the steps that `membership::changes`
+//! plans, and computes the agreed time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,26 +19,26 @@ use crate::engine::ids::{FolderId, MemberId, Route};
 use crate::engine::membership::changes::{Facts, Situation, Step};
 use crate::engine::state::members::Member;
 
-/// How long a removal waits for the other voters to answer, in election timeouts.
+/// How long a removal waits for the other voters to respond, in election timeouts.
 const REMOVAL_ELECTION_TIMEOUTS: u32 = 2;
 
-/// What a leader knows beyond the replicated state. It ends with the term.
+/// The leader's volatile state. It is dropped when the term ends.
 #[derive(Default)]
 pub(super) struct Leadership {
     term: u64,
-    /// The time of the ticks in this term.
+    /// The time elapsed in this term, counted in ticks.
     pub(super) clock: Duration,
     pub(super) contacts: Vec<(MemberId, Contact)>,
-    /// Whether a step may be due, and the entry of the last one.
+    /// Whether a membership step may be due, and the index of the last step's entry.
     pub(super) should_plan: bool,
     last_step: Index,
-    /// The last applied entry about members. A member that has it was alive after the request.
+    /// The last applied membership entry. A member that has this entry was alive after the request.
     checkpoint: Index,
-    /// The first pending removal, and since when it is the first.
+    /// The first pending removal, and when it became the first.
     removal: Option<(MemberId, Duration)>,
     /// Folders that have accepted an invitation.
     pub(super) invitees: BTreeMap<MemberId, FolderId>,
-    /// Members whose own folder has deleted their data.
+    /// Members whose folder still exists but has deleted the group's data.
     pub(super) emptied: Vec<MemberId>,
     pub(super) hand_over: HandOver,
     /// The offset of the time that the voters' clocks agree on.
@@ -62,7 +62,7 @@ pub(super) fn progress_of(status: &Status, member: MemberId) -> Option<&PeerStat
 }
 
 impl Running {
-    /// Begins or ends the leader's state when the node's role has changed.
+    /// Creates or drops the leader's state when the node's role has changed.
     pub(super) fn follow_role(&mut self, context: &mut Context) {
         let term = self.is_leader().then(|| self.term());
         if self.leadership.as_ref().map(|leadership| leadership.term) != term {
@@ -85,7 +85,7 @@ impl Running {
         }
     }
 
-    /// An entry was applied that may call for a step.
+    /// Called after applying an entry that may require a membership step.
     pub(super) fn plan_again(&mut self) {
         if let Some(leadership) = &mut self.leadership {
             leadership.should_plan = true;
@@ -104,7 +104,7 @@ impl Running {
         self.invite(context);
     }
 
-    /// Takes the next step in the members, if one may be due.
+    /// Executes the next membership step, if one may be due.
     pub(super) fn lead(&mut self, context: &mut Context) -> Result<(), Failure> {
         if self.is_leader() && self.must_hand_over(context) {
             self.hand_over(context);
@@ -135,7 +135,7 @@ impl Running {
         Ok(())
     }
 
-    /// Updates the timer and the invitees that the next step depends on.
+    /// Updates the removal timer and the invitees, which the next step depends on.
     fn prepare_plan(&mut self, context: &Context) {
         let Some(leadership) = &mut self.leadership else { return };
         let (now, members) = (context.now(), &self.applied.state.members);
@@ -154,7 +154,8 @@ impl Running {
         decide: impl FnOnce(&Situation<'_>) -> T,
     ) -> T {
         let (state, timeout) = (&self.applied.state, context.election_timeout());
-        // A learner that is about to vote can make the majority, so a removal waits longer for it.
+        // A learner that is about to be promoted can complete the majority, so a removal waits
+        // longer for it.
         let is_coming = |member: &Member| {
             let is_there =
                 context.peers.directory.is_connected(Route { host: member.host, folder: None });
@@ -179,7 +180,7 @@ impl Running {
         })
     }
 
-    /// On the leader: how far a member's log matches.
+    /// On the leader: the match index of a member.
     pub(super) fn match_index(&self, member: MemberId) -> Index {
         let status = self.node.status();
         progress_of(&status, member).map_or(Index::ZERO, |peer| peer.progress.match_index())
@@ -218,7 +219,7 @@ impl Running {
         }
     }
 
-    /// Appends a step. If the node does not take it now, the next tick plans again.
+    /// Proposes a membership step. If the node rejects it, the next tick plans again.
     fn take(&mut self, step: Step, context: &mut Context) {
         let is_appended = match step {
             Step::HandOver => return self.hand_over(context),
@@ -245,7 +246,7 @@ impl Running {
         }
     }
 
-    /// Registers folders in the name of their members, in a form that version 1 applies too.
+    /// Registers folders on behalf of their members, in a format that version 1 can apply too.
     fn append_bindings(
         &mut self,
         bindings: &[(MemberId, FolderId)],
@@ -259,7 +260,8 @@ impl Running {
         self.node.propose(part.finish()).is_ok()
     }
 
-    /// Without ticks the agreed time would grow old. It is computed when it is needed then.
+    /// Drops the cached agreed time, which would go stale without ticks. It is then computed on
+    /// demand.
     pub(super) fn forget_agreed_time(&mut self) {
         self.leadership.iter_mut().for_each(|leadership| leadership.agreed_offset = None);
     }
@@ -277,7 +279,7 @@ impl Running {
         clock::agreed_offset(offsets, voters.len())
     }
 
-    /// On the leader: the time for a new entry.
+    /// On the leader: the timestamp for a new entry.
     pub(super) fn next_time(&mut self, context: &Context) -> u64 {
         let agreed = self.leadership.as_ref().and_then(|leadership| leadership.agreed_offset);
         let agreed = agreed.or_else(|| self.agreed_offset(context));

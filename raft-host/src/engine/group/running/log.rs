@@ -1,5 +1,5 @@
-//! The log as a node reads it. A leader must not wait for the disk: what it lacks for a member that
-//! is far behind is read by a job, and heartbeats go on meanwhile.
+//! The node's view of the log. A leader must not block on the disk, so a job reads the old entries
+//! that a lagging member needs, while heartbeats continue.
 
 use std::cell::Cell;
 
@@ -14,15 +14,15 @@ use crate::engine::failure::Failure;
 /// The size of one read in the search for configuration changes.
 const PAGE_BYTES: u64 = 1 << 20;
 
-/// The log of a group for its node.
+/// The `Storage` that a group's node reads.
 #[derive(Debug)]
 pub(super) struct NodeLog {
     log: GroupStorage,
-    /// The same log, which answers "not yet" instead of waiting.
+    /// The same log, with reads that fail as temporarily unavailable instead of blocking.
     non_blocking: GroupStorage,
-    /// Whether the node may wait: it does on a follower, after a restart.
+    /// Whether reads may block. They may on a follower, after a restart.
     pub(super) may_wait: Cell<bool>,
-    /// Whether a job must read what the node did not get.
+    /// Whether a job must fetch entries that the node could not read.
     pub(super) needs_fetch: Cell<bool>,
 }
 
@@ -70,7 +70,7 @@ impl Storage for NodeLog {
     }
 }
 
-/// A stored configuration in the core's checked form.
+/// Converts a stored configuration to the core's validated `Membership`.
 pub(super) fn configuration_of(stored: &ConfState) -> Result<Membership, Failure> {
     Membership::from_conf_state(stored).map_err(|_| Failure::UnknownFormat)
 }
@@ -82,8 +82,8 @@ pub(super) fn configuration_after(entry: &Entry, before: &Membership) -> Option<
 
 /// The configuration after the entry at `index`, which is not before the snapshot.
 ///
-/// The stored configuration may be later than that, if a durable state machine was put back from a
-/// backup. The changes are then taken from the snapshot on.
+/// The stored configuration may be newer than `index`, if a durable state machine's database was
+/// rolled back. The changes are then replayed from the snapshot.
 pub(super) fn configuration_at(
     storage: &GroupStorage,
     snapshot: &Snapshot,

@@ -1,4 +1,5 @@
-//! What the state machine does next. A job takes it for one task, and brings it back.
+//! Schedules the state machine's next task. A job owns the state machine for one task, and then
+//! returns it.
 
 use std::time::Duration;
 
@@ -16,24 +17,25 @@ use crate::engine::machine::{Machine, Output, Task, Versions};
 
 #[derive(Default)]
 pub(super) struct MachineWork {
-    /// When the last job that applies began.
+    /// When the last apply job started.
     pub(super) apply_began: Duration,
     pub(super) is_restoring: bool,
-    /// Reads and commands take turns.
+    /// Whether the last task was a read. Reads and commands alternate.
     has_read_last: bool,
     /// When the state must be persisted, because of `persist_interval` or because it is closed.
     pub(super) persist_at: Option<Duration>,
-    /// Whether `persist` has said that the state machine keeps nothing.
+    /// Whether `persist` has reported that the state machine is not durable.
     is_volatile: bool,
     /// The group is being closed: after a last `persist`, the state machine is not called again.
     is_halted: bool,
-    /// The last entry that was known to be committed at the start.
+    /// The commit index that was known at startup.
     last_old: Index,
-    /// The inquiries that wait for a digest of the present state. Nothing is applied until then.
+    /// The inquiries that wait for a digest of the current state. Applying pauses until it is
+    /// computed.
     pub(super) to_digest: Vec<u64>,
     pub(super) replaying: Option<Box<Replaying>>,
-    /// Whether the stored mark has the member's former number. It is replaced after the next sync,
-    /// which stores the new member identity.
+    /// Whether the persisted mark has the member's former number. The mark is replaced after the
+    /// next sync, which stores the new member identity.
     pub(super) has_former_mark: bool,
 }
 
@@ -49,7 +51,8 @@ impl MachineWork {
 }
 
 impl Running {
-    /// Answers the reads that need no state machine, and starts its next task if it has none.
+    /// Completes the reads that need no state machine, and starts the next task if the state
+    /// machine is idle.
     pub(crate) fn use_machine(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.restore_new_snapshot(context)?;
         self.report_members(context);
@@ -66,7 +69,7 @@ impl Running {
         Ok(())
     }
 
-    /// Whether committed entries wait for a state machine that is free to apply them.
+    /// Whether committed entries are waiting and the state machine is free to apply them.
     pub(super) fn may_apply(&self) -> bool {
         self.machine.is_some()
             && !self.to_apply.is_empty()
@@ -74,8 +77,8 @@ impl Running {
             && !self.work.is_halted
     }
 
-    /// Whether a digest has interrupted a batch. The node does not know yet that its first entries
-    /// are applied, so no snapshot may drop them.
+    /// Whether a digest has interrupted a batch. The node does not know yet that the batch's first
+    /// entries are applied, so no snapshot may compact them.
     pub(super) fn is_within_batch(&self) -> bool {
         let first = self.to_apply.first().and_then(|batch| batch.entries.iter().next());
         first.is_some_and(|entry| entry.index <= self.applied.position.index)
@@ -122,7 +125,7 @@ impl Running {
         }
     }
 
-    /// A job has brought the state machine back.
+    /// Called when a job returns the state machine.
     pub(crate) fn on_called(
         &mut self,
         machine: Machine,
@@ -166,7 +169,8 @@ impl Running {
 
     fn on_persisted(&mut self, is_durable: bool) -> Result<(), Failure> {
         (self.work.persist_at, self.work.is_volatile) = (None, !is_durable);
-        // A restart then need not search the log for the configuration. A later one may be stored.
+        // Store the configuration, so that a restart need not search the log for it, unless a newer
+        // one is stored.
         let index = self.applied.position.index;
         if is_durable && index > self.storage.membership_index()? {
             self.storage.set_conf_state(index, self.applied.configuration.to_conf_state())?;
@@ -174,7 +178,7 @@ impl Running {
         Ok(())
     }
 
-    /// Lets a durable state machine store its state, as soon as it is free.
+    /// Requests a `persist` as soon as the state machine is idle.
     pub(crate) const fn request_persist(&mut self) {
         self.work.persist_at = Some(Duration::ZERO);
     }
@@ -187,7 +191,7 @@ impl Running {
         self.work.is_halted
     }
 
-    /// Ends the calls of the state machine. Returns whether its last `persist` is done.
+    /// Stops calling the state machine. Returns whether its final `persist` is done.
     pub(in crate::engine::group) fn halt(&mut self) -> bool {
         if !std::mem::replace(&mut self.work.is_halted, true) {
             self.request_persist();

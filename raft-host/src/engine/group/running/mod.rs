@@ -1,4 +1,4 @@
-//! A group that this host is a member of. This file has its parts and its tick.
+//! A group that this host is a member of. This file has its fields and its tick.
 //!
 //! | file | subject |
 //! |---|---|
@@ -86,9 +86,10 @@ use rest::Rest;
 
 pub(crate) struct Running {
     tag: GroupTag,
-    /// The number of this host as a member.
+    /// This host's member number.
     own: MemberId,
-    /// The last entry that a recovery has appended in this folder. The table counts from there on.
+    /// The last entry that a recovery has appended in this folder. The member table is valid only
+    /// from that entry on.
     recovered_at: Index,
     storage: GroupStorage,
     node: Node<NodeLog>,
@@ -97,11 +98,11 @@ pub(crate) struct Running {
     /// `None` unless this host leads.
     leadership: Option<Box<Leadership>>,
     resignation: Option<Box<Resignation>>,
-    /// `None` while a job has it.
+    /// `None` while a job owns the state machine.
     machine: Option<Machine>,
     work: MachineWork,
     applied: Applied,
-    /// The core hands out about 1 MiB of them at most. The others wait in the log.
+    /// Committed entries to apply. The core returns at most about 1 MiB; the rest stay in the log.
     to_apply: Vec<StorageApply>,
     paging: Paging,
     pub(super) calls: Calls,
@@ -114,9 +115,9 @@ pub(crate) struct Running {
     confirmations: Vec<Confirmation>,
     reported: Reported,
     skips: Skips,
-    /// The command at which an earlier run has stopped, until this one is past it.
+    /// The command at which an earlier run stopped, until this run has advanced past it.
     failed: Option<u64>,
-    /// The latest digests of the state, by the number of their inquiry.
+    /// The latest digests of the state, by the nonce of their inquiry.
     digests: Vec<(u64, Digest)>,
     /// Whether the program is closing the group.
     is_closing: bool,
@@ -125,7 +126,7 @@ pub(crate) struct Running {
 /// The state that results from the applied entries.
 #[derive(Default)]
 struct Applied {
-    /// The last entry.
+    /// The last applied entry.
     position: Position,
     state: State,
     /// The core's configuration after that entry. The node's own may be ahead of it.
@@ -133,29 +134,30 @@ struct Applied {
     clock: GroupClock,
 }
 
-/// Routes to members whose folder is not in the table yet.
+/// Routes to members whose folder is not in the member table yet.
 struct Routes {
     founders: Founders,
-    /// Members whose addition is not applied here, and the endpoints that spoke for them.
+    /// Members whose addition this host has not applied yet, with the endpoints that sent their
+    /// messages.
     newer: Vec<(MemberId, Route)>,
-    /// The other members, as the host's directory has them.
+    /// The other members, as registered in the peer directory.
     listed: Vec<Listing>,
-    /// The group's own first members, until all members have registered their addresses.
+    /// The group's own initial members, until all members have registered their addresses.
     first_members: Vec<Listing>,
 }
 
 #[derive(Default)]
 struct Timers {
-    /// After a restart the node neither sends nor receives until this moment, or until all members
+    /// After a restart the node neither sends nor receives until this time, or until all members
     /// have checked the folder. An old copy must be refused before it votes.
     muted_until: Option<Duration>,
-    /// The founders take turns to call the first election: this one after so many ticks.
+    /// The ticks until this founder campaigns. Founders are staggered for the first election.
     first_election: Option<u32>,
-    /// Proposals pause until this moment, because the last one was refused.
+    /// Proposals pause until this time, because the last proposal was refused.
     propose_after: Duration,
     register_after: Duration,
     is_registered: bool,
-    /// If no leader is heard until this moment, this member asks whether it was removed.
+    /// Without contact to a leader by this time, this member asks whether it was removed.
     query_after: Duration,
 }
 
@@ -168,12 +170,12 @@ impl Running {
         &self.storage
     }
 
-    /// Whether there is something to do without waiting for anything.
+    /// Whether the group has work that can run immediately.
     pub(crate) fn has_work(&self) -> bool {
         self.may_apply() || self.node.has_ready()
     }
 
-    /// Whether the group needs ticks although nothing has happened to it.
+    /// Whether the group needs ticks even without any input.
     pub(super) fn needs_ticks(&self) -> bool {
         !self.rest.is_resting
             || self.calls.needs_ticks()
@@ -184,9 +186,9 @@ impl Running {
     }
 
     pub(super) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
-        // A tick ends the calls that are late. Their alarm only makes the ticks begin again.
+        // Ticks expire overdue calls. The alarm for a call's deadline only restarts the ticks.
         let first_deadline = if is_ticked { None } else { self.calls.first_deadline() };
-        // A state machine that is busy persists when it is back.
+        // A busy state machine persists when its job returns, and needs no alarm.
         let next_probe = self.rest.next_probe.filter(|_| !is_ticked);
         let persist = self.work.persist_at.filter(|_| self.machine.is_some());
         [self.deadline_timer.alarm, persist, first_deadline, next_probe].into_iter().flatten().min()
@@ -206,14 +208,15 @@ impl Running {
         self.node.soft_state().leader.is_some() && (!self.is_leader() || is_only_voter)
     }
 
-    /// Lets the group hand over from now on. Returns whether it leads.
+    /// Marks the group as closing, so that it hands over leadership. Returns whether this member
+    /// leads.
     pub(super) fn begin_closing(&mut self, context: &Context) -> bool {
         self.is_closing = true;
         self.wake(context);
         self.is_leader()
     }
 
-    /// The term if this member leads and its state is current, and else zero.
+    /// The current term if this member leads and has caught up; otherwise zero.
     fn leading_term(&self) -> u64 {
         let is_current = self.applied.position.term.0 == self.term() && !self.work.is_restoring;
         if self.is_leader() && is_current { self.term() } else { 0 }
@@ -224,7 +227,7 @@ impl Running {
         members.filter(|member| member.votes_in(&self.applied.configuration))
     }
 
-    /// The member of the table that runs at this endpoint.
+    /// The member that runs at this endpoint, according to the member table.
     fn member_at(&self, endpoint: Endpoint) -> Option<MemberId> {
         let mut members = self.applied.state.members.iter();
         members.find(|member| self.route_of(member).leads_to(endpoint)).map(|member| member.id)
@@ -238,7 +241,8 @@ impl Running {
         self.route_to(self.node.soft_state().leader?.into())
     }
 
-    /// The route to a member of the table. A founder that has not registered has its first folder.
+    /// The route to a member. A founder that has not registered yet is routed to its founding
+    /// folder.
     fn route_of(&self, member: &Member) -> Route {
         let is_founder = member.id == member.host.as_founder();
         let first = || self.routes.founders.folder_of(member.host).filter(|_| is_founder);
@@ -299,7 +303,7 @@ impl Running {
         Ok(())
     }
 
-    /// Checks that the table has this member, and for this host.
+    /// Checks that the member table contains this member, and assigns it to this host.
     fn check_own_member(&self, context: &mut Context) -> Result<(), Failure> {
         let (members, opener) = (&self.applied.state.members, context.host());
         match members.get(self.own) {
@@ -311,7 +315,7 @@ impl Running {
         }
     }
 
-    /// Whether the node is still cut off after a restart.
+    /// Whether the node may still not send or receive after a restart.
     fn is_muted(&mut self, context: &Context) -> bool {
         let Some(until) = self.timers.muted_until else { return false };
         let knows_members = self.applied.position.index >= self.node.hard_state().commit;
@@ -325,7 +329,8 @@ impl Running {
         self.timers.muted_until.is_some()
     }
 
-    /// A removed member hears no leader, and may have missed the notice.
+    /// Asks the other members whether this member was removed. A removed member gets no heartbeats,
+    /// and may have missed the notice.
     fn ask_whether_removed(&mut self, context: &mut Context) {
         let is_led = self.node.soft_state().leader.is_some() && !self.rest.has_missed_heartbeats();
         if self.is_leader() || is_led || context.now() < self.timers.query_after {
@@ -342,7 +347,7 @@ impl Running {
         }
     }
 
-    /// Frees the entries up to this one, and the buffers that a group at rest does not need.
+    /// Frees the entries up to `needless`, and the buffers that a resting group does not need.
     fn release_memory(&mut self, needless: Index) {
         self.storage.release_memory(needless);
         self.calls.proposals.shrink();
@@ -352,7 +357,7 @@ impl Running {
         self.replication.shrink();
     }
 
-    /// Ends the node. If this member was removed, its own calls for that have succeeded.
+    /// Shuts down the node. If this member was removed, its pending calls for that removal succeed.
     pub(super) fn into_parts(
         mut self,
         is_removed: bool,

@@ -8,9 +8,9 @@ use crate::engine::failure::Failure;
 
 #[derive(Default)]
 pub(super) struct Paging {
-    /// The memory of the entries that the node has handed out, until they are applied.
+    /// The size of the committed entries that the node has returned and that are not applied yet.
     bytes: u64,
-    /// Whether the node was told to hand out no more.
+    /// Whether the node was told to stop returning committed entries.
     is_paused: bool,
     is_in_line: bool,
 }
@@ -39,7 +39,8 @@ impl Running {
         }
     }
 
-    /// Whether the state machine lacks only the entries. Reads may follow each other without a gap.
+    /// Whether the state machine waits only for entries. A running read is ignored, because reads
+    /// may follow each other without a gap.
     fn wants_page(&self) -> bool {
         (self.machine.is_some() || self.calls.reads.has_batch())
             && self.paging.bytes == 0
@@ -48,7 +49,7 @@ impl Running {
             && !self.node.backlog().is_empty()
     }
 
-    /// The turn of this group has come.
+    /// Loads the next page of committed entries, now that it is this group's turn.
     pub(crate) fn take_page(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.paging.is_in_line = false;
         if !self.wants_page() {
@@ -73,7 +74,7 @@ impl Running {
         context.disk.space.on_applied(bytes);
     }
 
-    /// The group ends.
+    /// Returns the group's share of the memory budget when the group stops.
     pub(super) fn give_back_pages(&mut self, context: &mut Context) {
         context.pages.give_back(self.tag.group, std::mem::take(&mut self.paging.bytes));
     }

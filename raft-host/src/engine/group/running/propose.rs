@@ -1,4 +1,4 @@
-//! Commands and reads on their way to the leader, which may be this host.
+//! Sends commands and read index requests to the leader, which may be this host.
 
 use bytes::Bytes;
 
@@ -14,7 +14,8 @@ use crate::engine::peers::{MAX_UNSENT_BEFORE_COMMANDS, MAX_UNSENT_BEFORE_ENTRIES
 use crate::engine::state::members::Member;
 use crate::error::{Error, ErrorKind};
 
-/// Tells a host that its part is not in the log. Without a reason, it forwards the commands again.
+/// Tells a host that its forwarded commands were not appended. Without a reason, that host forwards
+/// them again.
 fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut Context) {
     let (first, origin) = (part.first, Some(part.origin));
     let frame = GroupFrame::NotProposed { first, reason: reason.map(str::to_owned), origin };
@@ -22,7 +23,7 @@ fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut C
 }
 
 impl Running {
-    /// Appends or forwards the commands that wait, and asks for a read index.
+    /// Appends or forwards the queued commands, and requests a read index.
     pub(crate) fn propose(&mut self, context: &mut Context) -> Result<(), Failure> {
         let term = self.term();
         self.calls.proposals.forget_forwarded(self.is_leader().then_some(term));
@@ -35,8 +36,8 @@ impl Running {
             self.wake(context);
         }
         self.lead(context)?;
-        // Programs of d8f9060 find their address in the status after their first command. With a
-        // single thread that command comes before the tick that would register it.
+        // Programs written for 0.1.1 expect their address in the status after their first command.
+        // With `single_thread`, that command comes before the tick that would register the address.
         if context.settings.options.single_thread && !self.timers.is_registered {
             self.register(context);
         }
@@ -48,7 +49,8 @@ impl Running {
         } else if self.calls.proposals.is_waiting()
             && let Some(leader) = self.leader()
         {
-            // Other groups' entries may keep the connection full. One part still gets through.
+            // Other groups' entries may keep the connection full, so always allow one part in
+            // flight.
             let limit = |in_flight| match in_flight {
                 0 => MAX_UNSENT_BEFORE_ENTRIES,
                 _ => MAX_UNSENT_BEFORE_COMMANDS,
@@ -69,12 +71,12 @@ impl Running {
         Ok(())
     }
 
-    /// Whether version 1 is in force in the group now, and not only in its first entries.
+    /// Whether the group stays at format version 1, rather than being about to leave it.
     pub(super) fn is_staying_in_version_one(&self) -> bool {
         self.health.keeps_up() && !self.awaits_first_version()
     }
 
-    /// On the leader: appends what waits here and what others have forwarded.
+    /// On the leader: appends the local and the forwarded commands.
     fn append_commands(&mut self, context: &mut Context) {
         if !self.calls.proposals.is_waiting() {
             return;
@@ -103,8 +105,8 @@ impl Running {
         }
     }
 
-    /// On the leader: why no command can be committed, whoever leads. If only this member's disk is
-    /// full, commands wait for its successor.
+    /// On the leader: why no command can be committed under any leader. If only this member's disk
+    /// is full, commands wait for its successor.
     fn refusal(&self, context: &Context) -> Option<&'static str> {
         let is_full =
             |voter: &Member| self.contact(voter.id).is_some_and(|it| it.health_report.is_disk_full);
@@ -119,8 +121,9 @@ impl Running {
         }
     }
 
-    /// Handles commands that another host forwards to the leader of this term. If the term is over,
-    /// it sends no refusal: the part may have arrived by another connection, and be in the log.
+    /// Handles commands that another host forwards to the leader of this term. If the term has
+    /// ended, no refusal is sent: the commands may have arrived on another connection, and be in
+    /// the log.
     pub(super) fn on_forward(
         &mut self,
         sender: Endpoint,
@@ -136,7 +139,8 @@ impl Running {
         }
     }
 
-    /// Tells the group this member's folder, address and metadata, if the table has others.
+    /// Registers this member's folder, address and metadata, if the member table has different
+    /// values.
     pub(super) fn register(&mut self, context: &Context) {
         let Some(own) = self.applied.state.members.get(self.own) else { return };
         let address = &context.settings.address;
@@ -156,7 +160,7 @@ impl Running {
         self.propose_registration(context);
     }
 
-    /// This command is idempotent.
+    /// Proposes the registration command, which is idempotent.
     pub(super) fn propose_registration(&mut self, context: &Context) {
         let (address, options) = (context.settings.address.as_deref(), &context.settings.options);
         let command = register(self.own, context.disk.id(), address, Some(&options.metadata));

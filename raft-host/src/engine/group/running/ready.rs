@@ -1,5 +1,5 @@
-//! What the node asks for in a Ready: messages are sent at once, entries are written, and the
-//! replies that depend on them wait for the sync.
+//! Handles the node's Ready: sends its messages immediately, writes its entries, and holds back the
+//! responses that depend on them until the sync.
 
 use raftcore::{Body, Entry, Membership, Message, Ready, Reply, StorageError};
 
@@ -12,18 +12,20 @@ use crate::engine::ids::{MemberId, Route};
 use crate::engine::jobs::Work;
 use crate::engine::peers::MAX_UNSENT_BEFORE_ENTRIES;
 
-/// The work between a Ready and its completion.
+/// The unfinished work of the Readies that were taken.
 #[derive(Default)]
 pub(super) struct Replication {
     /// Replies that wait for the next sync.
     replies: Vec<Reply>,
     /// Appends that only carry the commit index. New entries make them unnecessary.
     commit_notices: Vec<Message>,
-    /// Whether a job reads entries for a member that is far behind.
+    /// Whether a job is reading entries for a lagging member.
     is_fetching: bool,
-    /// Whether it has read them. They are freed once the node has put them into messages.
+    /// Whether that job has finished. The entries are freed once the node has put them into
+    /// messages.
     has_fetched: bool,
-    /// Whether the log holds a snapshot from the leader that the state has not taken yet.
+    /// Whether the log holds a snapshot from the leader that the state machine has not restored
+    /// yet.
     pub(super) has_new_snapshot: bool,
 }
 
@@ -40,7 +42,7 @@ impl Replication {
 }
 
 impl Running {
-    /// Takes all Readies.
+    /// Handles Readies until the node has none left.
     pub(crate) fn drain(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.limit_backlog(context);
         self.take_readies(context)
@@ -69,7 +71,7 @@ impl Running {
         Ok(())
     }
 
-    /// The same, and then tells the members how far the log is committed.
+    /// Like `drain`, and then sends the commit index to the members.
     pub(crate) fn flush(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.drain(context)?;
         while let Some(notice) = self.replication.commit_notices.pop() {
@@ -84,7 +86,8 @@ impl Running {
         }
         let mut ready = self.node.ready();
         if matches!(ready, Err(raftcore::Error::Storage(StorageError::TemporarilyUnavailable))) {
-            // A new leader still applies what it found in the log at its start.
+            // Allow blocking reads: a new leader still applies the entries that were in its log at
+            // startup.
             self.node.storage().may_wait.set(true);
             ready = self.node.ready();
             self.node.storage().may_wait.set(false);
@@ -92,7 +95,7 @@ impl Running {
         Ok(ready?)
     }
 
-    /// A job has read the entries that a member needs.
+    /// Called when a job has read the entries that a lagging member needs.
     pub(crate) fn on_fetched(
         &mut self,
         result: Result<(), Failure>,
@@ -101,7 +104,7 @@ impl Running {
         (self.replication.is_fetching, self.replication.has_fetched) = (false, true);
         match result {
             Ok(()) => self.node.retry_appends()?,
-            // The member asks again with its next heartbeat.
+            // The member's next heartbeat response triggers a retry.
             Err(failure) => context.warn(
                 self.tag.group,
                 format!("log entries that another member needs cannot be read: {failure}"),
@@ -126,7 +129,8 @@ impl Running {
             self.calls.reads.on_confirmed(&state);
         }
         if let Some(apply) = ready.apply.take() {
-            // A member that forgets this commit restarts with the old members, which may be gone.
+            // Sync the commit of a configuration change. Otherwise the member could restart with
+            // the old members, which may be gone.
             if apply.entries.iter().any(Entry::is_conf_change) {
                 context.disk.request_sync();
             }
@@ -148,17 +152,17 @@ impl Running {
         if append.must_sync {
             self.request_sync(context);
         }
-        // What was written before may still wait for the disk.
+        // Earlier writes may still be waiting for a sync.
         if context.disk.needs_sync() { Ok(()) } else { self.on_synced(context) }
     }
 
-    /// Asks for a sync. The only voter of a group promises nothing while no learner is connected.
-    /// If its writes raised the epoch, an old copy of the folder could catch up by itself.
+    /// Requests a sync. A sole voter makes no promise while no learner is connected. If its writes
+    /// raised the epoch, an old copy of the folder could catch up by itself.
     fn request_sync(&self, context: &mut Context) {
         let is_only_voter = |configuration: &Membership| {
             configuration.voters().iter().all(|voter| MemberId::from(*voter) == self.own)
         };
-        // The node's configuration may be ahead, but it costs more to get.
+        // Use the applied configuration. The node's may be newer, but is more expensive to get.
         let is_alone = is_only_voter(&self.applied.configuration)
             && !self.others().any(|(route, _)| context.peers.directory.is_connected(route))
             && !self.replication.replies.iter().any(|reply| matches!(reply, Reply::Peer(_)))
@@ -190,7 +194,7 @@ impl Running {
 
     pub(super) fn send(&mut self, message: &Message, context: &mut Context) -> Result<(), Failure> {
         let route = self.route_to(message.to.into()).filter(|_| !self.is_muted(context));
-        // Only a founder may be sent its messages before its folder is known.
+        // Only founders may receive messages before their folder is known.
         let route = route.filter(|route| {
             route.folder.is_some() || !self.applied.configuration.is_learner(message.to)
         });
@@ -204,7 +208,7 @@ impl Running {
                 if !append.entries.is_empty()
                     && !self.takes_entries(message.to.into(), route, context) =>
             {
-                // The node then offers the entries again after each heartbeat.
+                // The node then resends the entries after each heartbeat.
                 return Ok(self.node.report_unreachable(message.to)?);
             }
             Body::Heartbeat(heartbeat) => self.tell_commit(heartbeat, route, context),

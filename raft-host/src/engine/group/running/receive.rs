@@ -1,4 +1,5 @@
-//! Frames and messages from other hosts: who may speak for a member, and who has been removed.
+//! Handles frames and Raft messages from other hosts: checks that the sender may act as its member,
+//! and notifies removed members.
 
 use raftcore::{Body, Index, Message};
 
@@ -10,11 +11,11 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, GroupTag, MemberId};
 use crate::engine::peers::Sender;
 
-/// Limit for the routes to members whose addition is not applied here.
+/// The maximum number of routes to members whose addition this host has not applied yet.
 const MAX_NEWER_ROUTES: usize = 16;
 
 impl Running {
-    /// A frame other than a message of the core.
+    /// Handles a frame that is not a Raft message.
     pub(in crate::engine::group) fn on_frame(
         &mut self,
         sender: Sender,
@@ -31,7 +32,8 @@ impl Running {
             GroupFrame::Forward { term, part } => {
                 self.on_forward(sender.endpoint, term, part, context);
             }
-            // A refusal of version 1 does not say for which run of this host it is.
+            // Ignore a refusal of protocol version 1: it does not identify the incarnation that it
+            // is for.
             GroupFrame::NotProposed { origin: None, .. } => {}
             GroupFrame::NotProposed { first, reason, origin: Some(origin) } => {
                 self.calls.proposals.on_not_proposed(origin, first, reason, &mut context.out);
@@ -72,8 +74,8 @@ impl Running {
         Ok(())
     }
 
-    /// Whether a host of version 1 may declare this member removed. It does not name the member, so
-    /// this host must be sure that it runs on its own folder.
+    /// Whether a host of protocol version 1 may declare this member removed. Its notice lacks the
+    /// member number, so this host must be sure that it runs on the member's own folder.
     fn trusts_version_one(&self, sender: Sender, context: &Context) -> bool {
         let state = &self.applied.state;
         let is_own_folder =
@@ -91,7 +93,7 @@ impl Running {
         }
     }
 
-    /// A leader invites this host, which is a member already.
+    /// Handles a leader's invitation while this host is already a member.
     fn on_invite(&self, sender: Endpoint, tag: GroupTag, member: MemberId, context: &mut Context) {
         let refusal = if tag != self.tag {
             let reason = format!(
@@ -110,7 +112,7 @@ impl Running {
         context.peers.send_to_group(sender, tag, GroupFrame::InviteAnswer { member, refusal });
     }
 
-    /// A message of the core.
+    /// Handles a Raft message.
     pub(crate) fn on_message(
         &mut self,
         sender: Sender,
@@ -131,7 +133,8 @@ impl Running {
         let is_from_leader =
             matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_));
         if to != self.own {
-            // A leader of version 1 has no other way to tell a host that it was added again.
+            // A leader of protocol version 1 has no other way to tell a host that it was added
+            // again.
             let is_replaced =
                 is_from_leader && to > self.own && self.trusts_version_one(sender, context);
             return if is_replaced { Err(Failure::Removed) } else { Ok(()) };
@@ -140,9 +143,10 @@ impl Running {
             return Ok(());
         }
         match message.body {
-            // Hosts forward commands in a frame of their own, which is checked.
+            // Ignore Raft proposals: hosts forward commands in `Forward` frames, which are
+            // validated.
             Body::Propose(_) => return Ok(()),
-            // These two are passed on in the name of other members.
+            // These two message kinds are forwarded on behalf of other members.
             Body::TransferLeader if self.is_leader() && !self.may_transfer_to(from, context) => {
                 self.wake(context);
                 return Ok(());
@@ -170,14 +174,15 @@ impl Running {
             // The leader sends the entries again after its next heartbeat.
             return Ok(());
         }
-        // The node counts what it refuses. That needs no answer.
+        // The node counts the messages that it rejects. They need no response.
         match self.node.step(message) {
             Err(error @ raftcore::Error::Faulted(_)) => Err(error.into()),
             _ => Ok(()),
         }
     }
 
-    /// Only the member's own folder has its votes and entries.
+    /// Whether the sender may act as this member. Only the member's own folder has its votes and
+    /// entries.
     pub(super) fn may_speak_for(
         &mut self,
         sender: Endpoint,
@@ -208,15 +213,15 @@ impl Running {
         true
     }
 
-    /// Frames for an endpoint leave by another connection than before. A member that has given up
-    /// its leader may hear from it again in the same term.
+    /// Called when the connection to an endpoint is replaced. A member that has lost its leader may
+    /// regain the same leader in the same term.
     pub(crate) fn on_connected(&mut self, endpoint: Endpoint) {
         if self.leader().is_none_or(|leader| leader.leads_to(endpoint)) {
             self.calls.proposals.forward_again();
         }
     }
 
-    /// The connection to an endpoint is gone, and with it what was in flight.
+    /// Called when the connection to an endpoint is lost, together with its in-flight frames.
     pub(crate) fn on_disconnected(&mut self, endpoint: Endpoint) -> Result<(), Failure> {
         match self.member_at(endpoint).and_then(MemberId::node) {
             Some(node) => Ok(self.node.report_unreachable(node)?),

@@ -1,5 +1,6 @@
-//! A member that was removed and added again while it was away. It takes its new number and keeps
-//! its log and its state: both are a prefix of the group's, as those of any member that is behind.
+//! Handles a member that was removed and added again while it was unreachable. It assumes its new
+//! member number and keeps its log and state: both are a prefix of the group's, as on any lagging
+//! member.
 
 use raftcore::Message;
 
@@ -14,8 +15,8 @@ use crate::engine::ids::{Endpoint, GroupTag, MemberId};
 use crate::engine::state::members::Member;
 
 impl Running {
-    /// Whether this endpoint is about to be invited under a new number, and can take that while it
-    /// runs. The notice of its removal would stop it.
+    /// Whether this endpoint is about to be invited under a new member number, and can assume it
+    /// without a restart. The notice of its removal would stop it.
     pub(super) fn can_rejoin(&self, endpoint: Endpoint, context: &Context) -> bool {
         let is_free = |member: &Member| member.may_be_replaced || member.route().leads_to(endpoint);
         let link = context.peers.directory.link(endpoint.into());
@@ -23,7 +24,7 @@ impl Running {
             && link.is_some_and(|link| link.version >= Version::THREE)
     }
 
-    /// Accepts an invitation under a later number.
+    /// Accepts an invitation with a higher member number.
     pub(super) fn claim(
         &self,
         leader: Endpoint,
@@ -40,8 +41,8 @@ impl Running {
         Ok(())
     }
 
-    /// Returns the records if a leader addresses the member identity that this member has claimed,
-    /// and nothing is under way for the old one. Otherwise a later message will do.
+    /// Returns the records if a leader addresses the member identity that this folder has claimed,
+    /// and the old member has no work in flight. Otherwise a later message retries.
     pub(in crate::engine::group) fn records_to_rejoin(
         &self,
         tag: GroupTag,
@@ -61,7 +62,8 @@ impl Running {
         GroupRecords::read(&self.storage).ok().filter(|records| records.may_take(member_identity))
     }
 
-    /// Ends the old member. The new one continues from this state, as after a durable one.
+    /// Shuts down the old member. The new member continues from the current state, as if a durable
+    /// state machine had persisted it.
     pub(in crate::engine::group) fn into_pending_member(
         self,
         records: GroupRecords,

@@ -1,4 +1,4 @@
-//! A running member's part in upgrading, verifying and skipping.
+//! A running member's side of upgrade, verify and skip calls.
 
 use raftcore::{Body, Index, Message};
 
@@ -13,7 +13,7 @@ use crate::engine::group::stopped::Stopped;
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::machine::apply::Application;
 
-/// How many digests a member keeps for those who ask.
+/// How many digests a member keeps for inquiries.
 const KEPT_DIGESTS: usize = 16;
 
 impl Running {
@@ -25,7 +25,7 @@ impl Running {
         self.health.keeps_up()
     }
 
-    /// Whether a member runs a release that does not know these calls.
+    /// Whether any member runs a release that does not support these calls.
     pub(in crate::engine::group) fn has_old_release(&self) -> bool {
         self.applied.state.version < Version::TWO && self.is_staying_in_version_one()
     }
@@ -57,7 +57,7 @@ impl Running {
         Report { nonce, machine_version, applied, is_stopped: false, digest, history }
     }
 
-    /// Keeps the digest that a job has made, for the inquiries that have asked for it.
+    /// Stores the digest that a job has computed, for the inquiries that requested it.
     pub(super) fn on_digested(&mut self, made: Result<u128, Failure>, context: &mut Context) {
         let warn = |failure: &Failure| {
             context.warn(self.tag.group, format!("the state has no digest: {failure}"));
@@ -68,11 +68,12 @@ impl Running {
             self.digests.truncate(KEPT_DIGESTS - 1);
             self.digests.insert(0, (nonce, digest));
         }
-        // A restart would take the state from there.
+        // Verify the stored snapshot too, because a restart would load the state from it.
         self.check_snapshot(context);
     }
 
-    /// Records the command that has failed in a job, or forgets the one that it has got past.
+    /// Records the command on which a job has failed, or clears the record once the member has
+    /// advanced past that command.
     pub(super) fn note_failure(
         &mut self,
         application: &Application,
@@ -89,8 +90,8 @@ impl Running {
         Ok(())
     }
 
-    /// A recovery may have lost a skipped command, and a new one will get its index. The only voter
-    /// has every command, so it knows that once it has applied its whole log.
+    /// Drops skips of commands that a recovery has lost, because new commands will reuse their
+    /// indexes. A sole voter has every command, so it can tell once it has applied its whole log.
     pub(super) fn drop_lost_skips(&mut self, context: &mut Context) -> Result<(), Failure> {
         let Applied { position, state, configuration, .. } = &self.applied;
         if self.skips.commands().last().is_some_and(|command| *command > state.commands)
@@ -103,7 +104,7 @@ impl Running {
         Ok(())
     }
 
-    /// What remains after the state machine has failed in an entry.
+    /// Builds the state that remains after the state machine has failed on an entry.
     pub(in crate::engine::group) fn make_stopped(
         &mut self,
         failed_command: Option<u64>,
@@ -120,7 +121,7 @@ impl Running {
         }
     }
 
-    /// Whether a member skips the same commands. If that is not known, it is asked.
+    /// Whether a member skips the same commands. If that is unknown, the member is queried.
     pub(super) fn agrees_on_skips(
         &self,
         member: MemberId,
@@ -130,7 +131,7 @@ impl Running {
         if self.skips.commands().is_empty() {
             return true;
         }
-        // A member may have gone back to that release since it has agreed.
+        // Check the version each time: the member may have been downgraded since it agreed.
         if context.peers.directory.link(route).is_some_and(|link| link.version < Version::TWO) {
             let reason = "runs a release that cannot skip commands, so it is excluded: upgrade it";
             context.warn(self.tag.group, format!("host {} {reason}", route.host));
@@ -144,7 +145,8 @@ impl Running {
         is_agreed
     }
 
-    /// Compares the skips with all voters, so that no election loses its first messages to that.
+    /// Compares the skip lists with all voters in advance, so that no vote request is dropped for
+    /// lack of a comparison.
     pub(super) fn compare_skips(&mut self, context: &mut Context) {
         if !self.skips.commands().is_empty() && !self.is_muted(context) {
             for voter in self.voters().filter(|voter| voter.id != self.own) {
@@ -154,7 +156,7 @@ impl Running {
     }
 
     pub(super) fn may_send(&self, message: &Message, route: Route, context: &mut Context) -> bool {
-        // A new member can answer only after a heartbeat has given it its member identity.
+        // A new member can respond only after a heartbeat has admitted it.
         let is_first_heartbeat = || {
             matches!(&message.body, Body::Heartbeat(heartbeat) if heartbeat.commit == Index::ZERO)
                 && self.applied.configuration.is_learner(message.to)
@@ -162,7 +164,7 @@ impl Running {
         self.agrees_on_skips(message.to.into(), route, context) || is_first_heartbeat()
     }
 
-    /// Another member shows which commands it skips.
+    /// Handles another member's list of skipped commands.
     pub(super) fn on_skips(
         &mut self,
         sender: Endpoint,

@@ -1,5 +1,5 @@
-//! After a crash of the host, a member notes what it applies until it has caught up. See
-//! [`crate::replay`].
+//! After a crash of the host, a member records which commands it is applying until it has caught
+//! up. See [`crate::replay`].
 
 use std::sync::Arc;
 
@@ -16,16 +16,16 @@ use crate::replay::{CRASHES_TO_BLAME, ReplayFile, Span, Suspect};
 
 pub(super) struct Replaying {
     file: Arc<ReplayFile>,
-    /// The last entry of the log at the start.
+    /// The last index of the log at startup.
     last: Index,
     /// The latest commit index that is known to be stored.
     stored: Index,
-    /// The one that the next sync stores.
+    /// The commit index that the next sync stores.
     requested: Index,
 }
 
 impl Replaying {
-    /// `None` unless the last run has died, and may have been applying entries of this log.
+    /// `None` unless the last run crashed, and may have been applying entries of this log.
     pub(super) fn after_start(
         storage: &GroupStorage,
         commit: Index,
@@ -59,10 +59,11 @@ fn last_of(batches: &[StorageApply]) -> Index {
 }
 
 impl Running {
-    /// Takes the batches to apply now. The others wait until their commit is sent and stored. Then
-    /// every member meets a fatal command at each start, also without a quorum, and can show it.
+    /// Takes the batches to apply now. The rest wait until their commit index is sent and stored.
+    /// So every member reaches a fatal command at each start, even without a quorum, and can report
+    /// it.
     pub(super) fn take_batches(&mut self, context: &mut Context) -> Vec<StorageApply> {
-        // A full disk gets room only from a snapshot of what was applied.
+        // Do not wait on a full disk: only applying and taking a snapshot can free space.
         let replaying = self.work.replaying.as_mut().filter(|_| !context.disk.is_space_short);
         let Some(replaying) = replaying else { return std::mem::take(&mut self.to_apply) };
         if !context.disk.needs_sync() {
@@ -80,13 +81,14 @@ impl Running {
         self.to_apply.drain(..count).collect()
     }
 
-    /// The notes for a job that applies these batches.
+    /// The crash tracking for a job that applies these batches.
     pub(super) fn notes(&self, batches: &[StorageApply]) -> Option<Notes> {
         let file = Arc::clone(&self.work.replaying.as_ref()?.file);
         Some(Notes::new(file, self.tag.group, self.node.hard_state().commit, last_of(batches)))
     }
 
-    /// The fatal command of another member may reach this one only after the start.
+    /// Stops crash tracking only after catching up: a command that crashed another member may reach
+    /// this member after startup.
     pub(super) fn end_replay_if_caught_up(&mut self) {
         let is_over = self.machine.is_some() && self.health.keeps_up();
         let applied = self.applied.position.index;

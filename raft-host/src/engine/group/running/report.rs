@@ -1,4 +1,4 @@
-//! What the program learns of a group: its status and events.
+//! Publishes a group's status and events to the application.
 
 use raftcore::{Index, Term};
 
@@ -15,7 +15,7 @@ use crate::status::{MemberStatus, Status};
 pub(super) struct Reported {
     /// The leader and the term.
     leader: Option<(Option<HostId>, u64)>,
-    /// The hosts of voters and of learners.
+    /// The host ids of the voters and of the learners.
     members: (Vec<u64>, Vec<u64>),
     are_members_outdated: bool,
 }
@@ -25,8 +25,8 @@ impl Running {
         self.status_in(Vec::new(), context)
     }
 
-    /// Publishes the status, in the memory of an old one. Returns the last entry that is applied,
-    /// and that no member lacks.
+    /// Publishes the status, reusing the memory of an old status. Returns the last entry that is
+    /// applied and that all members have.
     pub(super) fn publish_again(&self, context: &mut Context) -> Index {
         let members = context.out.take_spare_members();
         let status = self.status_in(members, context);
@@ -36,10 +36,10 @@ impl Running {
         needless
     }
 
-    /// The status, which uses the memory of these members.
+    /// Builds the status, reusing the allocation of `members`.
     fn status_in(&self, mut members: Vec<MemberStatus>, context: &Context) -> Status {
         let last = self.node.last_position().index;
-        // The node's status is a copy of much, and only a leader's has progress.
+        // `Node::status` is expensive, and only a leader's status has progress.
         let progress = if self.is_leader() { self.node.status().progress } else { Vec::new() };
         let table = self.applied.state.members.iter();
         members.resize_with(table.len(), MemberStatus::default);
@@ -86,7 +86,7 @@ impl Running {
         self.applied.state.members.is_shown_as_voter(member, &self.applied.configuration)
     }
 
-    /// Tells the program who leads: on the leader itself once its state is current.
+    /// Emits a leader event. The leader itself emits it only once it has caught up.
     pub(super) fn report_leader(&mut self, context: &mut Context) {
         let (host, term) = (self.leader().map(|leader| leader.host), self.term());
         let is_behind = self.is_leader() && self.applied.position.term != Term(term);
@@ -103,7 +103,7 @@ impl Running {
         }
     }
 
-    /// The table or the configuration has changed.
+    /// Called when the member table or the configuration has changed.
     pub(super) fn on_members_changed(&mut self, context: &mut Context) {
         self.list_members(context);
         self.calls.proposals.has_version_two = self.applied.state.version >= Version::TWO;
@@ -112,7 +112,7 @@ impl Running {
         self.reported.are_members_outdated = true;
     }
 
-    /// Tells the host whom to dial.
+    /// Registers the other members in the peer directory, so that they are dialed.
     pub(super) fn list_members(&mut self, context: &mut Context) {
         let own = context.host();
         let others = self.others().filter(|(route, _)| route.host != own);
@@ -131,7 +131,8 @@ impl Running {
         self.routes.listed = listed;
     }
 
-    /// Reports the members after a batch of entries, and answers the calls that waited for them.
+    /// Reports the members after a batch of entries, and completes the calls that waited for a
+    /// change.
     pub(super) fn report_members(&mut self, context: &mut Context) {
         if !std::mem::take(&mut self.reported.are_members_outdated) {
             return;

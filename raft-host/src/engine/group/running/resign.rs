@@ -1,8 +1,8 @@
-//! Ending a term whose leader task has ended: it has failed, or the host has stalled.
+//! Ends a term whose leader task has stopped, because the task failed or the host stalled.
 //!
-//! A task starts once in a term, so the group needs a new term. The leader offers its place to the
-//! other voters in the order of their numbers, beginning after its own, so that each gets its turn
-//! if the task fails on several. If none takes it, the leader begins a new term itself.
+//! A task starts once per term, so the group needs a new term. The leader offers leadership to the
+//! other voters in round-robin order of member numbers, so that each is tried if the task fails on
+//! several. If no voter takes over, the leader starts a new term itself.
 
 use std::time::Duration;
 
@@ -11,26 +11,26 @@ use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::ids::MemberId;
 
-/// The pause before a term is ended doubles with each resignation, up to this many election
-/// timeouts. So leadership moves slowly if a task fails on every member.
+/// The delay before ending a term doubles with each resignation, up to this many election timeouts.
+/// So leadership moves slowly if a task fails on every member.
 const MAX_PAUSE_ELECTION_TIMEOUTS: u32 = 30;
-/// A resignation has no pause if there was none for this many election timeouts.
+/// The backoff is reset after this many election timeouts without a resignation.
 const FORGET_ELECTION_TIMEOUTS: u32 = 300;
 /// The time that each voter gets to take over, in election timeouts.
 const OFFER_ELECTION_TIMEOUTS: u32 = 2;
 
-/// The last term that this member has given up.
+/// The last term from which this member has resigned.
 pub(super) struct Resignation {
     term: u64,
     pause: Duration,
     /// When the next attempt to end the term is due.
     next_attempt: Duration,
-    /// The last voter that has had an offer. At first it is this member.
+    /// The last voter that was offered leadership. Initially this member.
     offered: MemberId,
 }
 
 impl Running {
-    /// Gives up this term, if this member still leads in it.
+    /// Resigns from this term, if this member is still its leader.
     pub(crate) fn resign(&mut self, term: u64, context: &mut Context) {
         if term == 0 || term != self.watched_term() {
             return;
@@ -47,12 +47,12 @@ impl Running {
         self.finish_waits(context);
     }
 
-    /// Whether this member leads in a term that it has given up.
+    /// Whether this member still leads in a term from which it has resigned.
     pub(super) fn has_resigned(&self) -> bool {
         self.resignation.as_ref().is_some_and(|it| it.term == self.term() && self.is_leader())
     }
 
-    /// The answer to a watch of the leadership.
+    /// The term that a leadership watch returns.
     pub(super) fn watched_term(&self) -> u64 {
         if self.has_resigned() { 0 } else { self.leading_term() }
     }
@@ -69,7 +69,8 @@ impl Running {
                 && self.health_of(voter, context).is_running()
         });
         let Some(next) = later.map(|voter| voter.id).min_by_key(|id| place(*id)) else {
-            // A candidate reads the entries that wait to be applied, which may be on the disk only.
+            // Allow blocking reads: a candidate reads its unapplied entries, which may be only on
+            // disk.
             self.node.storage().may_wait.set(true);
             return Ok(self.node.renew_term()?);
         };

@@ -1,16 +1,16 @@
-//! A group at rest. Its node gets no ticks, so it sends no heartbeats and calls no election. The
-//! pings between hosts take their place.
+//! Lets an idle group rest (quiesce). Its node gets no ticks, so it sends no heartbeats and starts
+//! no election. The pings between hosts replace the heartbeats.
 //!
-//! The leader decides, and tells its followers. Resting is always safe: no read or vote relies on
-//! it. For progress, every follower must wake when its leader is gone:
+//! The leader decides to rest, and notifies its followers. Resting is always safe: no read or vote
+//! relies on it. For liveness, every follower must wake when its leader is gone:
 //!
-//! * If the leader's process ends, restarts, or hangs in its disk, the connection ends or falls
+//! * If the leader's process exits, restarts, or hangs on its disk, the connection closes or goes
 //!   silent. Every change of a connection wakes the groups that rely on it.
-//! * If only the leader's group ends or steps down, it sends `Wake`. That frame is lost only
+//! * If only the leader's group stops or steps down, it sends `Wake`. That frame is lost only
 //!   together with its connection.
-//! * A follower that is awake and hears nothing sends `Wake` with each tick, so it may miss `Rest`.
-//! * A member that starts may not know the leader. So the leader sends a heartbeat now and then to
-//!   each member whose host is live, and that does not answer.
+//! * An awake follower without heartbeats sends `Wake` on each tick, so a lost `Rest` does no harm.
+//! * A member that has just started may not know the leader. So the leader periodically sends a
+//!   heartbeat to each unresponsive member whose host is live.
 
 use std::time::Duration;
 
@@ -26,40 +26,46 @@ use crate::engine::ids::{Endpoint, MemberId, Route, mix};
 use crate::engine::state::members::Member;
 use crate::status::Health;
 
-/// A leader rests after this many ticks without work. A follower asks for heartbeats after as many.
+/// A leader rests after this many idle ticks. A follower asks for heartbeats after as many ticks
+/// without one.
 const QUIET_TICKS: u32 = 3;
-/// The ticks between the election timeouts of followers that have lost their leader together.
+/// The stagger, in ticks, between the election timeouts of followers that lose their leader
+/// together.
 const TICKS_BETWEEN_CANDIDATES: u32 = 4;
-/// The pause between a resting leader's heartbeats to a member that does not run.
+/// The interval of a resting leader's heartbeats to a member that is not running, in election
+/// timeouts.
 const PROBE_ELECTION_TIMEOUTS: u32 = 5;
 
 #[derive(Default)]
 pub(super) struct Rest {
     pub(super) is_resting: bool,
-    /// At rest: since when. Otherwise: when the leader last had work, or a follower last heard it.
+    /// While resting: when the rest began. Otherwise: when the leader last had work, or when the
+    /// follower last received a message from it.
     pub(super) since: Duration,
-    /// On a follower: the ticks since it last heard the leader.
+    /// On a follower: the ticks since the last message from the leader.
     silent_ticks: u32,
-    /// On a resting leader: when it sends the next of those heartbeats.
+    /// On a resting leader: when it next sends heartbeats to members that are not running.
     pub(super) next_probe: Option<Duration>,
 }
 
 impl Rest {
-    /// Whether a follower has had enough ticks to miss its leader. The time alone does not say so:
-    /// with very many groups, ticks and heartbeats are late, and asking would keep all awake.
+    /// Whether a follower has gone enough ticks without a heartbeat. Wall time would mislead: with
+    /// very many groups, ticks and heartbeats are late, and asking for heartbeats would keep all
+    /// groups awake.
     pub(super) const fn has_missed_heartbeats(&self) -> bool {
         self.silent_ticks >= QUIET_TICKS
     }
 
-    /// Whether a follower has not heard its leader for an election timeout. A node that cannot
-    /// campaign, for example before it has applied a change of members, still names that leader.
+    /// Whether a follower has had no message from its leader for an election timeout. A node that
+    /// cannot campaign, for example before it has applied a membership change, still reports that
+    /// leader.
     pub(super) const fn has_lost_leader(&self) -> bool {
         self.silent_ticks >= TICKS_PER_ELECTION
     }
 }
 
 impl Running {
-    /// Ends the rest. On a leader it also postpones the next one.
+    /// Wakes the group. On a leader it also postpones the next rest.
     pub(super) fn wake(&mut self, context: &Context) {
         if std::mem::take(&mut self.rest.is_resting) {
             self.timers.query_after = context.now() + context.election_timeout();
@@ -69,12 +75,12 @@ impl Running {
         self.rest.since = context.now();
     }
 
-    /// Wakes for a message of the core, unless it can be handled at rest.
+    /// Wakes the group for a Raft message, unless the message can be handled while resting.
     pub(super) fn wake_for(&mut self, from: MemberId, body: &Body, context: &Context) {
         match body {
-            // They may answer what the leader has sent before it rested.
+            // These may be responses to messages that the leader sent before it rested.
             Body::AppendResponse(_) | Body::HeartbeatResponse { .. } => {}
-            // A member that is cut off from the leader asks again and again.
+            // A member that is partitioned from the leader sends pre-votes repeatedly.
             Body::PreVote(_) if !self.is_leader() && !self.is_led_by(from) => {}
             Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_) => {
                 self.wake(context);
@@ -88,7 +94,7 @@ impl Running {
         self.node.soft_state().leader.map(MemberId::from) == Some(member)
     }
 
-    /// A member has started, has ended, or misses the leader.
+    /// Handles `Wake`: another member has started, has stopped, or is missing heartbeats.
     pub(super) fn on_wake(&mut self, sender: Endpoint, context: &Context) {
         match self.member_at(sender) {
             Some(_) if self.is_leader() => self.wake(context),
@@ -99,7 +105,7 @@ impl Running {
         }
     }
 
-    /// Tells the other members that this one no longer leads, or no longer takes part.
+    /// Tells the other members that this member no longer leads, or has stopped.
     pub(super) fn wake_others(&self, context: &mut Context) {
         self.others()
             .for_each(|(route, _)| context.peers.send_to_group(route, self.tag, GroupFrame::Wake));
@@ -116,7 +122,8 @@ impl Running {
         }
     }
 
-    /// Wakes if a connection calls for it, or begins to rest. Returns whether the group rests.
+    /// Wakes the group after a connection change, or starts resting. Returns whether the group
+    /// rests.
     pub(super) fn tick_rest(&mut self, context: &mut Context) -> Result<bool, Failure> {
         match (self.rest.is_resting, self.is_leader()) {
             (true, true) => self.check_followers(context),
@@ -128,8 +135,8 @@ impl Running {
         Ok(self.rest.is_resting)
     }
 
-    /// On a resting leader: lets the members that do not run know who leads, in case they have
-    /// started. Such a member then sends `Wake`. The others go on resting.
+    /// On a resting leader: sends heartbeats to members that were not running, in case they have
+    /// started. Such a member then sends `Wake`. The other members keep resting.
     fn probe(&mut self, context: &mut Context) -> Result<(), Failure> {
         let due = self.rest.next_probe.take();
         if !self.rest.is_resting || !self.is_leader() {
@@ -152,8 +159,8 @@ impl Running {
         Ok(())
     }
 
-    /// A follower that is awake asks a quiet leader for heartbeats. A learner calls no election, so
-    /// it must give up a silent leader by itself.
+    /// An awake follower asks a quiet leader for heartbeats. A learner never campaigns, so it must
+    /// forget a silent leader explicitly.
     fn miss_leader(&mut self, context: &mut Context) {
         self.rest.silent_ticks = self.rest.silent_ticks.saturating_add(1);
         let quiet = context.now().saturating_sub(self.rest.since);
@@ -163,7 +170,7 @@ impl Running {
             context.peers.send_to_group(leader, self.tag, GroupFrame::Wake);
         }
         if quiet >= context.election_timeout() * 2 && self.voters().all(|it| it.id != self.own) {
-            // A fault of the node shows in its tick.
+            // Ignore the error: the node's next tick reports any fault.
             let _ = self.node.forget_leader();
         }
     }
@@ -191,8 +198,8 @@ impl Running {
         }
     }
 
-    /// Lets the election timeout run. Many groups lose their leader at once, and a tenth of them
-    /// would split their votes with random timeouts. So the voters take turns.
+    /// Restarts the election timer. Many groups lose their leader at once, and with random timeouts
+    /// a tenth of them would split their votes. So the voters' timeouts are staggered.
     fn wake_without_leader(&mut self, context: &Context) {
         self.wake(context);
         let link = self.leader().and_then(|leader| context.peers.directory.link(leader));
@@ -237,8 +244,8 @@ impl Running {
         self.forget_agreed_time();
     }
 
-    /// Whether the member has answered since the leader last had work, and has its log. It must
-    /// have applied that, or be known to be behind: a resting leader measures no lag.
+    /// Whether the member has responded since the leader last had work, and has the whole log. It
+    /// must also have applied the log, or be known to lag: a resting leader does not measure lag.
     fn may_rest_with(&self, member: &Member, status: &Status, context: &Context) -> bool {
         let Some(contact) = self.contact(member.id) else { return member.id == self.own };
         let (health, peer) = (self.health_of(member, context), progress_of(status, member.id));
@@ -248,7 +255,7 @@ impl Running {
             && (contact.health_report.applied == status.last_index || !health.is_ready())
     }
 
-    /// Whether the leader must keep looking at the member, to invite, promote or remove it.
+    /// Whether the leader must stay awake to invite, promote or remove the member.
     fn needs_step(&self, member: &Member, context: &Context) -> bool {
         let configuration = &self.applied.configuration;
         let has_role =

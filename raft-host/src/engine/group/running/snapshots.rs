@@ -22,9 +22,10 @@ use crate::error::{Error, ErrorKind};
 use crate::event::Event;
 use crate::state_machine::Frozen;
 
-/// A group with fewer entries than this, and no command, counts as new.
+/// A group with no command and fewer entries than this counts as new.
 const NEW_GROUP_ENTRIES: u64 = 100;
-/// Limit for the pause after a snapshot has failed. A member may be waiting for it.
+/// The maximum delay before retrying a failed snapshot, in election timeouts. A member may be
+/// waiting for the snapshot.
 const RETRY_ELECTION_TIMEOUTS: u32 = 5;
 
 pub(super) fn retry_pause(context: &Context) -> Duration {
@@ -38,7 +39,8 @@ impl Running {
         Mark::encode(owner, *position, state, self.snapshots.log_bytes(), self.tag.group)
     }
 
-    /// Loads a snapshot, and starts the job that restores the state machine. Returns its size.
+    /// Opens a snapshot, and starts the job that restores the state machine. Returns the snapshot's
+    /// size.
     pub(super) fn restore(
         &mut self,
         snapshot: &Snapshot,
@@ -59,7 +61,7 @@ impl Running {
         Ok(bytes)
     }
 
-    /// Restores a snapshot that the leader has sent, once no job has the state machine.
+    /// Restores a snapshot that the leader has sent, once the state machine is idle.
     pub(super) fn restore_new_snapshot(&mut self, context: &mut Context) -> Result<(), Failure> {
         // A durable state machine must not get ahead of the log, so the snapshot is synced first.
         let is_due = self.replication.has_new_snapshot
@@ -81,8 +83,8 @@ impl Running {
         Ok(())
     }
 
-    /// Whether the group is new, and about to raise its version. A snapshot would free next to
-    /// nothing, and the old version may store the state less exactly.
+    /// Whether the group is new, and about to raise its format version. A snapshot would free
+    /// almost nothing, and the old version may encode the state less exactly.
     pub(super) fn awaits_first_version(&self) -> bool {
         let Applied { position, state, .. } = &self.applied;
         state.version < Version::LATEST_REPLICATED
@@ -90,7 +92,7 @@ impl Running {
             && position.index.0 < NEW_GROUP_ENTRIES
     }
 
-    /// Whether the log has grown enough since the last snapshot, or one is wanted.
+    /// Whether the log has grown enough since the last snapshot, or a snapshot was requested.
     fn is_save_due(&self, context: &Context) -> bool {
         let (options, is_space_short) = (&context.settings.options, context.disk.space.is_short);
         let is_needed = self.snapshots.is_wanted() || is_space_short;
@@ -99,14 +101,15 @@ impl Running {
             && !self.replication.has_new_snapshot
     }
 
-    /// Returns whether a snapshot begins: it is due, the disk has room, and it is its turn.
+    /// Returns whether a snapshot starts now: it is due, the disk has room, and it is this group's
+    /// turn.
     pub(super) fn begin_save(&mut self, context: &mut Context) -> bool {
         if !self.is_save_due(context) || self.is_within_batch() || self.awaits_later_entry() {
             return false;
         }
         let bytes = self.snapshots.expected_bytes();
         if !context.disk.space.may_claim(bytes) {
-            // A wanted snapshot is tried at each tick.
+            // A requested snapshot is retried on each tick.
             self.snapshots.request();
             return false;
         }
@@ -134,7 +137,8 @@ impl Running {
         self.snapshots.needed_after(&self.node.status().progress)
     }
 
-    /// Starts the job that writes a snapshot: from the copy, or else from the state machine.
+    /// Starts the job that writes a snapshot: from the frozen copy if there is one, or else from
+    /// the state machine.
     pub(super) fn save(&mut self, copy: Option<Frozen>, context: &mut Context) {
         self.snapshots.on_begun(self.applied.state.commands);
         let save = Box::new(Save {
@@ -167,11 +171,11 @@ impl Running {
             Ok((index, bytes)) => {
                 let peers = self.node.status().progress;
                 let last_dropped = self.snapshots.on_stored(index, bytes, &peers);
-                // There may be nothing to drop.
+                // Ignore the error: there may be nothing to compact.
                 let _ = self.storage.compact(last_dropped);
                 let what = format!("made, {bytes} bytes");
                 context.out.event(Event::Snapshot { group: group.0, index: index.0, what });
-                // The sync removes the snapshot before this one. A caller is answered after it.
+                // The sync deletes the previous snapshot. Calls complete only after the sync.
                 context.disk.request_sync();
                 context.disk.space.on_freed();
             }
@@ -189,7 +193,7 @@ impl Running {
         Ok(())
     }
 
-    /// The node wants a snapshot sent. It waits for its turn.
+    /// Queues a snapshot transfer that the node has requested.
     pub(super) fn order_snapshot(
         &mut self,
         route: Option<Route>,
@@ -204,7 +208,8 @@ impl Running {
         Ok(())
     }
 
-    /// Sends the snapshot that is stored now, which may be later than the one that the node meant.
+    /// Sends the currently stored snapshot, which may be newer than the one that the node
+    /// requested.
     pub(crate) fn send_snapshot(
         &mut self,
         order: Order,
@@ -219,7 +224,7 @@ impl Running {
         let (route, snapshot) = (self.route_to(to.into()), &*snapshot);
         let route = route.filter(|_| self.skips.is_agreed_with(to.into()));
         if !configuration_of(&snapshot.conf_state)?.contains(message.to) {
-            // A new member takes a snapshot only if it is in it.
+            // A new member accepts a snapshot only if the snapshot's configuration includes it.
             self.snapshots.request();
         } else if let Some(route) = route.filter(|_| !self.snapshots.is_unreadable()) {
             match self.storage.open_snapshot(snapshot) {

@@ -1,4 +1,4 @@
-//! Making the node and the state of a member from what is stored.
+//! Creates a member's node and state from storage.
 
 use bytes::Bytes;
 use raftcore::{Config, Membership, Node, Peer, Snapshot, Storage};
@@ -23,10 +23,10 @@ use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
 use crate::engine::snapshots::header::{Mark, Owner};
 
-/// Limit for the wait for the other members' welcome after a restart, in election timeouts.
+/// How long a restarted member waits for the other members' `Welcome`, in election timeouts.
 const MUTED_ELECTION_TIMEOUTS: u32 = 2;
 
-/// The ticks between the founders' calls of the first election.
+/// The stagger, in ticks, between the founders' campaigns in the first election.
 const TICKS_BETWEEN_FOUNDERS: u32 = 4;
 
 /// The mark of a durable state machine, if its state is at least as new as the snapshot.
@@ -44,7 +44,8 @@ fn usable_mark(
         return Err(Failure::StateOfGroup(group));
     }
     let is_own = mark.owner == Owner::new(folder, member_identity.member);
-    // A member that has taken a new number has kept its log. Any other has an empty one.
+    // A mark with a former member number is valid only for a member that has kept its log. Any
+    // other new member has an empty log.
     let is_former = |old: &MemberIdentity| {
         old.identity == member_identity.identity && mark.owner == Owner::new(folder, old.member)
     };
@@ -68,8 +69,8 @@ fn usable_mark(
 }
 
 impl Running {
-    /// Starts with the state that was stored last: the program's own, or the snapshot's. It takes
-    /// the state machine if it succeeds.
+    /// Starts from the latest stored state: the durable state machine's own, or the snapshot's. On
+    /// success it takes ownership of the state machine.
     pub(in crate::engine::group) fn start(
         storage: GroupStorage,
         member_identity: MemberIdentity,
@@ -78,7 +79,7 @@ impl Running {
         context: &mut Context,
     ) -> Result<Box<Self>, Failure> {
         let snapshot = storage.snapshot()?;
-        // Version 1 could store a configuration that is older than the snapshot.
+        // Format version 1 could store a configuration that is older than the snapshot.
         if storage.membership_index()? < snapshot.index() {
             storage.set_conf_state(snapshot.index(), snapshot.conf_state.clone())?;
         }
@@ -92,7 +93,7 @@ impl Running {
         config.async_storage_writes = true;
         config.max_inflight_bytes = 32 << 20;
         config.forward_proposals = false;
-        // The outcome of every snapshot is reported.
+        // No timeout is needed, because the host reports the outcome of every snapshot transfer.
         config.snapshot_timeout_ticks = 0;
         let mut node = Node::new(&config, NodeLog::new(&storage))?;
         if storage.last_index()?.0 == 0 && !founders.0.is_empty() {
@@ -165,7 +166,7 @@ impl Running {
             .storage
             .open_snapshot(snapshot)
             .map_or(0, |reader| raftcore_log::SnapshotReader::bytes(&reader));
-        // The mark may be the one that was stored right before the snapshot.
+        // The mark may have been stored just before the snapshot, so that its byte count is stale.
         let log_bytes = if entries > 0 { log_bytes } else { 0 };
         self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, log_bytes);
         self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));
@@ -187,7 +188,7 @@ impl Running {
         )
     }
 
-    /// Keeps the addresses of the group's own first members, for as long as the table lacks them.
+    /// Keeps the addresses of the group's own initial members while the member table lacks them.
     pub(in crate::engine::group) fn keep_first_members(
         &mut self,
         first_members: Vec<Listing>,
@@ -197,8 +198,8 @@ impl Running {
         self.list_members(context);
     }
 
-    /// This host has taken its member identity. Which founder calls the first election depends on
-    /// the group, so that the leaders are spread.
+    /// Called when this founder has become a member. The founder that campaigns first depends on
+    /// the group id, so that leaders are spread across hosts.
     pub(in crate::engine::group) fn on_founded(&mut self) {
         let founders = &self.routes.founders;
         let place = founders.hosts().position(|host| host.as_founder() == self.own);
@@ -208,7 +209,7 @@ impl Running {
         });
     }
 
-    /// This host has completed the first start, and tells the other founders.
+    /// Notifies the other founders that this host has completed the founding.
     pub(in crate::engine::group) fn announce_first_start(&self, context: &mut Context) {
         for &(host, folder) in &self.routes.founders.0 {
             let Some(founder) = folder.map(|folder| Endpoint { host, folder }) else { continue };

@@ -1,4 +1,4 @@
-//! Calls that wait for a state of the group, and the deadlines of all calls.
+//! Calls that wait for a condition of the group, and the timeouts of all calls.
 
 use raftcore::Index;
 
@@ -15,10 +15,10 @@ fn number(number: u64) -> Result<Vec<u8>, Error> {
 }
 
 impl Running {
-    /// Begins a call that waits for a state of the group.
+    /// Starts a call that waits for a condition of the group.
     ///
     /// # Errors
-    /// The requested state cannot be reached.
+    /// The condition can never be met.
     pub(crate) fn wait(&mut self, wait: Wait, context: &mut Context) -> Result<(), Error> {
         if let Until::Leads(host) = wait.until {
             let refuse =
@@ -54,27 +54,29 @@ impl Running {
             Until::Saved(index) if index > self.snapshots.last() => self.snapshots.request(),
             Until::Saved(_) => {
                 self.check_snapshot(context);
-                // The record of a snapshot that nobody has asked for may not be durable yet.
+                // The record of an automatic snapshot may not be durable yet.
                 context.disk.request_sync();
             }
             _ => {}
         }
         self.calls.waits.push(wait);
-        // Many watches may wait, and none of them is concerned.
+        // Skip the scan of all waits for a watch that stays pending: there may be very many
+        // watches.
         if wait.until != Until::LeadershipChanges(self.watched_term()) {
             self.pursue_waits(context);
         }
         Ok(())
     }
 
-    /// The last entry that is known to be committed, and the last that is applied.
+    /// The commit index and the applied index.
     pub(crate) fn indexes(&self) -> (Index, Index) {
         let commit =
             self.node.hard_state().commit.max(self.health.leader_commit.unwrap_or_default());
         (commit, self.applied.position.index)
     }
 
-    /// Answers the waits that are over, and sends what the others need.
+    /// Completes the waits whose condition is met, and sends the requests that the other waits
+    /// need.
     fn pursue_waits(&mut self, context: &mut Context) {
         self.finish_waits(context);
         self.ask_for_transfer(context);
@@ -84,8 +86,8 @@ impl Running {
         }
     }
 
-    /// A leader gives a transfer up after an election timeout, or may not be known yet. So the
-    /// latest request is repeated with each tick.
+    /// Repeats the latest transfer request on each tick, because a leader aborts a transfer after
+    /// an election timeout, and the leader may not be known yet.
     fn ask_for_transfer(&mut self, context: &Context) {
         let latest = self.calls.waits.iter().rev().find_map(|wait| match wait.until {
             Until::Leads(host) => self.applied.state.members.staying(host).map(|member| member.id),
@@ -94,7 +96,7 @@ impl Running {
         let target =
             latest.filter(|target| !self.is_leader() || self.may_transfer_to(*target, context));
         if let Some(target) = target.and_then(MemberId::node) {
-            // The node refuses while it knows no leader.
+            // The node rejects the request while it knows no leader.
             let _ = self.node.transfer_leader(target);
         }
     }
@@ -130,7 +132,7 @@ impl Running {
             Until::Removed(id) => match members.get(id) {
                 None => Some(number(id.0)),
                 Some(member) if member.leaving.is_some() => None,
-                // A snapshot has hidden the leader's reason.
+                // The entry with the leader's reason was covered by a snapshot.
                 Some(_) => {
                     Some(Err(Error::rejected(b"the leader has refused the removal".to_vec())))
                 }
@@ -141,7 +143,7 @@ impl Running {
         self.calls.finish_waits(&mut context.out, |_| answers.next().flatten());
     }
 
-    /// Whether the voters that have not lost their folders are no majority.
+    /// Whether the voters that still have their folders are fewer than a majority.
     fn is_quorum_lost(&self, context: &Context) -> bool {
         let Applied { state, configuration, .. } = &self.applied;
         let voters = state.members.iter().filter(|member| member.votes_in(configuration));
@@ -149,7 +151,7 @@ impl Running {
         lost > 0 && 2 * lost >= configuration.voters().len()
     }
 
-    /// The cure for a member that has lost its folder.
+    /// The advice for a member that has lost its folder.
     pub(super) fn cure_for_lost(&self) -> &'static str {
         if self.applied.state.version < Version::TWO {
             "remove it, then add it again with add_member"
@@ -158,7 +160,7 @@ impl Running {
         }
     }
 
-    /// Names the cause to the calls that have waited in vain for a lost member to vote.
+    /// Gives a specific error to timed-out calls that waited for a lost member to become a voter.
     fn expire_waits_for_lost(&mut self, context: &mut Context) {
         let members = &self.applied.state.members;
         for place in (0..self.calls.waits.len()).rev() {
@@ -176,20 +178,20 @@ impl Running {
         }
     }
 
-    /// Commands whose callers have given up keep their place in the window while they may still
-    /// wait in the log, to be committed or to be applied.
+    /// Drops timed-out commands from the window, but not while they may still be in the log waiting
+    /// to be committed or applied.
     fn forget_late_commands(&mut self, context: &Context) {
         if self.applied.position.index >= self.node.last_position().index {
             self.calls.proposals.forget_late(context.now());
         } else if self.health.keeps_up() && self.backlog.has_commit_advanced {
-            // A busy group always has such entries. A round ends within an election timeout, and
-            // an entry waits for two at most.
+            // A busy group always has unapplied entries. But a catch-up round ends within an
+            // election timeout, and an entry waits for at most two rounds.
             let applied_until = context.now().saturating_sub(context.election_timeout() * 2);
             self.calls.proposals.forget_late(applied_until);
         }
     }
 
-    /// Answers the calls that have what they waited for, and those whose time is over.
+    /// Completes the calls whose condition is met, and fails those whose deadline has passed.
     pub(super) fn tick_calls(&mut self, context: &mut Context) {
         self.pursue_waits(context);
         self.forget_late_commands(context);
