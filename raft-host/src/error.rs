@@ -1,24 +1,24 @@
-//! Errors, sorted by what they say about the command.
+//! The host's error type. Its kind tells whether the command may have been applied.
 
 use std::error::Error as StdError;
 use std::fmt;
 
-/// What an error says about the call that it answers. The numbers never change their meaning.
+/// What an error means for the failed call. The numeric values never change.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[repr(i32)]
 #[non_exhaustive]
 pub enum ErrorKind {
-    /// Nothing happened and nothing will: the call can be repeated.
+    /// The call had no effect and never will. It can be retried.
     NotAccepted = 1,
-    /// The command may have been applied, or may still be. Repeat it only in a
+    /// The command may have been applied, or may still be. Retry it only in a
     /// [`Session`](crate::Session).
     OutcomeUnknown = 2,
-    /// Nothing happened, and this process cannot continue, in this group or in all of them: restart
-    /// it after the cause is repaired.
+    /// The call had no effect, and this process cannot continue in this group or in any group. Fix
+    /// the cause, and restart the process.
     CannotContinue = 3,
-    /// The state machine refused the command, before it changed anything.
+    /// The state machine rejected the command, before it changed anything.
     Rejected = 4,
-    /// The call itself was wrong, and nothing happened.
+    /// The call was invalid, and had no effect.
     Misuse = 5,
 }
 
@@ -26,8 +26,8 @@ pub enum ErrorKind {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum ErrorDetail {
-    /// Of [`ErrorKind::Misuse`]: the request id of
-    /// [`Group::propose_once`](crate::Group::propose_once) was used for another command.
+    /// With [`ErrorKind::Misuse`]: the request id of
+    /// [`Group::propose_once`](crate::Group::propose_once) was already used for another command.
     RequestIdReused,
 }
 
@@ -35,15 +35,15 @@ pub enum ErrorDetail {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Error {
-    /// What that means for the command.
+    /// What the error means for the command.
     pub kind: ErrorKind,
-    /// The reason, for people.
+    /// A human-readable message.
     pub reason: String,
-    /// What the state machine said, if it refused the command.
+    /// The bytes that the state machine returned, if it rejected the command.
     pub rejection: Vec<u8>,
-    /// The hosts that should have answered and did not, where that was the reason.
+    /// The hosts that failed to respond, if that caused the error.
     pub silent: Vec<u64>,
-    /// The cause, if it is one that a program can react to.
+    /// A machine-readable cause, if there is one.
     pub detail: Option<ErrorDetail>,
 }
 

@@ -1,14 +1,14 @@
-//! What a host tells its program while it runs. The text form is a line for a log.
+//! The events that a host reports to the application. `Display` formats an event as one log line.
 
 use std::fmt::{self, Write};
 
-/// Something that an operator should know.
+/// An event that an operator should know about.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Event {
-    /// The group has this leader. On the leader itself this comes when its state is current.
+    /// The group's leader has changed. The leader itself reports this once it has caught up.
     Leader {
-        /// The group.
+        /// The id of the group.
         group: u64,
         /// The host that leads; `None` while there is no leader.
         host: Option<u64>,
@@ -17,7 +17,7 @@ pub enum Event {
     },
     /// The members of a group have changed.
     Members {
-        /// The group.
+        /// The id of the group.
         group: u64,
         /// The hosts that vote.
         voters: Vec<u64>,
@@ -26,25 +26,25 @@ pub enum Event {
     },
     /// A snapshot was made, sent or received.
     Snapshot {
-        /// The group.
+        /// The id of the group.
         group: u64,
-        /// The last entry in it.
+        /// The index of the last entry in the snapshot.
         index: u64,
-        /// What happened, with sizes and hosts.
+        /// A description of what happened, with sizes and hosts.
         what: String,
     },
     /// A group waits for these hosts before its first start.
     WaitsForFounders {
-        /// The group.
+        /// The id of the group.
         group: u64,
-        /// The hosts.
+        /// The founders that the group waits for.
         hosts: Vec<u64>,
     },
     /// The connection to a host was lost or established.
     Connection {
-        /// The host.
+        /// The id of the other host.
         host: u64,
-        /// Why it cannot be reached; `None` when it is connected.
+        /// Why the host is unreachable; `None` when it is connected.
         error: Option<String>,
     },
     /// Something went wrong, and the host continues.
@@ -54,7 +54,7 @@ pub enum Event {
         /// What went wrong.
         reason: String,
     },
-    /// This process cannot continue in a group.
+    /// This process has stopped in a group.
     Stopped {
         /// The group, or zero for all of them.
         group: u64,
@@ -63,7 +63,7 @@ pub enum Event {
     },
 }
 
-/// What an event describes the present state of, with the id of the group or host.
+/// The group or host whose current state an event describes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
     Leader(u64),
@@ -74,7 +74,7 @@ pub(crate) enum Subject {
 }
 
 impl Event {
-    /// Of the events with one subject, a slow receiver gets only the latest.
+    /// The event's subject. A slow receiver gets only the latest event for each subject.
     pub(crate) const fn subject(&self) -> Option<Subject> {
         Some(match *self {
             Self::Leader { group, .. } => Subject::Leader(group),
@@ -87,8 +87,8 @@ impl Event {
     }
 }
 
-/// Escapes control characters. Addresses and refusals come from other hosts: they must not forge
-/// lines in a log, or control a terminal.
+/// Escapes control characters. Addresses and error messages come from other hosts, and must not be
+/// able to forge log lines or control a terminal.
 struct OneLine<W>(W);
 
 impl<W: Write> Write for OneLine<W> {

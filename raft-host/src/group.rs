@@ -14,18 +14,18 @@ use crate::status::Status;
 
 /// A replicated state machine. A clone is another handle of the same group; any thread may use it.
 ///
-/// Each call has three forms: one that waits; one that returns a [`Pending`], which is a future;
-/// and one that takes a callback. The first fails inside a state machine or a callback.
+/// Each call has three forms: blocking, returning a [`Pending`] future, and taking a callback. The
+/// blocking form fails inside a state machine or a callback.
 #[derive(Clone, Debug)]
 pub struct Group {
     pub(crate) id: u64,
     pub(crate) link: Arc<Link>,
     pub(crate) timeout: Duration,
-    /// Set if reads are local: the command that they wait for.
+    /// Set if reads are local: the index of the command that they wait for.
     pub(crate) min_index: Option<u64>,
-    /// Set when the group was closed and opened again. This handle must not reach the new one.
+    /// Set when the group was closed and reopened. This handle must not reach the reopened group.
     pub(crate) is_outdated: Arc<AtomicBool>,
-    /// Set when a close begins. It also covers the time in which the group opens again.
+    /// Set when a close starts. It stays set while the group is being reopened.
     pub(crate) is_closed: Arc<AtomicBool>,
 }
 
@@ -35,7 +35,7 @@ impl Group {
         Self { id, link, timeout, min_index: None, is_outdated, is_closed }
     }
 
-    /// The number of the group.
+    /// The id of the group.
     #[must_use]
     pub const fn id(&self) -> u64 {
         self.id
@@ -47,11 +47,11 @@ impl Group {
         Self { timeout, ..self.clone() }
     }
 
-    /// Replicates a command and returns what the state machine answered here. It is durable on a
-    /// quorum then.
+    /// Replicates a command, and returns the result from this member's state machine. The command
+    /// is then durable on a quorum.
     ///
     /// # Errors
-    /// [`ErrorKind`](crate::ErrorKind) says what is known about the command.
+    /// The [`ErrorKind`](crate::ErrorKind) tells whether the command may have been applied.
     pub fn propose(&self, command: impl Into<Vec<u8>>) -> Answer {
         check_may_wait()?;
         self.propose_async(command).wait()
@@ -62,7 +62,7 @@ impl Group {
         Pending::of(|callback| self.propose_with(command, callback))
     }
 
-    /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.
+    /// As [`propose`](Self::propose). The result goes to a callback, on a thread of the host.
     pub fn propose_with(&self, command: impl Into<Vec<u8>>, callback: Callback) {
         self.send_command(CommandKind::Plain, command.into(), callback);
     }
@@ -74,16 +74,17 @@ impl Group {
         self.ask(Ask::Propose(kind, command), callback);
     }
 
-    /// As [`propose`](Self::propose), but the command is applied once for this id, however often
-    /// and on whichever member it is proposed. A repetition within
+    /// As [`propose`](Self::propose), but the command is applied once for this id, no matter how
+    /// often and on which member it is proposed. A retry within
     /// [`Options::request_window`](crate::Options::request_window) gets the first result or
     /// rejection. The id has 1 to 128 bytes; a client chooses it, for example at random.
     ///
     /// # Errors
-    /// As [`propose`](Self::propose), about this attempt only: an earlier one may have been
-    /// applied. [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) with the detail
-    /// [`RequestIdReused`](crate::ErrorDetail::RequestIdReused) when the id had another command;
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when the table of ids is full.
+    /// As [`propose`](Self::propose), but an error describes only this attempt: an earlier attempt
+    /// may have been applied. [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) with the detail
+    /// [`RequestIdReused`](crate::ErrorDetail::RequestIdReused) when the id was used for another
+    /// command; [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when the table of ids is
+    /// full.
     pub fn propose_once(&self, request_id: impl AsRef<[u8]>, command: impl AsRef<[u8]>) -> Answer {
         check_may_wait()?;
         self.propose_once_async(request_id, command).wait()
@@ -98,7 +99,7 @@ impl Group {
         Pending::of(|callback| self.propose_once_with(request_id, command, callback))
     }
 
-    /// As [`propose_once`](Self::propose_once), with a callback for the answer.
+    /// As [`propose_once`](Self::propose_once), with a callback for the result.
     pub fn propose_once_with(
         &self,
         request_id: impl AsRef<[u8]>,
@@ -121,7 +122,7 @@ impl Group {
     }
 
     pub(crate) fn start(&self, kind: OperationKind, callback: Callback) {
-        // A close can be repeated, and a delete can follow it.
+        // A closed group still accepts another close, or a delete.
         let checked = if matches!(kind, OperationKind::Close { .. }) {
             self.is_closed.store(true, Ordering::Relaxed);
             self.check_current()
@@ -158,7 +159,7 @@ impl Group {
         Ok(())
     }
 
-    /// Opens a session: commands that are applied once, however often they are sent.
+    /// Opens a session, whose commands are applied once even if they are retried.
     ///
     /// # Errors
     /// As [`propose`](Self::propose).
@@ -172,14 +173,14 @@ impl Group {
         Pending::of(|callback| self.session_with(callback))
     }
 
-    /// As [`session`](Self::session), with a callback for the answer.
+    /// As [`session`](Self::session), with a callback for the result.
     pub fn session_with(&self, callback: Callback<Session>) {
         let group = self.clone();
         let callback = converting(callback, |id| Session::new(group, number(id)));
         self.send_command(CommandKind::OpenSession, Vec::new(), callback);
     }
 
-    /// The state of the group as this host sees it, a tick old at most. It never waits.
+    /// This host's view of the group, at most one tick old. It never blocks.
     #[must_use]
     pub fn status(&self) -> Status {
         self.link.status(self.id)
@@ -194,7 +195,7 @@ fn check_len(len: usize) -> Result<(), Error> {
     Ok(())
 }
 
-/// Wraps a typed callback, so that it takes the raw bytes of an answer.
+/// Wraps a typed callback, so that it accepts the raw bytes of a result.
 pub(crate) fn converting<T: 'static>(
     callback: Callback<T>,
     convert: impl FnOnce(Vec<u8>) -> T + Send + 'static,
@@ -202,7 +203,7 @@ pub(crate) fn converting<T: 'static>(
     Box::new(move |answer| callback(answer.map(convert)))
 }
 
-/// Decodes the answer to an internal command: a member number, a session id or an index.
+/// Decodes the result of an internal command: a member number, a session id or an index.
 pub(crate) fn number(answer: Vec<u8>) -> u64 {
     answer.try_into().map_or(0, u64::from_le_bytes)
 }

@@ -1,4 +1,4 @@
-//! A histogram of durations with fixed buckets. It takes no memory from the heap.
+//! A histogram of durations with fixed buckets. It does not allocate.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ const BOUNDS: [u64; 17] = [
     1_000_000, 2_500_000, 10_000_000,
 ];
 
-/// How long something took, each time since the host was opened.
+/// A histogram of durations, collected since the host was opened.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Histogram {
-    /// Each observation is in one bucket. The last one has no bound.
+    /// The count of each bucket, not cumulative. The last bucket has no upper bound.
     counts: [u64; BOUNDS.len() + 1],
     sum: Duration,
 }
@@ -29,7 +29,8 @@ impl Histogram {
         self.sum
     }
 
-    /// Rising bounds, each with the number of observations that took at most so long.
+    /// The upper bounds in increasing order, each with the cumulative number of observations up to
+    /// it.
     pub fn buckets(&self) -> impl Iterator<Item = (Duration, u64)> {
         BOUNDS.into_iter().zip(self.counts).scan(0, |total, (bound, count)| {
             *total += count;

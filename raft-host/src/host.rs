@@ -13,10 +13,10 @@ use crate::runtime::{Link, LogWarnings, Runtime, Setup};
 
 /// A process of a replicated service: one folder, one address, any number of groups.
 ///
-/// It is closed when it is dropped. The groups' handles then answer with errors.
+/// Dropping the host closes it. Calls on its groups then fail.
 #[derive(Debug)]
 pub struct Host {
-    /// The thread of `close_async` shares it.
+    /// Shared with the thread of `close_async`.
     pub(crate) runtime: Arc<Runtime>,
 }
 
@@ -26,9 +26,9 @@ impl Host {
     ///
     /// # Errors
     /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the folder cannot be
-    /// used or the address is taken; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the
-    /// options make no sense. Some wrong addresses and certificates can work by luck: they are
-    /// errors for a new folder, and warnings for one that a host has used.
+    /// used or the address is in use; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the
+    /// options are invalid. Some wrong addresses and certificates can work by luck: they are errors
+    /// for a new folder, and warnings for a folder that a host has used before.
     pub fn open(path: impl AsRef<Path>, options: &Options) -> Result<Self, Error> {
         let mut log = options.log.clone();
         (log.blocking_reads, log.keeps_snapshot_room) = (true, true);
@@ -47,7 +47,7 @@ impl Host {
         Ok(Self { runtime: Arc::new(runtime) })
     }
 
-    /// Where this host listens, as `address:port`.
+    /// The address that this host listens on, as `address:port`.
     #[must_use]
     pub fn address(&self) -> &str {
         &self.runtime.link().address
@@ -57,8 +57,8 @@ impl Host {
         self.runtime.link()
     }
 
-    /// Counters and the state of all groups. `to_string` gives the form that Prometheus reads. It
-    /// never waits. In a forked process it is empty.
+    /// Returns the counters and the status of all groups. `to_string` formats them for Prometheus.
+    /// It never blocks. In a forked process the result is empty.
     #[must_use]
     pub fn metrics(&self) -> Metrics {
         self.runtime.link().metrics()
@@ -71,7 +71,7 @@ impl Host {
     }
 
     /// Hands leadership over to other members, for two election timeouts at most, and closes the
-    /// host. Calls that wait are answered with errors. Snapshots that have not begun are not made.
+    /// host. Pending calls fail. Snapshots that have not started are skipped.
     ///
     /// After `Ok`, no state machine or callback of this host runs or begins, all have been dropped,
     /// and the folder and the port are free. Any thread may call it, any number of times. In a
@@ -81,7 +81,8 @@ impl Host {
     /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) inside a state machine or a callback: the
     /// host stays open. [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when a
     /// state machine, a callback or the disk has not returned after five seconds: the host finishes
-    /// closing when it does. Keep what the callbacks use, and call this again to wait longer.
+    /// closing when it returns. Keep the data that the callbacks use alive, and call this again to
+    /// wait longer.
     pub fn try_close(&self) -> Result<(), Error> {
         self.runtime.close()
     }

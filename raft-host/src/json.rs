@@ -1,8 +1,8 @@
-//! Writes the few forms of JSON that a status has (RFC 8259).
+//! A minimal JSON writer for statuses (RFC 8259).
 
 use std::fmt::Display;
 
-/// An object. The names need no escaping, and the values are JSON.
+/// Formats a JSON object. The names must need no escaping, and the values must already be JSON.
 pub(crate) fn object(fields: &[(&str, &dyn Display)]) -> String {
     let fields = fields.iter().map(|(name, value)| format!("\"{name}\":{value}"));
     format!("{{{}}}", fields.collect::<Vec<_>>().join(","))
@@ -16,7 +16,7 @@ pub(crate) fn optional(value: Option<impl Display>) -> String {
     value.map_or_else(|| "null".to_owned(), |value| value.to_string())
 }
 
-/// A string. All control characters are escaped, so that the text is safe on a terminal.
+/// Formats a JSON string. All control characters are escaped, so that it is safe on a terminal.
 pub(crate) fn string(text: &str) -> String {
     let mut json = String::from('"');
     for character in text.chars() {

@@ -1,4 +1,4 @@
-//! Work that only the leader does, for threads and for async programs.
+//! Leader tasks: work that runs only on the leader, on a thread or as a future.
 
 use std::future::poll_fn;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -15,11 +15,11 @@ use crate::group::Group;
 use crate::pending::Pending;
 use crate::stack::thread_for_program;
 
-/// The timeout of one watch. A refusal that comes sooner than half of it is no timeout.
+/// The timeout of one watch. An error that comes before half of this time is not a timeout.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// One term in which this member leads. The task of [`Group::lead`] must return when it is over.
-/// Other threads may use a clone.
+/// One term in which this member leads. The task of [`Group::lead`] must return when the term has
+/// ended. Other threads may use a clone.
 #[derive(Clone, Debug)]
 pub struct Leadership {
     term: u64,
@@ -39,7 +39,7 @@ impl Leadership {
         *lock(&self.is_over.0)
     }
 
-    /// Sleeps until the leadership is over, for `timeout` at most. Returns whether it is over.
+    /// Blocks until the leadership has ended, for `timeout` at most. Returns whether it has ended.
     #[must_use]
     pub fn wait_until_over(&self, timeout: Duration) -> bool {
         let (is_over, ended) = &*self.is_over;
@@ -54,17 +54,19 @@ impl Leadership {
 }
 
 impl Group {
-    /// Runs `task` on a new thread each time this member begins to lead with a current state. The
-    /// task must return when its [`Leadership`] is over; the next one starts only then. A task that
-    /// returns earlier is not started again in that term.
+    /// Runs `task` on a new thread each time this member becomes the leader and has caught up. The
+    /// task must return when its [`Leadership`] has ended; the next task starts only then. A task
+    /// that returns earlier is not restarted in that term.
     ///
     /// If the task panics, this member warns and hands over, and the panic continues in the caller.
     /// Call this again or end the process: otherwise the group has no task when this member leads.
     ///
-    /// The call blocks until the group is closed or has stopped here, and returns the reason.
+    /// The call blocks until the group is closed or has stopped on this host, and returns the
+    /// reason.
     ///
-    /// A member that is cut off notices that late, so for a moment the tasks of two members may
-    /// run. Pass the term to other systems, and let them refuse lower terms.
+    /// A partitioned leader notices late that it was replaced, so the tasks of two members may
+    /// briefly overlap. Pass the term to other systems as a fencing token, and let them reject
+    /// lower terms.
     pub fn lead(&self, mut task: impl FnMut(&Leadership) + Send) -> Error {
         loop {
             let term = check_may_wait().and_then(|()| block_on(self.next_leadership()));
@@ -75,8 +77,8 @@ impl Group {
     }
 
     /// As [`lead`](Self::lead), for any executor. `task` gets the term, and its future is dropped
-    /// when the leadership is over. Nothing runs unless the returned future is polled, and dropping
-    /// it ends the work.
+    /// when the leadership ends. Nothing runs unless the returned future is polled, and dropping it
+    /// stops the work.
     pub fn lead_async<T, F>(&self, mut task: T) -> impl Future<Output = Error> + use<T, F>
     where
         T: FnMut(u64) -> F,
@@ -141,7 +143,7 @@ impl Group {
         first(self.end_of_leadership(term), work).await
     }
 
-    /// Runs the task of a term, or a step of it, and tells the host of a panic.
+    /// Runs or polls the task of a term, and reports a panic to the host.
     fn catch_failure<T>(&self, term: u64, task: impl FnOnce() -> T) -> thread::Result<T> {
         catch_unwind(AssertUnwindSafe(task)).inspect_err(|_| report_failed_task(self, term))
     }
@@ -159,7 +161,7 @@ impl Group {
         self.leadership_other_than(term).await.map(drop)
     }
 
-    /// Repeats the watch until it has an answer. A host that closes does not lead.
+    /// Repeats the watch until the term changes. A closing host counts as not leading.
     async fn leadership_other_than(&self, known_term: u64) -> Result<u64, Error> {
         let group = self.with_timeout(WATCH_TIMEOUT);
         loop {
@@ -175,7 +177,7 @@ impl Group {
     }
 }
 
-/// The output of the future that ends first. `preferred` is polled before `other`.
+/// Returns the output of the future that completes first. `preferred` is polled before `other`.
 async fn first<T>(preferred: impl Future<Output = T>, other: impl Future<Output = T>) -> T {
     let (mut preferred, mut other) = (pin!(preferred), pin!(other));
     poll_fn(|context| match preferred.as_mut().poll(context) {

@@ -1,7 +1,7 @@
 //! A replicated service from a state machine, on [`raftcore`].
 //!
-//! A program gives a state machine, a folder, its id and the first members. The host does the rest:
-//! the log on disk, the network, elections, snapshots, restarts.
+//! A program provides a state machine, a folder, its id and the initial members. The host does the
+//! rest: the log on disk, the network, elections, snapshots, restarts.
 //!
 //! ```
 //! use raftcore_host::{ApplyError, At, Host, Options, StateMachine};
@@ -43,7 +43,7 @@
 //! With the feature `serde`, the module `typed` gives commands, results and the state the program's
 //! own types. The feature `tracing` adds `Options::trace_events`.
 //!
-//! # Answers
+//! # Results and errors
 //!
 //! A result means that the command is durable on a quorum and applied on this member. An error has
 //! an [`ErrorKind`], which says whether the command was not accepted, whether its outcome is
@@ -52,13 +52,12 @@
 //!
 //! # Parts
 //!
-//! * `engine` is a deterministic state machine for all groups of a process. It has no sockets,
-//!   threads or clock. Its methods take the inputs (received bytes, finished jobs), and
-//!   [`engine::Engine::turn`] acts on them. It writes and syncs the log itself, through a
-//!   [`raftcore_log::Folder`], and sends new entries before it syncs, so that all members sync at
-//!   the same time. [`engine::Environment`] gives it the network, the clocks and the calls. The
-//!   simulator runs whole hosts on a simulated disk and environment.
-//! * `runtime` is the real environment: threads, sockets, TLS and name resolution.
+//! * The engine is a deterministic state machine for all groups of a process. It has no sockets,
+//!   threads or clock. It takes inputs (received bytes, finished jobs), and processes them in
+//!   turns. It writes and syncs the log itself, through a [`raftcore_log::Folder`], and sends new
+//!   entries before it syncs, so that all members sync in parallel. The simulator runs the same
+//!   engine on a simulated disk and network.
+//! * The runtime connects the engine to real threads, sockets, TLS and name resolution.
 //! * [`testing`] runs a program's state machine on simulated hosts.
 //! * [`Host`], [`Group`] and [`Session`] are handles that queue calls for the engine.
 //!
@@ -70,17 +69,16 @@
 //!   other threads of the pool. A thread ends after ten seconds without work;
 //! * `raftcore-single`, only with [`Options::single_thread`], calls all state machines and
 //!   callbacks in the place of the pool;
-//! * `raftcore-watch` arranges these takeovers, and stands in for an engine that hangs in the
-//!   disk: it answers calls that time out, ends leader tasks, and shows the host as not ready. Such
-//!   a host sends no heartbeats, so another member takes over;
+//! * `raftcore-watch` is the watchdog. It arranges these takeovers, and stands in for an engine
+//!   that hangs on the disk: it fails calls that time out, ends leader tasks, and reports the host
+//!   as not ready. Such a host sends no heartbeats, so another member takes over;
 //! * `raftcore-files` reads old entries, and reads and writes the chunks of snapshot transfers;
 //! * `raftcore-events` calls [`Options::on_event`];
 //! * `raftcore-control` sleeps until the tool `raftcore` connects, unless [`Options::control`] is
 //!   off. Each command of the tool then has a thread `raftcore-tool`.
 //!
 //! In addition, `raftcore-names` runs for each host name that is being resolved, `raftcore-log`
-//! while the log prepares a new file, and `raftcore-backup` for each backup that no caller waits
-//! for.
+//! while the log prepares a new file, and `raftcore-backup` for each asynchronous backup.
 //!
 //! # What is in a folder
 //!
@@ -172,7 +170,7 @@ pub use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
 pub use crate::status::{Health, MemberStatus, Status};
 pub use crate::verification::Verification;
 
-/// The program in the README compiles.
+/// Compiles the program in the README as a doctest.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -12,9 +12,9 @@ use crate::pending::Pending;
 use crate::status::MemberStatus;
 
 impl Group {
-    /// Adds a host to the group, and returns its member number. It receives the state, and votes
-    /// when it has caught up; until then it is a learner, and does not count for the quorum. Its
-    /// program may be started before or after this call.
+    /// Adds a host to the group, and returns its member number. The host receives the state, and
+    /// becomes a voter when it has caught up; until then it is a learner, and does not count for
+    /// the quorum. Its program may be started before or after this call.
     ///
     /// For a host that is a member, the call corrects the address. If that host runs on an empty
     /// folder because its disk was lost, the group then replaces the member: the call returns the
@@ -33,13 +33,13 @@ impl Group {
         Pending::of(|callback| self.add_member_with(host, address, callback))
     }
 
-    /// As [`add_member`](Self::add_member), with a callback for the answer.
+    /// As [`add_member`](Self::add_member), with a callback for the result.
     pub fn add_member_with(&self, host: u64, address: &str, callback: Callback<u64>) {
         self.add(host, address, Role::Voter, callback);
     }
 
-    /// As [`add_member`](Self::add_member), for a member that never votes. It has the whole state,
-    /// and takes all calls. A later [`add_member`](Self::add_member) lets it vote.
+    /// As [`add_member`](Self::add_member), for a member that never votes. The learner has the
+    /// whole state, and serves all calls. A later [`add_member`](Self::add_member) promotes it.
     ///
     /// # Errors
     /// As [`add_member`](Self::add_member). It is rejected for a host that was added as a voter.
@@ -53,7 +53,7 @@ impl Group {
         Pending::of(|callback| self.add_learner_with(host, address, callback))
     }
 
-    /// As [`add_learner`](Self::add_learner), with a callback for the answer.
+    /// As [`add_learner`](Self::add_learner), with a callback for the result.
     pub fn add_learner_with(&self, host: u64, address: &str, callback: Callback<u64>) {
         self.add(host, address, Role::Learner, callback);
     }
@@ -66,7 +66,7 @@ impl Group {
         if self.check_address(host, address).is_ok() {
             return self.send_addition(host, address, role, callback);
         }
-        // The member that has the address may have been removed through another host.
+        // Catch up first: the member with this address may have been removed through another host.
         let address = address.to_owned();
         self.catch_up(Box::new(move |group| {
             match group.and_then(|group| group.check_address(host, &address).map(|()| group)) {
@@ -92,8 +92,8 @@ impl Group {
         }
     }
 
-    /// Waits until the status shows every change of members that was acknowledged anywhere. The
-    /// callback gets a handle whose timeout is the time that is left.
+    /// Waits until the status shows every membership change that any member has acknowledged. The
+    /// callback gets a handle whose timeout is the remaining time.
     fn catch_up(&self, callback: Callback<Self>) {
         let (group, began) = (self.clone(), self.link.now());
         self.barrier_with(Box::new(move |answer| {
@@ -107,8 +107,8 @@ impl Group {
         parsed.map_err(|cause| wrong_address(host, text, &cause))
     }
 
-    /// The hosts of the members, and their addresses. The options supply what the status of a new
-    /// group does not show yet.
+    /// The members' host ids and addresses. For a new group, missing addresses come from the
+    /// options.
     fn addresses(&self) -> Vec<(u64, String)> {
         let (members, first) = (self.status().members, &self.link.first_addresses);
         if members.is_empty() {
@@ -124,7 +124,7 @@ impl Group {
     /// Fails if another member has this address.
     fn check_address(&self, host: u64, text: &str) -> Result<(), Error> {
         let address = self.parse_address(host, text)?;
-        // The status lists a member for a moment after its removal was answered.
+        // The status still lists a member briefly after its removal has returned.
         let is_leaving =
             |other| self.link.removals().is_some_and(|it| it.contains(&(self.id(), other)));
         let owner = self.addresses().into_iter().find(|(other, known)| {
@@ -140,12 +140,12 @@ impl Group {
         })
     }
 
-    /// Removes a host from the group, also one that is gone for good. When this has returned, the
-    /// host may be switched off. Removals take effect in the order of the calls.
+    /// Removes a host from the group, even one that is permanently gone. When this has returned,
+    /// the host may be shut down. Removals take effect in the order of the calls.
     ///
     /// # Errors
-    /// As [`propose`](Self::propose). It is rejected if the host is no member, or if the voters
-    /// that are live would be no majority without it.
+    /// As [`propose`](Self::propose). The call is rejected if the host is not a member, or if the
+    /// live voters would not be a majority without it.
     pub fn remove_member(&self, host: u64) -> Result<(), Error> {
         check_may_wait()?;
         self.remove_member_async(host).wait()
@@ -156,7 +156,7 @@ impl Group {
         Pending::of(|callback| self.remove_member_with(host, callback))
     }
 
-    /// As [`remove_member`](Self::remove_member), with a callback for the answer.
+    /// As [`remove_member`](Self::remove_member), with a callback for the result.
     pub fn remove_member_with(&self, host: u64, callback: Callback<()>) {
         let (link, removal) = (Arc::clone(&self.link), (self.id(), host));
         let is_first = link.removals().is_some_and(|mut removals| removals.insert(removal));
@@ -175,10 +175,10 @@ impl Group {
         self.send_command(CommandKind::RemoveMember, command, Box::new(callback));
     }
 
-    /// Waits until a host that was added votes.
+    /// Waits until an added host has become a voter.
     ///
     /// # Errors
-    /// [`ErrorKind::OutcomeUnknown`] if it does not vote in time. The call can be repeated.
+    /// [`ErrorKind::OutcomeUnknown`] if the host is not promoted in time. The call can be retried.
     pub fn wait_until_voter(&self, host: u64) -> Result<(), Error> {
         check_may_wait()?;
         self.wait_until_voter_async(host).wait()
@@ -189,7 +189,7 @@ impl Group {
         Pending::cancellable(&self.link, |callback| self.wait_until_voter_with(host, callback))
     }
 
-    /// As [`wait_until_voter`](Self::wait_until_voter), with a callback for the answer.
+    /// As [`wait_until_voter`](Self::wait_until_voter), with a callback for the result.
     pub fn wait_until_voter_with(&self, host: u64, callback: Callback<()>) {
         if let Err(error) = check_host_id(host) {
             return callback(Err(error));
@@ -198,14 +198,14 @@ impl Group {
         self.start(kind, converting(callback, drop));
     }
 
-    /// Replaces the member `old` by the host `new`: adds it, waits until it votes, and removes
+    /// Replaces the member `old` with the host `new`: adds `new`, waits until it votes, and removes
     /// `old`. If `new` takes over the address of `old`, the removal comes first. Both may be the
-    /// same host, after its disk was lost. The timeout covers all steps, so give a large state the
-    /// time to travel.
+    /// same host, after its disk was lost. The timeout covers all steps, so allow time for
+    /// transferring a large state.
     ///
     /// # Errors
     /// As [`add_member`](Self::add_member) and [`remove_member`](Self::remove_member). After an
-    /// unknown outcome the call can be repeated; it continues where it was.
+    /// unknown outcome the call can be retried; it resumes where it stopped.
     pub fn replace_member(&self, old: u64, new: u64, address: &str) -> Result<(), Error> {
         check_may_wait()?;
         self.replace_member_async(old, new, address).wait()
@@ -216,13 +216,13 @@ impl Group {
         Pending::of(|callback| self.replace_member_with(old, new, address, callback))
     }
 
-    /// As [`replace_member`](Self::replace_member), with a callback for the answer.
+    /// As [`replace_member`](Self::replace_member), with a callback for the result.
     pub fn replace_member_with(&self, old: u64, new: u64, address: &str, callback: Callback<()>) {
         let address = address.trim().to_owned();
         if let Err(error) = self.check_replacement(old, new, &address) {
             return callback(Err(error));
         }
-        // A plan from an outdated status could leave `old` in the group.
+        // Catch up first: a plan based on a stale status could leave `old` in the group.
         self.catch_up(Box::new(move |group| {
             match group.and_then(|group| Ok((group.plan_replacement(old, new, &address)?, group))) {
                 Ok((steps, group)) => {
@@ -270,7 +270,7 @@ fn wrong_address(host: u64, text: &str, cause: &str) -> Error {
     Error::misuse(format!("the address \"{text}\" of host {host}: {cause}"))
 }
 
-/// What a new member is to become.
+/// The role that a new member is added with.
 #[derive(Clone, Copy)]
 enum Role {
     Voter,
@@ -283,7 +283,7 @@ enum Step {
     Remove(u64),
 }
 
-/// A replacement of a member that is under way.
+/// A member replacement in progress.
 struct Replacement {
     group: Group,
     began: Duration,
@@ -322,7 +322,8 @@ impl Replacement {
                 self.run();
             }
             Err(error) if self.done == 0 => (self.callback)(Err(error)),
-            // The other kinds would claim that nothing has happened.
+            // Report an unknown outcome, because the other error kinds promise that nothing has
+            // changed.
             Err(error) => {
                 let reason =
                     format!("the replacement has begun but is not complete: {}", error.reason);

@@ -1,4 +1,4 @@
-//! Counters and sizes, and the text form of them that Prometheus reads.
+//! The host's metrics, and their Prometheus text format.
 
 use std::fmt::{self, Display};
 
@@ -7,17 +7,17 @@ use crate::status::{MemberStatus, Status};
 
 const SECONDS_PER_DAY: f64 = 86_400.0;
 
-/// The counters of a host since it was opened, and the status of its groups, a tick old at most.
+/// The counters of a host since it was opened, and the status of its groups, at most one tick old.
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Metrics {
     /// The state of each group, sorted by their ids.
     pub groups: Vec<Status>,
-    /// What the log has counted.
+    /// The metrics of the log.
     pub log: raftcore_log::Metrics,
-    /// Whether only the reserve is left of the disk, so that writes are refused.
+    /// Whether only the disk reserve is left, so that writes are refused.
     pub is_space_short: bool,
-    /// Calls that were answered with a result.
+    /// Calls that succeeded.
     pub answered: u64,
     /// Calls that were not accepted.
     pub not_accepted: u64,
@@ -34,10 +34,10 @@ pub struct Metrics {
     pub sync_times: Histogram,
     /// For each batch of committed entries: how long a state machine took to apply it.
     pub apply_times: Histogram,
-    /// Days until the certificate in use expires, or an intermediate one; below zero afterwards.
-    /// `None` without TLS.
+    /// Days until the certificate in use or an intermediate certificate expires; negative
+    /// afterwards. `None` without TLS.
     pub certificate_days: Option<f64>,
-    /// The same for the first certificate of the authority's file that expires.
+    /// Days until the first certificate in the authority file expires. `None` without TLS.
     pub authority_days: Option<f64>,
 }
 
@@ -54,7 +54,7 @@ impl Display for Metrics {
         put_histogram(f, "sync_seconds", help, &self.sync_times)?;
         let help = "Time that a state machine takes for a batch of entries.";
         put_histogram(f, "apply_seconds", help, &self.apply_times)?;
-        // Prometheus wants base units: promtool refuses a name with "days".
+        // Prometheus expects base units: promtool rejects a name with "days".
         let files = [("certificate", self.certificate_days), ("authority", self.authority_days)];
         let left = files.into_iter().filter_map(|(file, days)| {
             Some((format!("{{file=\"{file}\"}}"), (days? * SECONDS_PER_DAY).floor()))
@@ -100,7 +100,7 @@ impl Metrics {
         put(f, "member_last_contact_seconds", "gauge", help, seconds)
     }
 
-    /// The labels and the value of each member that has one.
+    /// The labels and the value for each member that has a value.
     fn of_members<T>(
         &self,
         value: fn(&MemberStatus) -> Option<T>,
@@ -129,7 +129,7 @@ impl Metrics {
     }
 }
 
-/// Writes a metric: its help, its type, and a line for each value with what follows the name.
+/// Writes a metric: its help, its type, and one line per sample, with the labels after the name.
 fn put(
     f: &mut fmt::Formatter<'_>,
     name: &str,

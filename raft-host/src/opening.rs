@@ -13,7 +13,7 @@ use crate::host::Host;
 use crate::pending::Pending;
 use crate::state_machine::StateMachine;
 
-/// Opening waits for `restore`, however large the state is.
+/// No timeout: `restore` may take arbitrarily long for a large state.
 const OPEN_TIMEOUT: Duration = Duration::MAX;
 
 /// A group to open with [`Host::groups`].
@@ -24,14 +24,14 @@ pub struct NewGroup {
 }
 
 impl NewGroup {
-    /// A group whose first members are those of [`Options::members`](crate::Options::members).
+    /// A group whose initial members are [`Options::members`](crate::Options::members).
     #[must_use]
     pub fn new(id: u64, machine: Box<dyn StateMachine>) -> Self {
         Self { id, machine, members: None }
     }
 
-    /// Gives the group its own first members, with their addresses. They must be the same on all
-    /// these hosts. A host that is not among them waits until a member adds it.
+    /// Gives the group its own initial members, with their addresses. The list must be the same on
+    /// all these hosts. A host that is not listed waits until a member adds it.
     #[must_use]
     pub fn with_members<A: Into<String>>(
         mut self,
@@ -49,7 +49,7 @@ impl NewGroup {
     }
 }
 
-/// Checks the ids and addresses of a group's first members. The error names the cause.
+/// Checks the ids and addresses of a group's initial members. The error names the cause.
 pub(crate) fn check_members(
     members: &BTreeMap<u64, String>,
     own: u64,
@@ -88,21 +88,21 @@ impl Host {
     /// its [`status`](Group::status) then shows that it has stopped.
     ///
     /// # Errors
-    /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when what is stored cannot
-    /// be used, [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the group is open already or
-    /// its number is zero.
+    /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the stored data cannot
+    /// be used, [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the group is already open or
+    /// its id is zero.
     pub fn group(&self, id: u64, machine: Box<dyn StateMachine>) -> Result<Group, Error> {
         check_may_wait()?;
         self.group_async(id, machine).wait()
     }
 
-    /// As [`group`](Self::group), without waiting. If the answer is dropped, the group is closed
+    /// As [`group`](Self::group), without waiting. If the future is dropped, the group is closed
     /// again as soon as it is open.
     pub fn group_async(&self, id: u64, machine: Box<dyn StateMachine>) -> Pending<Group> {
         Pending::of(|callback| self.group_with(id, machine, callback)).undone_by(abandon)
     }
 
-    /// As [`group`](Self::group), with a callback for the answer.
+    /// As [`group`](Self::group), with a callback for the result.
     pub fn group_with(&self, id: u64, machine: Box<dyn StateMachine>, callback: Callback<Group>) {
         self.open_group(NewGroup::new(id, machine), callback);
     }
@@ -110,20 +110,21 @@ impl Host {
     /// Opens many groups at once, which share their syncs. Returns them in the same order.
     ///
     /// # Errors
-    /// As [`group`](Self::group), for the first group that fails. The others are closed again then.
+    /// As [`group`](Self::group), for the first group that fails. The other groups are then closed
+    /// again.
     pub fn groups(&self, groups: impl IntoIterator<Item = NewGroup>) -> Result<Vec<Group>, Error> {
         check_may_wait()?;
         self.groups_async(groups).wait()
     }
 
-    /// As [`groups`](Self::groups), without waiting. If the answer is dropped, the groups are
+    /// As [`groups`](Self::groups), without waiting. If the future is dropped, the groups are
     /// closed again as soon as they are open.
     pub fn groups_async(&self, groups: impl IntoIterator<Item = NewGroup>) -> Pending<Vec<Group>> {
         Pending::of(|callback| self.groups_with(groups, callback))
             .undone_by(|groups| groups.into_iter().for_each(abandon))
     }
 
-    /// As [`groups`](Self::groups), with a callback for the answer.
+    /// As [`groups`](Self::groups), with a callback for the result.
     pub fn groups_with(
         &self,
         groups: impl IntoIterator<Item = NewGroup>,
@@ -156,7 +157,7 @@ impl Host {
         let link = self.link();
         let group = Group::new(id, Arc::clone(link), link.timeout);
         let open = OperationKind::Open { machine: link.confine_machine(machine), members };
-        // A state machine that is refused is dropped before the answer comes.
+        // If the call fails, the state machine must be dropped before the callback runs.
         let callback = link.on_single_thread(callback);
         let on_opened = |_| {
             group.link.on_opened(group.id, Arc::clone(&group.is_outdated));
@@ -177,7 +178,7 @@ fn check_ids(ids: &mut [u64]) -> Result<(), Error> {
     twice.map_or(Ok(()), |pair| Err(Error::misuse(format!("group {} is given twice", pair[0]))))
 }
 
-/// Starts a call for each item. `done` gets all answers, in the order of the items.
+/// Starts a call for each item. `done` gets all results, in the order of the items.
 fn start_all<I, T: Send + 'static>(
     items: Vec<I>,
     start: impl Fn(I, Callback<T>),

@@ -1,4 +1,4 @@
-//! The calls of a group that concern this member: its leadership, its snapshot, and its end.
+//! The calls of a group that concern this member: leadership, snapshots, closing and deleting.
 
 use crate::calls::{Callback, check_may_wait};
 use crate::engine::{Ask, OperationKind};
@@ -10,8 +10,8 @@ impl Group {
     /// Transfers leadership to a host, and returns when that host leads.
     ///
     /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when it does not vote, or has not
-    /// taken over in time.
+    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when that host is not a voter, or
+    /// has not taken over in time.
     pub fn transfer_leadership(&self, host: u64) -> Result<(), Error> {
         check_may_wait()?;
         self.transfer_leadership_async(host).wait()
@@ -22,17 +22,17 @@ impl Group {
         Pending::of(|callback| self.transfer_leadership_with(host, callback))
     }
 
-    /// As [`transfer_leadership`](Self::transfer_leadership), with a callback for the answer.
+    /// As [`transfer_leadership`](Self::transfer_leadership), with a callback for the result.
     pub fn transfer_leadership_with(&self, host: u64, callback: Callback<()>) {
         self.ask(Ask::Transfer(host), converting(callback, drop));
     }
 
-    /// Returns when another member leads. If this one does, it hands over to the voter that has
-    /// most of the log.
+    /// Returns when another member leads. If this member leads, it hands over to the most
+    /// up-to-date voter.
     ///
     /// # Errors
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when this member is the only
-    /// voter, or no other has taken over in time.
+    /// voter, or no other voter has taken over in time.
     pub fn hand_over(&self) -> Result<(), Error> {
         check_may_wait()?;
         self.hand_over_async().wait()
@@ -43,16 +43,17 @@ impl Group {
         Pending::of(|callback| self.hand_over_with(callback))
     }
 
-    /// As [`hand_over`](Self::hand_over), with a callback for the answer.
+    /// As [`hand_over`](Self::hand_over), with a callback for the result.
     pub fn hand_over_with(&self, callback: Callback<()>) {
         self.start(OperationKind::HandOver, converting(callback, drop));
     }
 
-    /// Returns the term in which this member leads with a current state, or zero if it does not,
-    /// as soon as that differs from `known_term`. Terms only rise, so a term is a fencing token.
+    /// Waits until this member's leader term differs from `known_term`, and returns it. The leader
+    /// term is the current term if this member leads and has caught up, and zero otherwise. Terms
+    /// only increase, so a term is a fencing token.
     ///
-    /// A term ends early for the watches when a leader task fails, or the host stalls in its disk.
-    /// It never comes back: the member hands over, or begins a new term.
+    /// Watches see a term end early when a leader task fails, or the host stalls on its disk. That
+    /// term never resumes: the member hands over, or starts a new term.
     ///
     /// # Errors
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) at the timeout: call it again.
@@ -68,13 +69,13 @@ impl Group {
         })
     }
 
-    /// As [`watch_leadership`](Self::watch_leadership), with a callback for the answer.
+    /// As [`watch_leadership`](Self::watch_leadership), with a callback for the result.
     pub fn watch_leadership_with(&self, known_term: u64, callback: Callback<u64>) {
         self.start(OperationKind::WatchLeadership(known_term), converting(callback, number));
     }
 
     /// Waits until this member can stop without costing the group its quorum: enough other voters
-    /// have answered, and have applied what this member knew to be committed.
+    /// have responded, and have applied up to this member's commit index.
     ///
     /// # Errors
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) at the timeout, and at once if the
@@ -95,8 +96,8 @@ impl Group {
     }
 
     /// Stores a snapshot of everything that this member has applied. Returns the
-    /// [`index`](Self::index) that the snapshot contains. If the stored one has it all, that is
-    /// read, and made again if it is damaged.
+    /// [`index`](Self::index) of the last command in the snapshot. If the stored snapshot is
+    /// already up to date, it is verified, and rewritten if it is corrupt.
     ///
     /// # Errors
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when `save` or the disk fails;
@@ -111,15 +112,15 @@ impl Group {
         Pending::of(|callback| self.snapshot_with(callback))
     }
 
-    /// As [`snapshot`](Self::snapshot), with a callback for the answer.
+    /// As [`snapshot`](Self::snapshot), with a callback for the result.
     pub fn snapshot_with(&self, callback: Callback<u64>) {
         self.start(OperationKind::Snapshot, converting(callback, number));
     }
 
     /// Closes the group on this host, for all its handles. It hands leadership over first, for two
-    /// election timeouts at most, and lets a durable state machine persist. Calls that wait get
-    /// errors. After `Ok` the state machine is dropped, and the group can be opened again,
-    /// with a new state machine and new handles.
+    /// election timeouts at most, and lets a durable state machine persist. Pending calls fail.
+    /// After `Ok` the state machine is dropped, and the group can be opened again, with a new state
+    /// machine and new handles.
     ///
     /// # Errors
     /// [`ErrorKind::OutcomeUnknown`](crate::ErrorKind::OutcomeUnknown) at the timeout: the group
@@ -134,15 +135,16 @@ impl Group {
         Pending::of(|callback| self.close_with(callback))
     }
 
-    /// As [`close`](Self::close), with a callback for the answer.
+    /// As [`close`](Self::close), with a callback for the result.
     pub fn close_with(&self, callback: Callback<()>) {
         self.start(OperationKind::Close { deletes: false }, converting(callback, drop));
     }
 
-    /// As [`close`](Self::close), and deletes this host's log and snapshot of the group for good.
-    /// The other members keep theirs. If they are to continue, remove this host first.
+    /// As [`close`](Self::close), and permanently deletes this host's log and snapshot of the
+    /// group. The other members keep their data. If they should continue, remove this host first.
     ///
-    /// This host never founds a group with this id again. If it opens one, it waits to be added.
+    /// This host never founds a group with this id again. If it opens such a group, it waits to be
+    /// added.
     ///
     /// # Errors
     /// As [`close`](Self::close).
@@ -156,7 +158,7 @@ impl Group {
         Pending::of(|callback| self.delete_with(callback))
     }
 
-    /// As [`delete`](Self::delete), with a callback for the answer.
+    /// As [`delete`](Self::delete), with a callback for the result.
     pub fn delete_with(&self, callback: Callback<()>) {
         self.start(OperationKind::Close { deletes: true }, converting(callback, drop));
     }

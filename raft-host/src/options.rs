@@ -1,4 +1,4 @@
-//! How a host is set up.
+//! The options of a host.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,21 +9,23 @@ use std::time::Duration;
 use crate::event::Event;
 use crate::runtime::{ForBinding, Tls};
 
-/// Receives what an operator should know. Its text form is a line for a log.
+/// Receives the host's events. `Display` formats an event as one log line.
 pub type OnEvent = Arc<dyn Fn(&Event) + Send + Sync>;
 
 /// What a host does in a group that its folder has never been a member of. Later starts ignore it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum FirstStart {
-    /// It founds the group if `members` names it, and else waits to be added. A founder first waits
-    /// 2.5 election timeouts for members of an earlier group to connect: it may have lost its disk.
+    /// The host founds the group if `members` lists it, and otherwise waits to be added. A founder
+    /// first waits 2.5 election timeouts for members of an existing group to connect, in case it
+    /// has lost its disk.
     #[default]
     Auto,
-    /// It founds the group without that wait. Pass this for the cluster's very first start only.
+    /// The host founds the group without that wait. Pass this for the cluster's very first start
+    /// only.
     Found,
-    /// It never founds a group, and waits to be added. This is the safe choice after the cluster's
-    /// first start, unless the program opens new groups later.
+    /// The host never founds a group, and waits to be added. This is the safe choice after the
+    /// cluster's first start, unless the program opens new groups later.
     Join,
 }
 
@@ -31,22 +33,22 @@ pub enum FirstStart {
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Options {
-    /// This process: a number above zero that no other host of its groups has.
+    /// The id of this host: a number above zero that no other host of its groups has.
     pub id: u64,
-    /// The first members and their addresses, the same on all hosts: a host that is not among them
-    /// waits until a member adds it. For finding the others, these addresses are tried as well as
-    /// those that the groups have replicated. An address is `name:port`, `1.2.3.4:port` or
-    /// `[::1]:port`; spaces around it are ignored.
+    /// The initial members and their addresses, the same on all hosts. A host that is not listed
+    /// waits until a member adds it. Hosts dial these addresses as well as those that the groups
+    /// have replicated. An address is `name:port`, `1.2.3.4:port` or `[::1]:port`; spaces around it
+    /// are ignored.
     pub members: BTreeMap<u64, String>,
     /// Whether this host founds its groups or joins them. Default [`FirstStart::Auto`].
     pub first_start: FirstStart,
     /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other; a
-    /// host without one talks to all. It is not stored. Default none.
+    /// host without a name skips this check. The name is not stored. Default none.
     pub cluster: Option<String>,
-    /// Where to listen. `None`: at this host's address in `members`.
+    /// The address to listen on. `None`: this host's address in `members`.
     pub listen: Option<String>,
-    /// Under which address the others reach this host. `None`: where it listens; if that is on all
-    /// interfaces, its address in `members` or the one that it was added with.
+    /// The address at which other hosts reach this host. `None`: the listen address; if that is all
+    /// interfaces, this host's address in `members` or the address that it was added with.
     pub address: Option<String>,
     /// The timeout of a call. Default 10 s.
     pub timeout: Duration,
@@ -63,20 +65,20 @@ pub struct Options {
     /// The memory limit for the pending calls of each group. Further calls are not accepted.
     /// Default 64 MiB.
     pub max_waiting_bytes: usize,
-    /// Whether this host hands groups over to hosts that lead fewer, until all lead about as many.
-    /// It counts only hosts that are up and have this option. Default off.
+    /// Whether this host hands groups over to hosts that lead fewer, until leaders are evenly
+    /// spread. Only hosts that are up and have this option take part. Default off.
     pub balance_leaders: bool,
     /// Bytes that every member sees in this member's status, such as its HTTP address. At most
     /// 1,024. Default none.
     pub metadata: Vec<u8>,
-    /// How long after a command a durable state machine persists at the latest. Default `None`:
-    /// only before a snapshot, and when it is closed.
+    /// The maximum time between a command and the next `persist` of a durable state machine.
+    /// Default `None`: it persists only before a snapshot, and when it is closed.
     pub persist_interval: Option<Duration>,
     /// How long, in [`At::time`](crate::At::time), a group remembers a request id that this host
     /// proposes. Default 10 minutes.
     pub request_window: Duration,
-    /// The size of a group's table of request ids and their results, at which it refuses new ids
-    /// from this host. Default 64 MiB, at most 1 GiB.
+    /// The size limit of a group's table of request ids and their results. Above it, the group
+    /// refuses new ids from this host. Default 64 MiB, at most 1 GiB.
     pub max_request_bytes: u64,
     /// Mutual TLS for all connections. Default none: then this host uses only loopback addresses,
     /// unless `allow_unencrypted_network` is set.
@@ -87,22 +89,23 @@ pub struct Options {
     /// Whether the tool `raftcore` can reach this host. It does so through a local socket, and only
     /// for users who may write the folder. Without effect on Windows. Default on.
     pub control: bool,
-    /// Whether one thread runs all state machines, their read functions and destructors, and the
-    /// callbacks for answers, for the life of the host. A slow one then delays all groups, but
-    /// neither heartbeats nor elections. Events and [frozen copies](crate::Frozen) keep their own
-    /// threads. Default off: a pool runs them, and those of different groups at the same time.
+    /// Whether a single thread runs all state machines, their read functions and destructors, and
+    /// the result callbacks, for the lifetime of the host. A slow state machine then delays all
+    /// groups, but not heartbeats or elections. Events and [frozen copies](crate::Frozen) keep
+    /// their own threads. Default off: a thread pool runs them, and different groups run
+    /// concurrently.
     pub single_thread: bool,
     /// The options of the log. Its `blocking_reads` are always on. If its `log` is `None`, its
     /// lines go to `on_event` as warnings.
     pub log: raftcore_log::Options,
     /// Receives events about leaders, members, snapshots and faults. The default writes warnings,
-    /// stops and a first start that waits to standard error. `None` reports nothing.
+    /// stops and missing founders to standard error. `None` reports nothing.
     pub on_event: Option<OnEvent>,
     pub(crate) for_binding: ForBinding,
 }
 
 impl Options {
-    /// The defaults for a host with this id, in groups that begin with these members.
+    /// The default options for a host with this id, whose groups start with these members.
     pub fn new<A: Into<String>>(id: u64, members: impl IntoIterator<Item = (u64, A)>) -> Self {
         let mut log = raftcore_log::Options::default();
         log.keeps_snapshot_room = true;
@@ -142,7 +145,7 @@ impl Options {
         self.tls.is_some() || self.allow_unencrypted_network
     }
 
-    /// The address that the host advertises. Empty: the groups keep the address that they have.
+    /// The address that the host advertises. If it is empty, the groups keep their stored address.
     pub(crate) fn address_for_others(&self, listener: SocketAddr) -> String {
         if let Some(address) = &self.address {
             return address.clone();
@@ -152,7 +155,8 @@ impl Options {
         if listener.ip().is_unspecified() {
             return own.filter(|_| own != listen).unwrap_or_default().to_owned();
         }
-        // A name stays a name: its IP address may change, and certificates are for the name.
+        // Advertise the name, not its IP address: the IP may change, and certificates are issued
+        // for the name.
         let name = listen.and_then(|address| address.rsplit_once(':'));
         name.map_or_else(|| listener.to_string(), |(name, _)| format!("{name}:{}", listener.port()))
     }

@@ -1,13 +1,13 @@
-//! Paths as people write them in configuration files, where no shell expands `~`. The tool
-//! `raftcore` reads its arguments in the same way.
+//! Resolves paths from configuration files, where no shell expands `~`. The `raftcore` CLI resolves
+//! its arguments in the same way.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use crate::error::Error;
 
-/// The folder of a host that a path means. Earlier releases took `~` literally, so a folder of that
-/// name stays in use if it has the data.
+/// Resolves the path of a host's folder. Earlier releases took `~` literally, so a folder with that
+/// literal name is still used if it has the data.
 pub fn folder(path: &Path) -> Result<PathBuf, Error> {
     if path.as_os_str().is_empty() {
         return Err(Error::misuse("the path of the host's folder is empty: name a folder"));
@@ -15,12 +15,12 @@ pub fn folder(path: &Path) -> Result<PathBuf, Error> {
     expand_home(path, has_log)
 }
 
-/// The file, or the folder of no host, that a path means.
+/// Resolves the path of a file, or of a folder that is not a host's folder.
 pub fn other(path: &Path) -> Result<PathBuf, Error> {
     expand_home(path, Path::exists)
 }
 
-/// The file that a path means, also after the program has changed its working directory.
+/// Resolves a file's path to an absolute one, which survives a change of the working directory.
 pub(crate) fn file(path: &Path) -> Result<PathBuf, Error> {
     let path = other(path)?;
     Ok(std::path::absolute(&path).unwrap_or(path))

@@ -1,4 +1,4 @@
-//! The future of an answer.
+//! The future for the result of a call.
 
 use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
@@ -9,10 +9,10 @@ use std::time::Duration;
 use crate::calls::{Answer, Callback, check_may_wait, check_process, for_pending, lock, number_of};
 use crate::runtime::Link;
 
-/// An answer that is still to come: wait for it, or await it.
+/// The result of a call that has not completed yet: wait for it, or await it.
 ///
-/// Dropping it cancels a call that only reads or waits, so that its place is free again. Calls that
-/// change something go on, and so does the function of a linearizable read.
+/// Dropping it cancels a call that only reads or waits, which frees the call's slot. Calls with
+/// side effects continue, and so does the function of a linearizable read.
 pub struct Pending<T = Vec<u8>> {
     shared: Arc<Shared<T>>,
     cancel_guard: CancelGuard,
@@ -22,7 +22,7 @@ pub struct Pending<T = Vec<u8>> {
 struct CancelGuard(AssertUnwindSafe<Option<(Arc<Link>, u64)>>);
 
 impl CancelGuard {
-    /// The call has its answer.
+    /// Disarms the guard, because the call has completed.
     fn forget(&mut self) {
         *self.0 = None;
     }
@@ -37,7 +37,7 @@ impl Drop for CancelGuard {
 }
 
 struct Shared<T> {
-    /// The process that made the call. No answer reaches a forked child.
+    /// The process that made the call. A forked child never receives the result.
     process: u32,
     state: Mutex<State<T>>,
     answered: Condvar,
@@ -59,7 +59,7 @@ impl<T> Drop for State<T> {
 }
 
 impl<T: Send + 'static> Pending<T> {
-    /// Returns a pending answer, and the callback that completes it.
+    /// Returns a future, and the callback that completes it.
     pub(crate) fn new() -> (Self, Callback<T>) {
         let state = Mutex::new(State { answer: None, waker: None, undo: None });
         let process = raftcore_log::this_process();
@@ -79,7 +79,7 @@ impl<T: Send + 'static> Pending<T> {
         (pending, Box::new(callback))
     }
 
-    /// The answer to the call that `start` makes with a callback.
+    /// Returns the future for the call that `start` makes with a callback.
     pub(crate) fn of(start: impl FnOnce(Callback<T>)) -> Self {
         let (pending, callback) = Self::new();
         for_pending(|| start(callback));
@@ -94,16 +94,16 @@ impl<T: Send + 'static> Pending<T> {
         pending
     }
 
-    /// Passes the result to `undo` if the program drops this without having taken it.
+    /// Passes the result to `undo` if the program drops this future without taking the result.
     pub(crate) fn undone_by(self, undo: fn(T)) -> Self {
         lock(&self.shared.state).undo = Some(undo);
         self
     }
 
-    /// Waits for the answer, which comes within the time-out of the call.
+    /// Blocks until the call completes, which it does within its timeout.
     ///
     /// # Errors
-    /// That of the call; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) inside a state machine or
+    /// The call's error; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) inside a state machine or
     /// a callback, and in a process that was forked after the call.
     pub fn wait(mut self) -> Answer<T> {
         check_process(self.shared.process)?;
@@ -120,7 +120,7 @@ impl<T: Send + 'static> Pending<T> {
         }
     }
 
-    /// Waits until the answer is there or the time is over. Returns whether it is there.
+    /// Blocks until the call completes or the timeout expires. Returns whether it has completed.
     pub(crate) fn wait_at_most(&self, timeout: Duration) -> bool {
         let state = lock(&self.shared.state);
         let answered = &self.shared.answered;

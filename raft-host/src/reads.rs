@@ -14,7 +14,7 @@ impl Group {
     /// that any member has acknowledged before this call. See also [`local`](Self::local).
     ///
     /// # Errors
-    /// [`ErrorKind`](crate::ErrorKind); a read can always be repeated.
+    /// See [`ErrorKind`](crate::ErrorKind). A read can always be retried.
     pub fn read(&self, query: impl Into<Vec<u8>>) -> Answer {
         self.read_async(query).wait()
     }
@@ -24,19 +24,20 @@ impl Group {
         Pending::cancellable(&self.link, |callback| self.read_with(query, callback))
     }
 
-    /// As [`read`](Self::read). The answer goes to a callback, on a thread of the host.
+    /// As [`read`](Self::read). The result goes to a callback, on a thread of the host.
     pub fn read_with(&self, query: impl Into<Vec<u8>>, callback: Callback) {
         let (query, min_index) = (query.into(), self.min_index);
         if min_index.is_none() {
-            // A request costs less than an operation.
+            // Fast path: a `Request` is cheaper than an `Operation`.
             return self.ask(Ask::Read(query), callback);
         }
         self.start(OperationKind::Read { reader: Reader::Query(query), min_index }, callback);
     }
 
-    /// As [`read`](Self::read), with a function in place of a query. It runs on a thread of the
-    /// host while no method of the state machine does, so it can look at a state that it shares
-    /// with the state machine. It may still run, or be dropped, after the call has timed out.
+    /// As [`read`](Self::read), with a function instead of a query. The function runs on a thread
+    /// of the host, never concurrently with a method of the state machine, so it can read state
+    /// that it shares with the state machine. It may still run, or be dropped, after the call has
+    /// timed out.
     ///
     /// # Errors
     /// As [`read`](Self::read); [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if it panics.
@@ -54,7 +55,8 @@ impl Group {
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Pending<T> {
         let start = |callback| self.read_fn_with(read, callback);
-        // A program may drop the answer of a linearizable read, and rely on its function.
+        // Only local reads are cancellable: a program may drop the future of a linearizable read,
+        // and still rely on its function being run.
         if self.min_index.is_some() {
             Pending::cancellable(&self.link, start)
         } else {
@@ -62,7 +64,7 @@ impl Group {
         }
     }
 
-    /// As [`read_fn`](Self::read_fn), with a callback for the answer.
+    /// As [`read_fn`](Self::read_fn), with a callback for the result.
     pub fn read_fn_with<T: Send + 'static>(
         &self,
         read: impl FnOnce() -> T + Send + 'static,
@@ -92,7 +94,7 @@ impl Group {
     }
 
     /// The [`At::index`](crate::At::index) of the last command that this member has applied. It
-    /// covers every answer that this member has given. It never waits.
+    /// covers every result that this member has returned. It never blocks.
     #[must_use]
     pub fn index(&self) -> u64 {
         self.link.index(self.id())
@@ -113,7 +115,7 @@ impl Group {
         Pending::cancellable(&self.link, |callback| self.barrier_with(callback))
     }
 
-    /// As [`barrier`](Self::barrier), with a callback for the answer.
+    /// As [`barrier`](Self::barrier), with a callback for the result.
     pub fn barrier_with(&self, callback: Callback<u64>) {
         let barrier = OperationKind::Read { reader: Reader::Index, min_index: None };
         self.start(barrier, converting(callback, number));
@@ -135,7 +137,7 @@ impl Group {
         Pending::cancellable(&self.link, |callback| self.wait_for_newer_with(index, callback))
     }
 
-    /// As [`wait_for_newer`](Self::wait_for_newer), with a callback for the answer.
+    /// As [`wait_for_newer`](Self::wait_for_newer), with a callback for the result.
     pub fn wait_for_newer_with(&self, index: u64, callback: Callback<u64>) {
         self.start(OperationKind::WaitForNewer(index), converting(callback, number));
     }

@@ -1,5 +1,6 @@
-//! The folder of a host that does not run: whose it is, and its failed and skipped commands. The
-//! tool `raftcore` uses it; programs use the calls of [`Group`](crate::Group).
+//! Inspects and repairs the folder of a stopped host: its owner, and its failed and skipped
+//! commands. The `raftcore` CLI uses this module; programs use the methods of
+//! [`Group`](crate::Group).
 
 use std::path::Path;
 
@@ -14,7 +15,7 @@ use crate::replay::{CRASHES_TO_BLAME, Span, Suspect, read_suspects};
 /// Returns the host that the folder belongs to, and why it was refused as an old copy, if it was.
 ///
 /// # Errors
-/// Those of the log.
+/// Fails if the log cannot be read.
 pub fn owner(folder: &Folder) -> Result<(Option<u64>, Option<String>), Error> {
     let Ok(storage) = folder.group(HOST_GROUP.0) else { return Ok((None, None)) };
     let HostRecords { owner, refusal, .. } = HostRecords::read(&storage)?;
@@ -24,7 +25,7 @@ pub fn owner(folder: &Folder) -> Result<(Option<u64>, Option<String>), Error> {
 /// Returns the folder's member number in a group, if it is a member.
 ///
 /// # Errors
-/// Those of the log.
+/// Fails if the log cannot be read.
 pub fn member(folder: &Folder, group: u64) -> Result<Option<u64>, Error> {
     Ok(GroupRecords::read(&folder.group(group)?)?
         .member_identity
@@ -35,18 +36,18 @@ pub fn member(folder: &Folder, group: u64) -> Result<Option<u64>, Error> {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct FailedCommand {
-    /// Its [`At::index`](crate::At::index).
+    /// The command's [`At::index`](crate::At::index).
     pub index: u64,
-    /// What the state machine has reported.
+    /// The error message from the state machine.
     pub reason: String,
-    /// What the state machine was given.
+    /// The bytes of the command.
     pub command: Vec<u8>,
 }
 
-/// Returns the command at which the member has stopped, unless it has got past it since.
+/// Returns the command at which the member has stopped, unless it has advanced past it since.
 ///
 /// # Errors
-/// Those of the log.
+/// Fails if the log cannot be read.
 pub fn failed_command(folder: &Folder, group: u64) -> Result<Option<FailedCommand>, Error> {
     let storage = folder.group(group)?;
     let Some(failed) = Repairs::read(&storage)?.failed else { return Ok(None) };
@@ -57,16 +58,16 @@ pub fn failed_command(folder: &Folder, group: u64) -> Result<Option<FailedComman
 /// Returns the indexes of the commands that the member skips.
 ///
 /// # Errors
-/// Those of the log.
+/// Fails if the log cannot be read.
 pub fn skipped_commands(folder: &Folder, group: u64) -> Result<Vec<u64>, Error> {
     Ok(Repairs::read(&folder.group(group)?)?.skipped)
 }
 
-/// Skips the command at which the member has stopped. It cannot ask the other members: if one has
-/// applied the command, the two will not run together.
+/// Skips the command at which the member has stopped. This cannot query the other members: if one
+/// has applied the command, the two will ignore each other.
 ///
 /// # Errors
-/// Those of the log; [`ErrorKind::NotAccepted`] when the member has not stopped at this command.
+/// Errors of the log; [`ErrorKind::NotAccepted`] when the member has not stopped at this command.
 pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error> {
     let storage = folder.group(group)?;
     let Repairs { skipped, failed } = Repairs::read(&storage)?;
@@ -83,21 +84,22 @@ pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error
     Err(Error::new(ErrorKind::NotAccepted, reason))
 }
 
-/// A command in which the last runs of the host have ended: it has crashed them, or never returned.
+/// A command that the host was applying when its last runs ended: it crashed them, or never
+/// returned.
 #[derive(Clone, Debug)]
 pub struct Crash {
-    /// The group.
+    /// The id of the group.
     pub group: u64,
-    /// Whether it has happened often enough to rule out a crash with another cause.
+    /// Whether the command has ended enough runs to rule out an unrelated crash.
     pub is_blamed: bool,
     failed: Failed,
 }
 
 impl Crash {
-    /// Returns at most one for each group of the folder, which has this path.
+    /// Returns at most one crash for each group of the folder at this path.
     ///
     /// # Errors
-    /// Those of the log.
+    /// Fails if the log cannot be read.
     pub fn find_all(folder: &Folder, path: &Path) -> Result<Vec<Self>, Error> {
         let Ok(host) = folder.group(HOST_GROUP.0) else { return Ok(Vec::new()) };
         let suspects = HostRecords::read(&host)?.own.and_then(|own| read_suspects(path, own.start));
@@ -105,7 +107,7 @@ impl Crash {
         for (group, Suspect { span, crashes }) in suspects.unwrap_or_default() {
             let Span::Command { command, entry, place } = span else { continue };
             let Ok(storage) = folder.group(group) else { continue };
-            // A snapshot, a recovery or a skip may have dealt with it since.
+            // A snapshot, a recovery or a skip may have made the record obsolete.
             let is_pending = storage.term(entry.index) == Ok(entry.term)
                 && storage.snapshot().is_ok_and(|snapshot| snapshot.index() < entry.index)
                 && !Repairs::read(&storage)?.skipped.contains(&command);
@@ -132,16 +134,16 @@ impl Crash {
     /// Reads the command from the log.
     ///
     /// # Errors
-    /// Those of the log.
+    /// Fails if the log cannot be read.
     pub fn read(&self, folder: &Folder) -> Result<FailedCommand, Error> {
         let command = self.failed.read_command(&folder.group(self.group)?)?;
         Ok(FailedCommand { index: self.index(), reason: self.failed.reason.clone(), command })
     }
 
-    /// Records it as the command at which the member has stopped, for [`skip_command`].
+    /// Records this as the command at which the member has stopped, for [`skip_command`].
     ///
     /// # Errors
-    /// Those of the log.
+    /// Fails if the log cannot be read or written.
     pub fn record(&self, folder: &Folder) -> Result<(), Error> {
         Ok(self.failed.write(&folder.group(self.group)?)?)
     }

@@ -1,5 +1,5 @@
-//! Restoring a backup into a folder: the arguments, and the folder's files. `engine::backups` makes
-//! the group.
+//! Restores a backup into a folder: validates the arguments, and manages the folder's files.
+//! `engine::backups` creates the group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -20,14 +20,14 @@ use crate::runtime::random;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Restored {
-    /// The group.
+    /// The id of the group.
     pub group: u64,
-    /// The [`At::index`](crate::At::index) of the last command that it has.
+    /// The [`At::index`](crate::At::index) of the last restored command.
     pub index: u64,
 }
 
-/// Makes the first member of a new cluster from what [`Group::backup`](crate::Group::backup) wrote.
-/// It reads `from` to its end.
+/// Creates the first member of a new cluster from the output of
+/// [`Group::backup`](crate::Group::backup). It reads `from` to its end.
 ///
 /// 1. Call it on the host with the lowest id in `members`, while that host does not run. For more
 ///    groups, repeat it on the same folder.
@@ -48,11 +48,12 @@ pub struct Restored {
 /// ```
 ///
 /// # Errors
-/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the backup is damaged, cut, followed by
-/// other bytes or of a later format, when `id` or `members` are wrong, and when the folder has the
-/// group or belongs to another host. [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when
-/// `from` fails. [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the folder is
-/// in use or its disk fails. A refusal changes nothing, and removes a folder that the call made.
+/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the backup is corrupt, truncated, followed
+/// by other bytes or in a newer format, when `id` or `members` are wrong, and when the folder has
+/// the group or belongs to another host. [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted)
+/// when `from` fails. [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the
+/// folder is in use or its disk fails. A rejected restore changes nothing, and removes a folder
+/// that the call created.
 pub fn restore_backup<A: Into<String>>(
     from: &mut dyn Read,
     folder: &Path,
@@ -63,7 +64,7 @@ pub fn restore_backup<A: Into<String>>(
     restore_backups(&mut [from], folder, (id, &members)).map(only)
 }
 
-/// For the tool: [`restore_backup`] for a set of groups. A host finds all of them or none, and
+/// For the CLI: [`restore_backup`] for a set of groups. A host finds all of them or none, and
 /// founds none of them after an interruption. The results have the order of `backups`.
 ///
 /// # Errors
@@ -85,13 +86,14 @@ pub fn restore_backups(
         }
         needs_stopped_host(error)
     })?;
-    // Another process may have made the log between the look and the lock.
+    // Another process may have created the log between the check and taking the lock.
     let is_new = !before.has_log && folder.groups().is_empty();
     let identity = GroupIdentity(random().max(1));
     let target = Target { host: HostId(id), members: &members, identity, time: unix_micros() };
     let restored = target.restore(backups, &folder);
     if restored.is_err() && is_new {
-        // The lock keeps others away from the files. Some systems keep a folder with open files.
+        // Remove the files while the lock is held, and the folder after closing: some systems
+        // cannot remove a folder with open files.
         before.remove_new_files(&path);
         drop(folder);
         before.remove_new_folders();
@@ -137,7 +139,7 @@ fn read_headers<'a>(backups: &'a mut [&mut dyn Read]) -> Result<Vec<Unread<'a>>,
     backups.iter_mut().map(|from| Unread::new(from)).collect()
 }
 
-/// For the tool: checks `id` and `members` as [`restore_backup`] does.
+/// For the CLI: checks `id` and `members` as [`restore_backup`] does.
 ///
 /// # Errors
 /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when they are wrong.
@@ -154,7 +156,7 @@ fn checked_members(id: u64, given: &[(u64, String)]) -> Result<BTreeMap<u64, Str
             return Err(wrong(format!("host {host} is named twice")));
         }
     }
-    // Whether addresses on a network are allowed is up to the options of the hosts.
+    // Allow network addresses here. The hosts' options decide about them later.
     check_members(&members, id, true).map_err(wrong)?;
     match members.keys().next() {
         _ if !members.contains_key(&id) => {
@@ -168,12 +170,12 @@ fn checked_members(id: u64, given: &[(u64, String)]) -> Result<BTreeMap<u64, Str
     }
 }
 
-/// What was at the path of a folder before the restore.
+/// The contents of the folder's path before the restore.
 struct Contents {
     has_log: bool,
     /// `None` if the folder exists and cannot be listed.
     names: Option<BTreeSet<OsString>>,
-    /// The folder and those above it, as far as they did not exist.
+    /// The folder and its ancestors that did not exist.
     missing: Vec<PathBuf>,
 }
 
@@ -186,7 +188,8 @@ impl Contents {
         Self { has_log: paths::has_log(path), names, missing }
     }
 
-    /// It does what it can: the caller has an error to report already.
+    /// Removes the files that the restore created. Best effort: the caller already has an error to
+    /// report.
     fn remove_new_files(&self, path: &Path) {
         let Some((now, before)) = names_in(path).zip(self.names.as_ref()) else { return };
         now.difference(before).for_each(|name| _ = fs::remove_file(path.join(name)));

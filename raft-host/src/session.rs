@@ -13,12 +13,12 @@ use crate::pending::Pending;
 /// limit bounds the results that the group must keep meanwhile.
 const REPEAT_WITHIN: u64 = 100_000;
 
-/// Commands that are applied once, however often they are sent.
+/// A client session, whose commands are applied once even if they are retried.
 ///
-/// The host sends a command again until it has the answer or the time is over. After an unknown
+/// The host retries a command until it has a result or the timeout expires. After an unknown
 /// outcome, [`repeat`](Self::repeat) sends it once more, with the same effect as if it had been
-/// sent once. The group forgets a session that was not used for about a million entries; its
-/// commands then fail with [`ErrorKind::Misuse`], and are not applied: stop repeating them.
+/// sent once. A session expires after about a million entries without use; its commands then fail
+/// with [`ErrorKind::Misuse`], and are not applied: stop repeating them.
 #[derive(Clone, Debug)]
 pub struct Session {
     group: Group,
@@ -27,12 +27,12 @@ pub struct Session {
     sent: Arc<Mutex<Sent>>,
 }
 
-/// The commands of a session, as far as their results are still needed.
+/// The session's commands whose results are still needed.
 #[derive(Debug, Default)]
 struct Sent {
     last: u64,
-    /// The commands without a known outcome. For a failed one, the value is the command number at
-    /// which the session gives it up.
+    /// The commands without a known outcome. For a failed command, the value is the command number
+    /// at which the session abandons it.
     open: BTreeMap<u64, Option<u64>>,
 }
 
@@ -64,7 +64,7 @@ impl Session {
     }
 
     /// Replicates a command. Returns its number in the session, for [`repeat`](Self::repeat), and
-    /// the answer.
+    /// the result.
     pub fn propose(&self, command: impl AsRef<[u8]>) -> (u64, Answer) {
         if let Err(error) = check_may_wait() {
             return (0, Err(error));
@@ -79,7 +79,7 @@ impl Session {
         (for_pending(|| self.propose_with(command, callback)), pending)
     }
 
-    /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.
+    /// As [`propose`](Self::propose). The result goes to a callback, on a thread of the host.
     pub fn propose_with(&self, command: impl AsRef<[u8]>, callback: Callback) -> u64 {
         if let Err(error) = check_process(self.process) {
             callback(Err(error));
@@ -94,11 +94,12 @@ impl Session {
         number
     }
 
-    /// Sends a command again whose outcome was unknown. It must be the same command. After 100,000
-    /// new commands of the session it is too late: the outcome stays unknown.
+    /// Retries a command whose outcome was unknown. It must be the same command. After 100,000 new
+    /// commands in the session it is too late, and the outcome stays unknown.
     ///
     /// # Errors
-    /// As [`Group::propose`], about this attempt only: an earlier one may have been applied.
+    /// As [`Group::propose`], but an error describes only this attempt: an earlier attempt may have
+    /// been applied.
     pub fn repeat(&self, number: u64, command: impl AsRef<[u8]>) -> Answer {
         check_may_wait()?;
         self.repeat_async(number, command).wait()
@@ -109,7 +110,7 @@ impl Session {
         Pending::of(|callback| self.repeat_with(number, command, callback))
     }
 
-    /// As [`repeat`](Self::repeat). The answer goes to a callback, on a thread of the host.
+    /// As [`repeat`](Self::repeat). The result goes to a callback, on a thread of the host.
     pub fn repeat_with(&self, number: u64, command: impl AsRef<[u8]>, callback: Callback) {
         if let Err(error) = check_process(self.process) {
             return callback(Err(error));

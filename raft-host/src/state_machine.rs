@@ -1,28 +1,27 @@
-//! What a program gives to the host.
+//! The state machine trait that a program implements.
 
 use std::fmt;
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
 /// The replicated part of a program. All members apply the same commands in the same order, so
-/// `apply` must depend on nothing else: no clock, no randomness, no files that others do not have.
+/// `apply` must depend on nothing else: no clock, no randomness, no files that other members lack.
 ///
-/// The host calls it from one thread at a time, and always from the same with
-/// [`Options::single_thread`](crate::Options::single_thread). Calls on the host that would wait
-/// fail in here.
+/// The host calls it from one thread at a time, and always from the same thread with
+/// [`Options::single_thread`](crate::Options::single_thread). Blocking calls on the host fail
+/// inside its methods.
 pub trait StateMachine: Send {
-    /// Applies a command. What it returns goes to the caller of `propose`, on whichever member that
-    /// is.
+    /// Applies a command. The result goes to the caller of `propose`, on whichever member that is.
     ///
     /// # Errors
     /// [`ApplyError::Rejected`] goes to the caller as well; it must be returned before anything is
     /// changed. [`ApplyError::Failed`] stops this member.
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError>;
 
-    /// Applies commands that were committed together: one result for each, in order. Bindings
-    /// override it to cross the language boundary once for each batch. After a failure or a panic,
-    /// the number of results tells which command has failed. A failure that follows the results of
-    /// all commands is one of the whole batch: no result counts, and no command is named.
+    /// Applies commands that were committed together, and adds one result for each, in order.
+    /// Bindings override it to cross the language boundary once per batch. After a failure or a
+    /// panic, the number of results identifies the failed command. A failure after the results of
+    /// all commands fails the whole batch: no result counts, and no command is blamed.
     fn apply_many(
         &mut self,
         commands: &[(&[u8], At)],
@@ -38,7 +37,7 @@ pub trait StateMachine: Send {
         }
     }
 
-    /// Answers a query. It sees everything that was acknowledged before the query was asked.
+    /// Runs a query. It sees every command that was acknowledged before the read started.
     fn read(&self, query: &[u8]) -> Vec<u8> {
         let _ = query;
         Vec::new()
@@ -48,24 +47,26 @@ pub trait StateMachine: Send {
     /// meanwhile; see [`freeze`](Self::freeze).
     ///
     /// # Errors
-    /// Those of the writer. The snapshot is tried again later.
+    /// Errors of the writer. The snapshot is retried later.
     fn save(&self, out: &mut dyn Write) -> io::Result<()>;
 
-    /// Replaces the whole state by one that [`save`](Self::save) wrote, on this member or another.
+    /// Replaces the whole state with one that [`save`](Self::save) wrote, on this member or
+    /// another.
     ///
     /// # Errors
     /// An error stops this member.
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()>;
 
-    /// Returns a point-in-time copy of the state, which is written while commands go on. It must
-    /// write what [`save`](Self::save) would. The default is `None`: there is no cheap copy.
+    /// Returns a point-in-time copy of the state, which is written while commands are still
+    /// applied. It must write the same as [`save`](Self::save) would. The default is `None`: there
+    /// is no cheap copy.
     fn freeze(&self) -> Option<Frozen> {
         None
     }
 
-    /// For a state machine with a durable state of its own: makes everything that was applied
-    /// durable, together with `mark`, in one transaction, and returns whether it did. What was
-    /// applied since the last call must not survive a crash without it. The default keeps nothing.
+    /// For a state machine with its own durable storage: makes all applied commands durable,
+    /// together with `mark`, in one transaction, and returns whether it did. Commands applied since
+    /// the last call must not survive a crash without a matching mark. The default stores nothing.
     ///
     /// # Errors
     /// An error stops this member.
@@ -74,8 +75,8 @@ pub trait StateMachine: Send {
         Ok(false)
     }
 
-    /// The mark of the last [`persist`](Self::persist) that succeeded, asked once at the start.
-    /// Commands after it are applied again.
+    /// Returns the mark of the last successful [`persist`](Self::persist). It is called once at
+    /// startup. Commands after that mark are applied again.
     ///
     /// # Errors
     /// An error stops this member.
@@ -83,16 +84,17 @@ pub trait StateMachine: Send {
         Ok(None)
     }
 
-    /// When [`on_deadline`](Self::on_deadline) is due next, as a time since 1970 like
-    /// [`At::time`]. It must follow from the state alone. The host asks after each batch of
-    /// commands, so it should be cheap. The default is `None`: there is no deadline.
+    /// When [`on_deadline`](Self::on_deadline) is due next, as Unix time like [`At::time`]. It must
+    /// depend on the state alone. The host calls this after each batch of commands, so it should be
+    /// cheap. The default is `None`: there is no deadline.
     fn next_deadline(&self) -> Option<Duration> {
         None
     }
 
     /// Called when `at.time` has reached the [`next_deadline`](Self::next_deadline), at the same
-    /// place in the log on all members. It counts as a command, and should deal with all that is
-    /// due. Without a leader it is late, and other commands may come between the deadline and it.
+    /// log position on all members. It counts as a command, and should handle everything that is
+    /// due. Without a leader it is delayed, and other commands may be applied between the deadline
+    /// and this call.
     ///
     /// # Errors
     /// An error stops this member.
@@ -101,16 +103,16 @@ pub trait StateMachine: Send {
         Ok(())
     }
 
-    /// The latest version of the state machine that this program supports. It is asked once, when
-    /// the group opens. A group begins with version 1, and keeps it until
+    /// The newest version of the state machine that this program supports. It is called once, when
+    /// the group opens. A group starts at version 1, and keeps it until
     /// [`Group::upgrade`](crate::Group::upgrade). The default is 1.
     fn machine_version(&self) -> u32 {
         1
     }
 
-    /// Tells the version that is in force for all later calls. It is 1 until the first call, and
-    /// only rises. The host calls this at the place in the log where the version rises, before it
-    /// uses a stored state of a later version than 1, and again after `restore`. So it may come
+    /// Sets the active version for all later calls. It is 1 until the first call, and only
+    /// increases. The host calls this at the log position where the version is raised, before it
+    /// uses a stored state of a version above 1, and again after `restore`. So it may be called
     /// several times with one version: convert the state only if that has not been done.
     ///
     /// # Errors
@@ -125,20 +127,21 @@ pub trait StateMachine: Send {
     /// states save different bytes, as a hash map does.
     ///
     /// # Errors
-    /// This member gives no digest, and goes on.
+    /// After an error this member reports no digest, and keeps running.
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
 
-    /// Tells a language binding the host's format version that is in force in the group. It is 1
-    /// until the first call. Every member can read what that version defines, so `save`, `freeze`
-    /// and results may use it from now on. A state machine that encodes its own bytes ignores it.
+    /// Tells a language binding the group's active format version. It is 1 until the first call.
+    /// Every member can read the encodings of that version, so `save`, `freeze` and results may use
+    /// them from now on. A state machine that encodes its own bytes ignores this.
     #[doc(hidden)]
     fn set_format_version(&mut self, version: u32) {
         let _ = version;
     }
 
-    /// Runs the function of a read. The test kit looks at the state before and after it.
+    /// Runs the function of a read. The test kit overrides it to compare the state before and
+    /// after.
     #[doc(hidden)]
     fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {
         read();
@@ -148,30 +151,32 @@ pub trait StateMachine: Send {
 /// A point-in-time copy of a state, which another thread writes.
 pub type Frozen = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
-/// The place of a command in the history of its group: the same on all members.
+/// The position and time of a command in its group's history. They are the same on all members.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct At {
     /// The number of the command, counted from one.
     pub index: u64,
-    /// The time at which the leader took the command, since 1970. It never goes back.
+    /// The Unix time at which the leader accepted the command. It never decreases.
     pub time: Duration,
 }
 
 /// Why a state machine did not apply a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ApplyError {
-    /// The command is refused and nothing was changed. The bytes go to the caller.
+    /// The command is rejected and nothing was changed. The bytes go to the caller.
     Rejected(Vec<u8>),
-    /// A local failure, which other members may not have. This member stops, and reports the text.
+    /// A local failure, which other members may not have. This member stops, and reports the
+    /// message.
     ///
     /// If the program does not understand the command, write "command N cannot be decoded", with
-    /// its [`At::index`]. The host and the tool then advise another program, and not a skip.
+    /// its [`At::index`]. The host and the CLI then advise running another program version instead
+    /// of skipping the command.
     Failed(String),
 }
 
 impl ApplyError {
-    /// A rejection with a text.
+    /// Creates a rejection from a message.
     #[must_use]
     pub fn rejected(text: impl fmt::Display) -> Self {
         Self::Rejected(text.to_string().into_bytes())

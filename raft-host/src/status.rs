@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use crate::json;
 
-/// The state of a group on this host, a tick old at most.
+/// The state of a group on this host, at most one tick old.
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Status {
-    /// The group.
+    /// The id of the group.
     pub group: u64,
-    /// This host.
+    /// The id of this host.
     pub host: u64,
-    /// The number of this host as a member of the group; zero before it is one.
+    /// This host's member number in the group; zero until it is a member.
     pub member: u64,
     /// The host that leads.
     pub leader: Option<u64>,
-    /// The term.
+    /// The current Raft term.
     pub term: u64,
     /// The last committed entry.
     pub commit: u64,
@@ -24,20 +24,20 @@ pub struct Status {
     pub applied: u64,
     /// The last entry of the log.
     pub last: u64,
-    /// How many commands were applied since the group exists.
+    /// How many commands were applied since the group was founded.
     pub commands: u64,
-    /// The members, by their number.
+    /// The members, sorted by member number.
     pub members: Vec<MemberStatus>,
     /// Before the first start: the founders that have not answered yet.
     pub waits_for: Vec<u64>,
     /// Why this host has stopped in this group, if it has.
     pub stopped: Option<String>,
-    /// Whether this member sees a leader, applies what that commits within an election timeout, and
-    /// has room on its disk. This is the answer to a readiness probe.
+    /// Whether this member has a leader, applies committed entries within an election timeout, and
+    /// has disk space. Use it for readiness probes.
     pub is_ready: bool,
-    /// Whether the group rests here: it sends and writes nothing until there is work.
+    /// Whether the group is resting on this host: it sends and writes nothing until there is work.
     pub is_resting: bool,
-    /// The version of the state machine that is in force; zero before this host is a member.
+    /// The active state machine version; zero until this host is a member.
     pub machine_version: u32,
     /// The [`At::index`](crate::At::index) of the command at which this member has stopped.
     pub failed_command: Option<u64>,
@@ -77,26 +77,27 @@ impl Status {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct MemberStatus {
-    /// Its host.
+    /// The id of the member's host.
     pub host: u64,
-    /// Its number in the group, which is never used again.
+    /// The member number, which the group never reuses.
     pub member: u64,
-    /// Its replicated address.
+    /// The member's replicated address.
     pub address: String,
-    /// Whether it votes; others are learners.
+    /// Whether the member is a voter. Otherwise it is a learner.
     pub is_voter: bool,
-    /// Whether its host runs on another folder than this member's: it has lost its disk. It casts
-    /// no vote until it is added again, even if `is_voter` is set.
+    /// Whether the member's host has lost its disk, and runs on a different folder. It casts no
+    /// vote until it is added again, even if `is_voter` is set.
     pub is_lost: bool,
-    /// On the leader: how many entries it is behind. `None` for a member that is lost.
+    /// On the leader: how many entries the member is behind. `None` for a lost member.
     pub lag: Option<u64>,
-    /// How long ago this host last heard from it; `None` if it never did, and for itself.
+    /// The time since the last contact with the member; `None` if there was none, and for this host
+    /// itself.
     pub last_contact: Option<Duration>,
-    /// Whether it was added as a learner, and stays one.
+    /// Whether the member was added as a permanent learner.
     pub never_votes: bool,
-    /// The [`metadata`](crate::Options::metadata) of its host.
+    /// The [`metadata`](crate::Options::metadata) of the member's host.
     pub metadata: Vec<u8>,
-    /// On the leader: how the member is.
+    /// On the leader: the member's health.
     pub health: Option<Health>,
 }
 
@@ -117,23 +118,23 @@ impl MemberStatus {
     }
 }
 
-/// How a member is, from the best state to the worst. The worst one that applies counts.
+/// The health of a member, ordered from best to worst. The worst state that applies is reported.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum Health {
-    /// It applies what is committed within an election timeout.
+    /// The member applies committed entries within an election timeout.
     Healthy,
-    /// It does so too, but a sync takes more than a third of an election timeout.
+    /// The member keeps up, but a sync takes more than a third of an election timeout.
     SlowDisk,
-    /// It lacks entries, or they wait for its state machine.
+    /// The member lacks entries, or its state machine has a backlog.
     Behind,
-    /// Only the reserve and the room for a snapshot are left of its disk.
+    /// The member's disk has only the reserve and the room for a snapshot left.
     DiskFull,
-    /// Its host is connected, but has not opened the group, or has stopped in it.
+    /// The member's host is connected, but has not opened the group, or has stopped in it.
     NotRunning,
-    /// Its host is not connected, or is silent.
+    /// The member's host is not connected, or does not respond.
     Down,
-    /// Its host runs without its data: see [`MemberStatus::is_lost`].
+    /// The member's host runs without its data: see [`MemberStatus::is_lost`].
     Lost,
 }
 

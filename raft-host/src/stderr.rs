@@ -9,7 +9,8 @@ use crate::calls::lock;
 use crate::event::Event;
 use crate::options::OnEvent;
 
-/// Thousands of groups may wait for the same founders. One line stands for all of them for so long.
+/// Thousands of groups may wait for the same founders, so an identical list is printed only once
+/// per this interval.
 const REPEAT_WAIT_AFTER: Duration = Duration::from_secs(10);
 
 /// The lists of missing founders that were written lately, and when.
@@ -43,12 +44,13 @@ pub(crate) fn receiver(host: u64) -> OnEvent {
 
 pub(crate) fn write_line(line: &str) {
     if is_usable() {
-        // One write keeps the line whole. A failure cannot be reported anywhere.
+        // A single write keeps the line intact. A write error cannot be reported anywhere.
         write(format!("raftcore: {line}\n").as_bytes());
     }
 }
 
-/// Writes without the lock of `Stderr`, which a child that is forked meanwhile would find locked.
+/// Writes without taking the lock of `Stderr`, which a concurrently forked child would inherit
+/// locked.
 #[cfg(unix)]
 fn write(mut bytes: &[u8]) {
     use rustix::io::{retry_on_intr, write};
@@ -72,8 +74,8 @@ fn is_usable() -> bool {
     use rustix::io::{FdFlags, fcntl_getfd, retry_on_intr};
 
     let stderr = io::stderr();
-    // If the program has closed standard error, a file or socket of the host may have its number.
-    // Those are closed on exec, and a descriptor that was inherited or set by `dup2` is not.
+    // If the program has closed standard error, a file or socket of the host may have descriptor 2.
+    // Those have `CLOEXEC`, and a descriptor that was inherited or set by `dup2` does not.
     if !fcntl_getfd(&stderr).is_ok_and(|flags| !flags.contains(FdFlags::CLOEXEC)) {
         return false;
     }

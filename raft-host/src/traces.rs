@@ -13,8 +13,8 @@ impl Options {
     /// Sets [`on_event`](Self::on_event) to a receiver that passes events to `tracing`, with the
     /// target `raftcore` and the fields `host` and `group`. It needs the feature `tracing`.
     ///
-    /// A stop is an error. A warning, a lost connection and a first start that waits are warnings.
-    /// Snapshots have the level debug, and all other events the level info.
+    /// A stop has the level error. A warning, a lost connection and missing founders have the level
+    /// warn. Snapshots have the level debug, and all other events the level info.
     pub fn trace_events(&mut self) {
         let host = self.id;
         self.on_event = Some(Arc::new(move |event| trace(host, event)));

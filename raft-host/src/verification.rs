@@ -2,18 +2,18 @@
 
 use crate::codec::{Put, Take};
 
-/// What [`Group::verify`](crate::Group::verify) has found. All states are equal if both lists are
+/// The result of [`Group::verify`](crate::Group::verify). All states are equal if both lists are
 /// empty.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Verification {
     /// The [`At::index`](crate::At::index) of the last command in the states that were compared.
     pub index: u64,
-    /// The hosts whose digest is not the most common one. If two are equally common, all that gave
-    /// one.
+    /// The hosts whose digest is not the most common one. In a tie, all hosts that returned a
+    /// digest.
     pub differing: Vec<u64>,
-    /// The hosts that gave no digest: they are down, stopped or behind, or their state machine has
-    /// failed to make one.
+    /// The hosts that returned no digest: they are down, stopped or behind, or their state machine
+    /// failed to compute one.
     pub silent: Vec<u64>,
 }
 
@@ -42,7 +42,7 @@ impl Verification {
         bytes
     }
 
-    /// Reads the engine's answer. It is public for the simulator.
+    /// Decodes the engine's result. It is public for the simulator.
     #[doc(hidden)]
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Self {

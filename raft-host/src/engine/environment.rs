@@ -80,7 +80,7 @@ pub trait Environment {
 
 /// A call on the host.
 pub struct Request {
-    /// The group.
+    /// The id of the group.
     pub group: u64,
     /// The number that identifies the call's result; zero if no caller waits for it.
     pub call: u64,

@@ -1,13 +1,14 @@
-//! The writes that carry the decisions out, in an order that can be interrupted anywhere.
+//! Executes the recovery decisions, in an order that is safe to interrupt at any point.
 //!
 //! 1. Each folder that changes is marked, so that no host starts on it.
-//! 2. Each folder that gives up data is copied into a subfolder.
-//! 3. The groups are given up. A repetition then finds one history of each, and decides the same.
-//! 4. The best survivors go on alone, and refusals are lifted.
+//! 2. Each folder that drops data is copied into a subfolder.
+//! 3. The groups are dropped from those folders. A retry then finds one history per group, and
+//!    makes the same decision.
+//! 4. The best survivors continue as sole members, and old-copy refusals are lifted.
 //! 5. The marks are removed.
 //!
-//! One folder by itself takes the last three steps in one sync. So it agrees either with its report
-//! or with the outcome.
+//! When a single folder is recovered, the last three steps share one sync. So the folder matches
+//! either its report or the outcome.
 
 use raftcore::{Entry, HardState, Index, Storage, Term};
 use raftcore_log::{Folder, GroupStorage};
@@ -22,7 +23,7 @@ use crate::engine::{
 };
 use crate::error::Error;
 
-/// What the decisions mean for one folder.
+/// The changes that the decisions require in one folder.
 pub(super) struct Changes<'a> {
     folder: &'a Folder,
     own: &'a Survey,
@@ -30,15 +31,16 @@ pub(super) struct Changes<'a> {
     others: u64,
     continuing: Vec<&'a Decision>,
     leaving: Vec<u64>,
-    /// The groups that have started, if this is an old copy. It may have forgotten their founding.
+    /// If this folder is an old copy: the groups that have started, whose founding it may not have
+    /// recorded.
     started: Vec<u64>,
     /// The mark of an earlier call that was interrupted.
     unfinished: Option<Unfinished>,
-    /// The subfolder for its copy, if it gives up data.
+    /// The subfolder for the folder's copy, if the folder drops data.
     pub(super) set_aside: Option<String>,
 }
 
-/// A digest of surveys. It only has to tell an operator's sets of reports apart.
+/// A digest of surveys. It only needs to distinguish an operator's sets of reports.
 pub(super) fn digest<'a>(surveys: impl Iterator<Item = &'a Survey>) -> u64 {
     let each = surveys.map(|survey| crc32c::crc32c(report::write(survey).as_bytes()));
     each.map(|checksum| u64::from(checksum) + 1).fold(0, u64::wrapping_add)
@@ -61,8 +63,8 @@ impl<'a> Changes<'a> {
                 || decision.is_some_and(|it| it.leaving.contains(&place))
                 || recovered.is_some() && !records.is_restoring
             {
-                // Without a member identity, too: a stored founding or invitation could give it an
-                // old one.
+                // Also if the folder is not a member: a stored founding or invitation could give it
+                // a stale member identity.
                 leaving.push(group);
             }
         }
@@ -158,7 +160,7 @@ fn free_subfolder(folder: &Folder) -> Result<String, Error> {
     Ok(format!("set-aside-{number}"))
 }
 
-/// Takes the five steps.
+/// Executes the five steps in the module documentation.
 pub(super) fn carry_out(
     all: &[Changes<'_>],
     random_and_time: RandomAndTime<'_>,
@@ -166,7 +168,7 @@ pub(super) fn carry_out(
     let all: Vec<&Changes<'_>> = all.iter().filter(|changes| !changes.is_empty()).collect();
     let prepared = all.iter().try_for_each(|changes| changes.begin());
     if let Err(error) = prepared.and_then(|()| all.iter().try_for_each(|changes| changes.copy())) {
-        // The first error matters more. A mark that stays does not hinder the repetition.
+        // Report the first error, not this one. A leftover mark does not block a retry.
         all.iter().filter(|it| !it.is_resumed()).for_each(|changes| _ = changes.mark(None));
         return Err(error);
     }
@@ -182,8 +184,8 @@ pub(super) fn carry_out(
     all.iter().try_for_each(|changes| changes.mark(None))
 }
 
-/// Makes this the only member, in a term far above `known`, with the next sync. Returns the last
-/// entry then.
+/// Makes this survivor the only member, in a term far above `known`, as of the next sync. Returns
+/// the new last index.
 fn continue_alone(
     storage: &GroupStorage,
     (survey, member): (&Survey, &Survivor),
@@ -202,15 +204,16 @@ fn continue_alone(
     let commit = member.last.index.plus(entries.len() as u64);
     ready.hard_state = Some(HardState { term, commit, ..HardState::default() });
     ready.entries = entries.into();
-    // Another survivor, or a copy of this one, may have the same log and be recovered as well.
+    // Use a random group identity: another survivor, or a copy of this one, may have the same log
+    // and be recovered too.
     MemberIdentity { identity: GroupIdentity(random.max(1)), ..member.member_identity }
         .write_with(storage, &ready)?;
     storage.last_index().map_err(failed)
 }
 
-/// The data of the entry that the table of members needs after the core's `changes`, if they are
-/// not enough: another host may wait to join, and the log may end before the survivor was added, or
-/// after it was asked to leave.
+/// The data of an extra entry that corrects the member table, if the core's `changes` are not
+/// enough: another host may be waiting to join, and the log may end before the survivor was added,
+/// or after its removal was requested.
 fn correct_table(
     storage: &GroupStorage,
     (survey, member): (&Survey, &Survivor),
@@ -218,7 +221,7 @@ fn correct_table(
 ) -> Option<Vec<u8>> {
     let (id, replay) =
         (member.member_identity.member, Replay::up_to(storage, member.last.index).ok());
-    // A folder of version 1 may not name its host.
+    // A folder in format version 1 may not record its host.
     let listed = replay.as_ref().and_then(|replay| Some(replay.members.get(id)?.host));
     let host = survey.host.map(HostId).or(listed).unwrap_or(HostId(id.0));
     let at = Endpoint { host, folder: FolderId(survey.folder) };
@@ -229,7 +232,8 @@ fn correct_table(
         if replay.has_only(id, at) {
             return None;
         }
-        // The program may be of a release that does not know the decision.
+        // Prefer plain removals: the program may use a release that cannot decode
+        // `Decision::Recover`.
         let removals = Entry { data: replay.removals(id).into(), ..Entry::default() };
         if replay.apply(&removals).is_some() && replay.has_only(id, at) {
             return Some(removals.data.to_vec());

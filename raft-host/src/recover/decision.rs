@@ -1,5 +1,5 @@
-//! Which groups have lost their quorum, and which survivor continues each. It reads no folder, so
-//! every machine that has the same surveys decides the same.
+//! Decides which groups have lost their quorum, and which survivor continues each. It reads no
+//! folder, so every machine with the same surveys makes the same decision.
 
 use std::collections::BTreeMap;
 
@@ -7,21 +7,21 @@ use raftcore::{Index, Position, Term};
 
 use crate::engine::{MemberIdentity, raised_term};
 
-/// What a folder has, as far as the decision needs it.
+/// A summary of a folder's contents, which is the input to the decision.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Survey {
-    /// `None` in some folders of version 1.
+    /// `None` for some folders in format version 1.
     pub(super) host: Option<u64>,
     pub(super) folder: u128,
     /// How often a host was started on the folder.
     pub(super) starts: u64,
     /// Whether another host has refused the folder as an old copy.
     pub(super) is_old_copy: bool,
-    /// The groups that it is a member of.
+    /// The groups that the folder is a member of.
     pub(super) groups: BTreeMap<u64, Survivor>,
 }
 
-/// A member of a group.
+/// A surviving member of a group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Survivor {
     pub(super) member_identity: MemberIdentity,
@@ -29,25 +29,26 @@ pub(super) struct Survivor {
     pub(super) last: Position,
     /// The numbers of the members that vote.
     pub(super) voters: Vec<u64>,
-    /// Those at the end of the log, if a change is not known to be committed.
+    /// The voters at the end of the log, if it has a change that is not known to be committed.
     pub(super) next_voters: Option<Vec<u64>>,
     pub(super) snapshot: Snapshot,
 }
 
-/// What reading all of a member's snapshot has shown. The best comes last.
+/// The result of verifying a member's whole snapshot, ordered from worst to best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Snapshot {
-    /// Its file is missing or cut short. No host starts on the folder while it has the group.
+    /// The file is missing or truncated. No host starts on the folder while it has the group.
     Lost,
     Damaged,
-    /// It is damaged, but a durable state machine has stored a later state, and starts from that.
+    /// The file is corrupt, but a durable state machine has persisted a later state, and starts
+    /// from that.
     Superseded,
-    /// Or the member has none.
+    /// The snapshot is intact, or the member has none.
     Intact,
 }
 
 impl Survivor {
-    /// What a report of format 1 says of it.
+    /// This survey, reduced to the fields of a report in format 1.
     pub(super) fn in_format_one(&self) -> Self {
         Self { next_voters: None, snapshot: Snapshot::Intact, ..self.clone() }
     }
@@ -61,31 +62,32 @@ impl Survivor {
     }
 }
 
-/// What becomes of a group.
+/// The outcome of a recovery for a group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Outcome {
     /// The survivors are a quorum.
     Kept,
-    /// The best survivor goes on alone.
+    /// The best survivor continues as the only member.
     Recovered,
-    /// No survivor can do that.
+    /// No survivor can continue the group.
     LeftOut,
 }
 
-/// What happens to a group. Folders are named by their place among the surveys.
+/// The decision for a group. Folders are identified by their index in the list of surveys.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Decision {
     pub(super) group: u64,
     pub(super) outcome: Outcome,
-    /// The folder with the newest log among the intact ones, if there are any: of equals, the last.
+    /// The folder with the newest log among the intact folders, if there are any. In a tie, the
+    /// last one.
     pub(super) best: usize,
     /// The folder with the newest log of all.
     pub(super) newest: usize,
-    /// How many of the newest one's voters have survived and count.
+    /// How many voters in the newest log's configuration have survived and can still vote.
     pub(super) surviving_voters: usize,
     /// The highest term that a survivor knows.
     pub(super) term: Term,
-    /// The folders that give the group up.
+    /// The folders that drop the group.
     pub(super) leaving: Vec<usize>,
 }
 
@@ -105,7 +107,7 @@ struct Found<'a> {
 }
 
 impl Found<'_> {
-    /// Whether it can vote and follow as the member that it was.
+    /// Whether the survivor can still vote and replicate as its old member.
     fn counts(&self) -> bool {
         !self.is_old_copy && self.member.snapshot >= Snapshot::Superseded
     }
@@ -138,7 +140,8 @@ fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHi
             |voter: &&u64| counting().any(|it| it.member.member_identity.member.0 == **voter);
         voters.iter().filter(has_survived).count()
     };
-    // The next leader needs the voters that it knows, and then those of a change that it commits.
+    // The next leader needs a majority of its current voters, and then of the voters of any change
+    // that it commits.
     let has_quorum = [newest].into_iter().chain(counting().max_by_key(by_log)).all(|found| {
         let mut sets = [&found.member.voters].into_iter().chain(&found.member.next_voters);
         sets.all(|voters| surviving(voters) > voters.len() / 2)
@@ -151,7 +154,8 @@ fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHi
     let leaves = |found: &&Found<'_>| match outcome {
         Outcome::Kept => !found.counts(),
         Outcome::Recovered => found.place != best.place,
-        // Nothing intact stays, so a damaged copy goes only if it keeps its host from starting.
+        // No intact copy exists, so a corrupt copy is dropped only if it keeps its host from
+        // starting.
         Outcome::LeftOut => found.is_old_copy || found.member.snapshot != Snapshot::Damaged,
     };
     Ok(Some(Decision {
@@ -165,7 +169,7 @@ fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHi
     }))
 }
 
-/// The survivors of the group as it is now. An old copy may be from before an earlier recovery.
+/// The survivors with the group's current identity. An old copy may predate an earlier recovery.
 fn one_history<'a>(group: u64, all: &[Found<'a>]) -> Result<Vec<Found<'a>>, TwoHistories> {
     let Some(first) = all.iter().min_by_key(|found| found.is_old_copy) else {
         return Ok(Vec::new());
@@ -173,7 +177,8 @@ fn one_history<'a>(group: u64, all: &[Found<'a>]) -> Result<Vec<Found<'a>>, TwoH
     let is_same = |found: &Found<'_>| {
         found.member.member_identity.identity == first.member.member_identity.identity
     };
-    // A recovery raises the term by much. Without that, the copy is of another cluster.
+    // A recovery raises the term by a large step. Without that gap, the copy belongs to another
+    // cluster.
     let latest = all.iter().filter(|it| is_same(it)).map(|it| it.member.term).max();
     let is_earlier = |it: &Found<'_>| {
         it.is_old_copy && !first.is_old_copy && latest >= Some(raised_term(it.member.term, 0))

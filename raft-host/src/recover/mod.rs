@@ -1,7 +1,7 @@
-//! Recovery of groups that have lost their quorum for good.
+//! Recovery of groups that have permanently lost their quorum.
 //!
-//! `survey` reads a folder, `report` carries that to other machines, `decision` chooses, `plan`
-//! says what follows, and `changes` writes it.
+//! `survey` reads a folder, `report` encodes the survey for other machines, `decision` chooses the
+//! survivors, `plan` describes the result, and `changes` writes it.
 
 mod changes;
 mod decision;
@@ -28,30 +28,30 @@ use changes::Changes;
 use decision::{Outcome, TwoHistories, decide};
 use survey::of_host;
 
-/// Returns a random number, and the time in microseconds since 1970.
+/// Returns a random number, and the Unix time in microseconds.
 type RandomAndTime<'a> = &'a mut dyn FnMut() -> (u64, u64);
 
 /// A group that was recovered with one member.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Recovered {
-    /// The group.
+    /// The id of the group.
     pub group: u64,
     /// The folder of that member.
     pub folder: PathBuf,
-    /// The last entry that is kept. What came later is lost.
+    /// The last entry that is kept. Later entries are lost.
     pub last: u64,
 }
 
-/// Recovers groups that have lost their quorum for good, from the survivors in these folders. The
-/// hosts must be stopped, and the lost hosts must never run again.
+/// Recovers groups that have permanently lost their quorum, from the survivors in these folders.
+/// The hosts must be stopped, and the lost hosts must never run again.
 ///
-/// Each group that still has a quorum among the folders stays as it is. Of the others, the intact
-/// member with the newest log becomes the only one, with a new identity and a much higher term:
-/// nobody else can go on as the old group. **What that member lacks is lost**, even if it was
-/// acknowledged. The other folders give the group up, after each was copied into its subfolder
-/// `set-aside-1`, or the next free number. Start the hosts again, add them by
-/// [`Group::add_member`](crate::Group::add_member), and then delete those copies.
+/// Each group that still has a quorum among the folders is unchanged. In every other group, the
+/// intact member with the newest log becomes the only member, with a new group identity and a much
+/// higher term, so that no other host can continue the old group. **Entries that this member lacks
+/// are lost**, even if they were acknowledged. The other folders drop the group, after each was
+/// copied into its subfolder `set-aside-1`, or the next free number. Start the hosts again, add
+/// them with [`Group::add_member`](crate::Group::add_member), and then delete those copies.
 ///
 /// A member that cannot start from its damaged snapshot does not count towards a quorum. Nor does a
 /// folder that was refused as an old copy, but its log can be chosen, and its host can start again.
@@ -60,8 +60,8 @@ pub struct Recovered {
 ///
 /// # Errors
 /// A path whose log is missing or damaged, and folders that have different histories of one group,
-/// are refused before any group changes. After another error or an interruption, repeat the call:
-/// until then no host starts on a folder that it has begun to change.
+/// are rejected before any group changes. After any other error or an interruption, retry the call:
+/// until then no host starts on a partly changed folder.
 pub fn recover_lost_quorum(folders: &[&Path]) -> Result<Vec<Recovered>, Error> {
     let opened = folders.iter().copied().map(open_survivor).collect::<Result<Vec<Folder>, _>>()?;
     let (recovered, plans) = recover_all(&opened, folders, &mut random_and_time)?;
@@ -125,7 +125,7 @@ fn recover_all(
     Ok((recovered, plans))
 }
 
-/// Tells the operator what the result of a call has no place for.
+/// Writes the warnings that the return value cannot express to standard error.
 fn warn(folder: &Path, plan: &RecoveryPlan) {
     let copy = plan.set_aside.iter().map(|name| {
         format!(
@@ -137,14 +137,14 @@ fn warn(folder: &Path, plan: &RecoveryPlan) {
     }
 }
 
-/// For the tool: opens the folder of a survivor, also if it has lost a snapshot.
+/// For the CLI: opens the folder of a survivor, even if it has lost a snapshot.
 ///
 /// # Errors
 /// As [`inspect_survivor`].
 #[doc(hidden)]
 pub fn open_survivor(path: &Path) -> Result<Folder, Error> {
     let path = paths::folder(path)?;
-    // A mistyped path must not become an empty folder: its host would count as lost.
+    // Do not create an empty folder for a mistyped path: its host would count as lost.
     if !paths::has_log(&path) {
         let cause = match path.read_dir() {
             Err(error) if path.exists() => error.to_string(),
@@ -162,7 +162,7 @@ pub fn open_survivor(path: &Path) -> Result<Folder, Error> {
     })
 }
 
-/// The error of a call that opens the folder of a stopped host.
+/// Converts an error from opening a folder whose host must be stopped.
 pub(crate) fn needs_stopped_host(error: raftcore_log::Error) -> Error {
     match error.kind {
         ErrorKind::Locked => Error::stopped(format!("{error}: stop its host first")),
@@ -174,7 +174,7 @@ fn random_and_time() -> (u64, u64) {
     (random(), unix_micros())
 }
 
-/// The wall clock, in microseconds since 1970.
+/// The wall clock, as Unix time in microseconds.
 pub(crate) fn unix_micros() -> u64 {
     let since = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     since.as_micros().try_into().unwrap_or(u64::MAX)

@@ -1,5 +1,5 @@
-//! What a recovery does in one folder, for people: a step for each group, remarks on what is lost
-//! or left out, and the hosts to add afterwards.
+//! Describes a recovery of one folder for the operator: a step for each group, remarks on lost or
+//! skipped data, and the hosts to add afterwards.
 
 use raftcore_log::Folder;
 
@@ -13,20 +13,20 @@ use crate::error::Error;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct RecoveryStep {
-    /// The group.
+    /// The id of the group.
     pub group: u64,
     /// What happens in this folder.
     pub action: RecoveryAction,
     /// The host with the newest log among the intact survivors. `None` if the group is left out, or
-    /// if that host's folder is of an early release and does not say.
+    /// if that host's folder is from an early release and does not record its host.
     pub newest_host: Option<u64>,
-    /// The last entry of that log. If the group is recovered, what came later is lost.
+    /// The last entry of that host's log. If the group is recovered, later entries are lost.
     pub last: u64,
     /// The last entry in this folder.
     pub own_last: u64,
     /// How many voters the group has.
     pub voters: usize,
-    /// How many of them are among the survivors, and can run as the members that they were.
+    /// How many voters are among the survivors, and can still run as their old members.
     pub surviving_voters: usize,
 }
 
@@ -34,18 +34,18 @@ pub struct RecoveryStep {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum RecoveryAction {
-    /// Nothing: the survivors are a quorum.
+    /// Nothing changes, because the survivors are a quorum.
     Keep,
     /// This folder becomes the only member.
     Continue,
-    /// The group is set aside here: another survivor continues, or this copy is old or damaged. The
-    /// host must be added again.
+    /// This folder's copy of the group is set aside: another survivor continues, or this copy is
+    /// old or damaged. The host must be added again.
     Leave,
-    /// The group is left out: this folder is no member, or no survivor has a log that can be used.
+    /// The group is left out: this folder is not a member, or no survivor has a usable log.
     LeaveOut,
 }
 
-/// For the tool: all that it says about the recovery of one folder.
+/// For the CLI: everything that it prints about the recovery of one folder.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct RecoveryPlan {
@@ -57,32 +57,32 @@ pub struct RecoveryPlan {
     pub damaged: Vec<u64>,
     /// The hosts that must be added afterwards, to groups that this folder is then a member of.
     pub rejoining: Vec<Rejoining>,
-    /// The report that stands for this folder.
+    /// The report that describes this folder.
     pub own_report: String,
-    /// The subfolder with the folder as it was before.
+    /// The subfolder with a copy of the folder from before the recovery.
     pub set_aside: Option<String>,
-    /// Whether the folder is still to be changed.
+    /// Whether the folder still needs to be changed.
     pub has_changes: bool,
-    /// Whether this very recovery has changed it already.
+    /// Whether this same recovery has already changed the folder.
     pub is_repetition: bool,
 }
 
-/// For the tool: a host that must be added to a group again.
+/// For the CLI: a host that must be added to a group again.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Rejoining {
-    /// The group.
+    /// The id of the group.
     pub group: u64,
-    /// The host.
+    /// The id of the host.
     pub host: u64,
-    /// Its address, if the group knows it.
+    /// The host's address, if the group knows it.
     pub address: Option<String>,
-    /// Whether it was added as a member that never votes.
+    /// Whether the host was added as a permanent learner.
     pub is_learner: bool,
 }
 
 impl RecoveryPlan {
-    /// Describes the decisions for the folder at this place among the surveys.
+    /// Describes the decisions for the folder with this index in the list of surveys.
     pub(super) fn new(
         (folder, place): (&Folder, usize),
         surveys: &[Survey],
@@ -109,7 +109,7 @@ impl RecoveryPlan {
             plan.steps.push(step);
         }
         for (group, records) in stored_groups(folder)? {
-            // A group that the folder has left for good needs no word.
+            // A group that the folder has permanently left needs no remark.
             if !own.groups.contains_key(&group)
                 && records.member_identity.is_none()
                 && !records.is_gone()
@@ -163,7 +163,7 @@ pub(super) fn name(survey: &Survey) -> String {
     survey.host.map_or_else(|| folder.clone(), |host| format!("host {host} ({folder})"))
 }
 
-/// What an operator must know of a group that is damaged or left out.
+/// The remark for the operator about a group that is damaged or left out.
 fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<String> {
     let group = decision.group;
     let [best, newest, own] =
@@ -202,7 +202,8 @@ fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<Strin
     })
 }
 
-/// The survivors that give a group up and, if `are_hosts_lost`, its members that have not survived.
+/// The hosts to add again: the survivors that drop a group and, if `are_hosts_lost`, its members
+/// that have not survived.
 fn rejoining(
     decision: &Decision,
     surveys: &[Survey],
@@ -213,7 +214,7 @@ fn rejoining(
     if !are_hosts_lost && decision.leaving.is_empty() {
         return Vec::new();
     }
-    // Without the table, the operator has to fill in the addresses.
+    // If the member table is unreadable, the operator has to fill in the addresses.
     let last = own.groups[&group].last.index;
     let replay = folder.group(group).ok().and_then(|storage| Replay::up_to(&storage, last).ok());
     let members = replay.map(|replay| replay.members).unwrap_or_default();
@@ -224,7 +225,7 @@ fn rejoining(
     let lost = members.iter().filter(|it| are_hosts_lost && it.leaving.is_none() && !stays(it.id));
     let leaving = decision.leaving.iter().filter_map(|place| surveys[*place].host);
     let mut hosts: Vec<u64> = lost.map(|member| member.host.0).chain(leaving).collect();
-    // A folder of version 1 may not name its host.
+    // A folder in format version 1 may not record its host.
     let listed = members.get(own.groups[&group].member_identity.member).map(|member| member.host.0);
     hosts.retain(|host| Some(*host) != own.host.or(listed));
     hosts.sort_unstable();

@@ -1,4 +1,4 @@
-//! A survey as text, which people carry from one machine to another.
+//! The text format of a survey, which operators copy between machines.
 //!
 //! ```text
 //! raftcore-survivor 1
@@ -7,7 +7,7 @@
 //! end 1a2b3c4d
 //! ```
 //!
-//! Only the words count, and the checksum at the end is theirs. So line ends, indentation, wrapped
+//! The parser and the final checksum consider only the words. So line endings, indentation, wrapped
 //! lines, byte order marks and code fences do no harm.
 //!
 //! Format 2 adds two optional fields to a group: `next-voters` and `snapshot`. A report that needs
@@ -24,7 +24,7 @@ use crate::engine::{GroupIdentity, MemberId, MemberIdentity};
 const MAGIC: &str = "raftcore-survivor";
 const FORMAT: u32 = 2;
 const END: &str = "end";
-/// Stands for an unknown host, and for an empty list.
+/// The placeholder for an unknown host, and for an empty list.
 const NONE: &str = "-";
 const DAMAGES: [(Snapshot, &str); 3] = [
     (Snapshot::Superseded, "superseded"),
@@ -32,7 +32,7 @@ const DAMAGES: [(Snapshot, &str); 3] = [
     (Snapshot::Lost, "lost"),
 ];
 
-/// Why a text is no usable report.
+/// Why a text is not a valid report.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Defect {
     NoReport,
@@ -140,7 +140,7 @@ impl<'a> Fields<'a> {
         self.value(name)?.parse().ok()
     }
 
-    /// The limit leaves a recovered group room for its elections.
+    /// Parses a term. The upper limit leaves a recovered group room for its elections.
     fn term(&mut self, name: &str) -> Option<Term> {
         self.number(name).filter(|term| *term < 1 << 62).map(Term)
     }

@@ -1,4 +1,4 @@
-//! What a survivor's folder has. All that a member needs of it is read, and nothing is written.
+//! Surveys a survivor's folder. It reads all data that a member needs, and writes nothing.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,7 +14,7 @@ pub(super) fn failed(error: impl std::fmt::Display) -> Error {
     Error::stopped(error.to_string())
 }
 
-/// Reads a record of the host. A folder that no host has run on has none.
+/// Reads one of the host's own records. A folder that no host has run on has none.
 pub(super) fn of_host<T: Default>(
     folder: &Folder,
     read: fn(&GroupStorage) -> Result<T, raftcore_log::Error>,
@@ -51,7 +51,8 @@ fn survivor(storage: &GroupStorage, member_identity: MemberIdentity) -> Result<S
     let last = Position { term: storage.term(index).map_err(failed)?, index };
     let snapshot = read_snapshot(storage)?;
     if snapshot == Snapshot::Intact {
-        // The log has verified its checksums. This shows that the entries can be applied.
+        // The log has verified its checksums. The replay also checks that the entries can be
+        // decoded.
         Replay::up_to(storage, index).map_err(failed)?;
     }
     let voters_of = |members: &Membership| -> Vec<u64> {
@@ -79,7 +80,8 @@ fn read_snapshot(storage: &GroupStorage) -> Result<Snapshot, Error> {
     {
         return Ok(Snapshot::Intact);
     }
-    // The configuration is stored apart from a snapshot whenever a durable state is.
+    // A configuration newer than the snapshot shows that a durable state machine has persisted
+    // since.
     let is_superseded = storage.membership_index()? > stored.index();
     Ok(if is_superseded { Snapshot::Superseded } else { Snapshot::Damaged })
 }
@@ -91,7 +93,7 @@ pub(super) fn node(
     let mut config = Config::new(member_identity.member.0, 1);
     let index = storage.membership_index()?;
     let (stored, _) = storage.initial_state().map_err(failed)?;
-    // The members are those after the last entry that is known to be committed.
+    // Use the configuration as of the last entry that is known to be committed.
     (config.applied, config.membership_index) = (index.max(stored.commit), Some(index));
     Node::new(&config, storage.clone()).map_err(failed)
 }

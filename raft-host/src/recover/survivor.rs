@@ -13,8 +13,8 @@ use crate::engine::{HostRecords, LastRecovery, Unfinished};
 use crate::error::Error;
 
 /// Returns a report on the folder of a stopped host, for [`recover_survivor`] on the other
-/// survivors. It is a few lines of ASCII text, and has nothing of the state. The call reads all
-/// snapshots and the whole log, and the report says which groups are damaged.
+/// survivors. The report is a few lines of ASCII text, and contains no application data. The call
+/// reads all snapshots and the whole log, and the report lists the damaged groups.
 ///
 /// # Errors
 /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the path holds no log, or
@@ -23,10 +23,10 @@ pub fn inspect_survivor(folder: &Path) -> Result<String, Error> {
     inspect_survivor_on(&open_survivor(folder)?)
 }
 
-/// For the tool: [`inspect_survivor`] on an open folder. It writes nothing.
+/// For the CLI: [`inspect_survivor`] on an open folder. It writes nothing.
 ///
 /// # Errors
-/// Those of the log.
+/// Fails if the log cannot be read.
 #[doc(hidden)]
 pub fn inspect_survivor_on(folder: &Folder) -> Result<String, Error> {
     Ok(report::write(&survey(folder)?))
@@ -40,17 +40,18 @@ pub fn inspect_survivor_on(folder: &Folder) -> Result<String, Error> {
 /// 3. Start the hosts. Where a group continues, [`add_member`](crate::Group::add_member) adds the
 ///    others.
 ///
-/// **A survivor without a report counts as lost.** The order of the reports does not matter, a text
-/// may hold several, and one may be given twice. The folder's own report is optional, and shows
-/// that the others decide by what the folder has now. It is needed if the folder is damaged.
+/// **A survivor without a report counts as lost.** The order of the reports does not matter, a
+/// string may hold several, and a report may be given twice. The folder's own report is optional,
+/// and lets the call check that the other machines decide from the folder's current state. It is
+/// required if the folder is damaged.
 ///
-/// After an interruption, repeat the call with the same reports. If it was complete, that changes
-/// nothing and returns the same.
+/// After an interruption, retry the call with the same reports. If the first call had completed,
+/// the retry changes nothing and returns the same result.
 ///
 /// # Errors
-/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) for a report that is cut, changed, known to be
-/// outdated, or of another history of a group. Nothing is changed then. After an error of the
-/// folder, the call can be repeated.
+/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) for a report that is truncated, modified, known
+/// to be outdated, or from another history of a group. Nothing is changed then. After a disk error,
+/// the call can be retried.
 pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered>, Error> {
     let plan = recover_survivor_on(&open_survivor(folder)?, reports, None)?;
     warn(folder, &plan);
@@ -60,8 +61,8 @@ pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered
         .collect())
 }
 
-/// For the tool and the simulator: [`recover_survivor`] on an open folder. Returns what it has
-/// done. Each recovered group takes a random number and the time from `given`, if there is one.
+/// For the CLI and the simulator: [`recover_survivor`] on an open folder. Returns the executed
+/// plan. Each recovered group takes a random number and the time from `given`, if that is set.
 ///
 /// # Errors
 /// As [`recover_survivor`].
@@ -77,7 +78,7 @@ pub fn recover_survivor_on(
     Ok(plan)
 }
 
-/// Says what [`recover_survivor`] would do with each group of the folder, and changes nothing.
+/// Returns what [`recover_survivor`] would do with each group of the folder, and changes nothing.
 ///
 /// # Errors
 /// As [`recover_survivor`].
@@ -104,8 +105,8 @@ impl RecoveryPlan {
     }
 }
 
-/// For the tool: the hosts that these reports are of, sorted. A folder of an early release does not
-/// name its host.
+/// For the CLI: the hosts that these reports describe, sorted. A folder from an early release does
+/// not record its host.
 ///
 /// # Errors
 /// As [`recover_survivor`].
@@ -114,14 +115,14 @@ pub fn reporting_hosts(reports: &[&str]) -> Result<Vec<Option<u64>>, Error> {
     Ok(read_reports(reports)?.iter().map(|survey| survey.host).collect())
 }
 
-/// What every machine decides by, and the decisions.
+/// The inputs that all machines share, and the decisions made from them.
 struct Situation {
-    /// One for each folder, in the same order on every machine.
+    /// One survey per folder, in the same order on every machine.
     surveys: Vec<Survey>,
-    /// The place of the opened folder among them.
+    /// The index of the opened folder in `surveys`.
     own: usize,
     decisions: Vec<Decision>,
-    /// The record of this very recovery, if the folder has carried it out already.
+    /// The record of this same recovery, if it was already executed in the folder.
     done: Option<LastRecovery>,
 }
 
@@ -152,7 +153,7 @@ impl Situation {
         Ok(situation)
     }
 
-    /// Refuses to let the others rely on a copy whose damage they may not know of.
+    /// Fails if this copy is damaged and the other machines may rely on it without knowing that.
     fn check_damage(&self, now: &Survey) -> Result<(), Error> {
         let reported = &self.surveys[self.own].groups;
         let is_worse = |group: &u64| {
@@ -170,7 +171,7 @@ impl Situation {
         }
     }
 
-    /// Returns no changes if they were made already.
+    /// Plans the changes. There are none if the recovery was already executed.
     fn plan<'a>(
         &'a self,
         folder: &'a Folder,
@@ -187,7 +188,8 @@ impl Situation {
     }
 }
 
-/// If the reports are those of the folder's last recovery: the folder before it, and its record.
+/// If these are the reports of the folder's last recovery, returns the folder's earlier survey and
+/// that recovery's record.
 fn repetition(
     folder: &Folder,
     now: &Survey,
@@ -198,7 +200,7 @@ fn repetition(
     let Some(before) = report::read(&last.own_report).ok().and_then(|mut it| it.pop()) else {
         return Ok(None);
     };
-    // If the host has run since, the command may be that of a later loss.
+    // If the host has run since, the call may be for a later quorum loss.
     let is_same = last.others == digest(others.iter())
         && given.is_none_or(|given| *given == before || given == now)
         && last.starts == now.starts;
@@ -208,7 +210,7 @@ fn repetition(
     Ok((is_same && !needs_more).then_some((before, last)))
 }
 
-/// Whether a member identity that has stayed has got an intact snapshot, or has lost its file.
+/// Whether an unchanged member has since gained an intact snapshot, or lost its snapshot file.
 fn is_repaired_or_lost(before: &Survey, now: &Survey) -> bool {
     before.groups.iter().any(|(group, member)| {
         let now = now.groups.get(group).filter(|now| now.member_identity == member.member_identity);
@@ -219,7 +221,8 @@ fn is_repaired_or_lost(before: &Survey, now: &Survey) -> bool {
     })
 }
 
-/// What the other machines take this folder to be. They cannot know of damage since its report.
+/// The survey of this folder as the other machines see it. They cannot know of damage since its
+/// report.
 fn own_survey(
     folder: &Folder,
     now: &Survey,
@@ -288,7 +291,7 @@ fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
     Ok(surveys)
 }
 
-/// Refuses the reports of other folders that this one knows to be outdated.
+/// Rejects reports of other folders that this folder knows to be outdated.
 fn check_others(folder: &Folder, reports: &[Survey]) -> Result<(), Error> {
     let known = of_host(folder, HostRecords::read)?.others;
     let has_run_since = |report: &&Survey| {

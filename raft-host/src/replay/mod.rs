@@ -1,11 +1,11 @@
-//! Finding the command that ends the process or never returns.
+//! Identifies a command that crashes the process or never returns.
 //!
-//! The replay file is in the folder while a host runs, so a host that finds it follows a run that
-//! has died. It then notes there what it gives to each state machine, until that group has caught
-//! up. The notes need no sync: the system keeps them when a process dies, and no command causes a
-//! power cut. They never change what a member applies. Only the tool acts on them.
+//! The replay file exists while a host runs, so a host that finds it at startup knows that the last
+//! run crashed. It then records there which commands it passes to each state machine, until that
+//! group has caught up. The records need no sync: the OS keeps them when a process dies, and no
+//! command causes a power cut. They never change what a member applies. Only the CLI acts on them.
 //!
-//! Errors of the file are ignored. Without it a command is not found, and nothing else is lost.
+//! I/O errors on the file are ignored. They only mean that a fatal command is not identified.
 
 mod slot;
 
@@ -23,16 +23,16 @@ use crate::calls::lock;
 use slot::{SLOT_BYTES, Slot, encode_start};
 pub(crate) use slot::{Span, Suspect, read_suspects};
 
-/// A command is blamed after so many runs have ended in it. One may be any crash.
+/// A command is blamed after this many runs have ended in it. A single crash may be unrelated.
 pub(crate) const CRASHES_TO_BLAME: u32 = 2;
-/// So many commands of a start are applied one by one in any case. Each costs two writes.
+/// After a crash, this many commands are always applied one by one. Each costs two writes.
 const FREE_STEPS: u32 = 10_000;
-/// Up to this count, so are the commands of recent entries.
+/// Commands of recent entries are applied one by one up to this total.
 const RECENT_STEPS: u32 = 100_000;
-/// How long the suspect of one group waits for that of another, which may never return.
+/// How long one group's suspect command waits for another group's, which may never return.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 0 } else { 5 });
 
-/// The replay file of a running host. Jobs share it, so it stays if one of them never ends.
+/// The replay file of a running host. Jobs share ownership, so the file stays if a job never ends.
 #[derive(Debug)]
 pub(crate) struct ReplayFile {
     path: PathBuf,
@@ -44,15 +44,16 @@ pub(crate) struct ReplayFile {
 #[derive(Debug)]
 struct State {
     file: File,
-    /// By group, each with its place in the file.
+    /// The slot of each group, with its position in the file.
     slots: BTreeMap<u64, (usize, Slot)>,
-    /// The groups that are applying their suspects. A crash counts against the last one only.
+    /// The groups that are applying their suspect commands. A crash counts only against the last
+    /// group.
     on_trial: Vec<u64>,
     steps: u32,
 }
 
 impl ReplayFile {
-    /// Takes over the suspects of the last run. `start` is the number of this one.
+    /// Opens the file, and carries over the last run's suspects. `start` is this run's start count.
     pub(crate) fn open(folder: &Path, start: u64) -> Option<Self> {
         let path = folder.canonicalize().ok()?.join(REPLAY_FILE);
         let suspects = read_suspects(folder, start.wrapping_sub(1));
@@ -80,8 +81,8 @@ impl ReplayFile {
         state.steps < limit || entries.is_some_and(|it| (it.0..=it.1).contains(&entry))
     }
 
-    /// Notes that a state machine is about to get these commands. Suspects run one at a time, or a
-    /// slow command would be blamed for each crash of another group.
+    /// Records that a state machine is about to apply these commands. Suspects run one at a time,
+    /// or a slow command would be blamed for each crash that another group causes.
     pub(crate) fn enter(&self, group: u64, span: Span) {
         let mut state = lock(&self.state);
         state.steps = state.steps.saturating_add(1);
@@ -117,7 +118,7 @@ impl ReplayFile {
         }
     }
 
-    /// Forgets the suspect of a group that has got past it, or has stopped before it.
+    /// Clears the suspect of a group that has advanced past it, or has stopped before it.
     pub(crate) fn clear_suspect(&self, group: u64) {
         lock(&self.state).clear_suspect(group);
     }
@@ -152,7 +153,7 @@ impl State {
             return;
         }
         self.write(group);
-        // A power cut must not bring back the blame for a command that has returned.
+        // Sync, so that a power cut cannot bring back the blame for a command that has returned.
         let _ = self.file.sync_data();
     }
 }
@@ -172,7 +173,8 @@ mod tests {
     const COMMAND: Span =
         Span::Command { command: 1, entry: Position { term: Term(1), index: Index(5) }, place: 0 };
 
-    /// Lets a run die after each of these. Returns how many crashes count against each group.
+    /// Simulates one crashed run per function in `runs`. Returns the crashes counted against each
+    /// group.
     fn crashes_after(name: &str, runs: &[fn(&ReplayFile)]) -> Vec<(u64, u32)> {
         let folder = std::env::temp_dir().join(format!("raftcore-{name}-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();

@@ -8,17 +8,17 @@ use raftcore_log::REPLAY_FILE;
 
 use crate::codec::{Put, Take};
 
-/// The size of a slot. It divides a sector, so a slot is written whole.
+/// The size of a slot. It divides the sector size, so a slot is written atomically.
 pub(super) const SLOT_BYTES: usize = 128;
 /// The rest of a longer file is not read.
 const MAX_FILE_BYTES: u64 = 1 << 26;
 
-/// What a state machine is given at once.
+/// The commands that a state machine is given in one call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Span {
-    /// The commands of the entries from the first to the last of these.
+    /// The commands of all entries in this inclusive range.
     Entries(Index, Index),
-    /// One command, its entry, and how many commands of any kind come before it there.
+    /// One command, its entry, and its position among all commands of that entry.
     Command { command: u64, entry: Position, place: u32 },
 }
 
@@ -53,17 +53,17 @@ impl Span {
     }
 }
 
-/// Where the last runs have ended.
+/// The commands that were being applied when the last runs crashed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Suspect {
     pub(crate) span: Span,
-    /// How many runs have ended in it, without its call returning in between.
+    /// How many consecutive runs have crashed in these commands.
     pub(crate) crashes: u32,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Slot {
-    /// What the state machine has been given, and has not returned from.
+    /// The commands that the state machine is currently applying.
     pub(super) running: Option<Span>,
     pub(super) suspect: Option<Suspect>,
 }
@@ -78,7 +78,7 @@ impl Slot {
         seal(bytes)
     }
 
-    /// Reads the slot of a run that has died. Returns the group and its suspect.
+    /// Decodes a slot of a crashed run. Returns the group and its suspect.
     fn decode_suspect(mut from: Take<'_>) -> Option<(u64, Suspect)> {
         let (group, running) = (from.u64()?, Span::take(&mut from));
         let (suspect, crashes) = (Span::take(&mut from), from.u32()?);
@@ -91,7 +91,7 @@ impl Slot {
     }
 }
 
-/// The host's slot has the number of its start.
+/// Encodes the host's slot, which holds the start count.
 pub(super) fn encode_start(start: u64) -> Vec<u8> {
     seal(start.to_le_bytes().to_vec())
 }
@@ -107,11 +107,11 @@ fn unseal(slot: &[u8]) -> Option<Take<'_>> {
     (crc32c::crc32c(bytes) == u32::from_le_bytes(*checksum)).then_some(Take(bytes))
 }
 
-/// Returns the suspects of the groups after this start of the host, or `None` without a file. One
-/// of another start has none: an earlier release may have applied them since.
+/// Returns each group's suspect from the run with this start count, or `None` without a file. A
+/// file from another run yields no suspects: an earlier release may have applied them since.
 pub(crate) fn read_suspects(folder: &Path, start: u64) -> Option<Vec<(u64, Suspect)>> {
     let (file, mut bytes) = (std::fs::File::open(folder.join(REPLAY_FILE)).ok()?, Vec::new());
-    // What cannot be read accuses no command.
+    // Ignore a read error: unread slots blame no command.
     let _ = file.take(MAX_FILE_BYTES).read_to_end(&mut bytes);
     let mut slots = bytes.chunks_exact(SLOT_BYTES).map(unseal);
     if slots.next().flatten().and_then(|mut host| host.u64()) != Some(start) {

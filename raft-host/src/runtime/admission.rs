@@ -1,19 +1,20 @@
-//! How many accepted connections a host keeps, and which one it closes when there are too many.
+//! Limits the number of accepted connections, and chooses which one to close above the limit.
 //!
-//! Unidentified clients (strangers) must not use up the descriptors that the log needs, or lock
-//! members out. So a new connection is always accepted, and displaces the oldest one from the most
+//! Unidentified clients must not use up the file descriptors that the log needs, or lock members
+//! out. So a new connection is always accepted, and evicts the oldest connection from the most
 //! frequent source.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// A host keeps this many strangers even when descriptors are scarce: each member begins as one.
+/// A host keeps this many unidentified clients even when descriptors are scarce, because every
+/// member starts as one.
 const MIN_UNIDENTIFIED: usize = 8;
 const MAX_UNIDENTIFIED: usize = 256;
 const MAX_MEMBERS: usize = 1024;
 
-/// The hosts of this process. They share its descriptors.
+/// The number of hosts in this process. They share its file descriptors.
 static HOSTS: AtomicUsize = AtomicUsize::new(0);
 
 /// How far an accepted connection has identified itself.
@@ -21,9 +22,10 @@ static HOSTS: AtomicUsize = AtomicUsize::new(0);
 pub(super) enum Stage {
     Silent,
     Talking,
-    /// It has finished the TLS handshake.
+    /// The client has finished the TLS handshake.
     Certified,
-    /// It is a host whose address this one does not know, such as a leader that adds it.
+    /// The client is a host whose address this host does not know, such as a leader that is adding
+    /// it.
     Unlisted,
     Member,
 }
@@ -36,7 +38,7 @@ pub(super) struct Client {
     pub(super) stage: Stage,
 }
 
-/// A host's claim to a part of the process's descriptors.
+/// A host's share of the process's file descriptors.
 pub(super) struct Share(());
 
 impl Share {
@@ -45,7 +47,8 @@ impl Share {
         Self(())
     }
 
-    /// The limits at this moment: a program can change `RLIMIT_NOFILE` and open more hosts.
+    /// Computes the current limits. A program can change `RLIMIT_NOFILE` or open more hosts at any
+    /// time.
     pub(super) fn limits(&self) -> Limits {
         Limits::new(descriptor_limit(), HOSTS.load(Ordering::Relaxed))
     }
@@ -72,7 +75,8 @@ const fn descriptor_limit() -> usize {
 pub(super) struct Limits {
     unidentified: usize,
     members: usize,
-    /// The system gives out the lowest free number, so from this one on few descriptors are left.
+    /// The OS assigns the lowest free descriptor, so this number or a higher one means that few are
+    /// left.
     first_scarce_descriptor: usize,
 }
 
@@ -86,8 +90,8 @@ impl Limits {
         }
     }
 
-    /// How many connections are accepted between two reads. A member that arrives in a flood is
-    /// then heard before the connections behind it can displace it.
+    /// How many connections are accepted between two reads. A member that connects during a flood
+    /// is then identified before later connections can evict it.
     pub(super) const fn accepts_per_turn(self) -> usize {
         self.unidentified / 8
     }
@@ -98,7 +102,8 @@ impl Limits {
             clients.into_iter().partition(|client| client.stage == Stage::Member);
         let mut allowed = self.unidentified;
         if descriptor >= self.first_scarce_descriptor {
-            // Two are closed for each new one, so that the number of strangers falls.
+            // Close two connections for each new one, so that the number of unidentified clients
+            // falls.
             allowed = allowed.min(unidentified.len().saturating_sub(2).max(MIN_UNIDENTIFIED));
         }
         let mut surplus = Vec::new();
@@ -122,7 +127,7 @@ pub(super) fn take_victim(clients: &mut Vec<Client>) -> Option<Client> {
     Some(clients.swap_remove(place))
 }
 
-/// Of equally frequent stages, the earliest.
+/// The most frequent stage. In a tie, the earliest stage.
 fn most_frequent(stages: impl Iterator<Item = Stage>) -> Option<Stage> {
     let mut counts: BTreeMap<Stage, usize> = BTreeMap::new();
     stages.for_each(|stage| *counts.entry(stage).or_default() += 1);

@@ -14,14 +14,14 @@ use crate::error::Error;
 use crate::pending::Pending;
 use crate::stack::thread_for_program;
 
-/// A callback or the disk counts as hanging after this time.
+/// A callback or the disk counts as hung after this time.
 const HANG_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long closing waits for name lookups. They use nothing of the program or the folder.
 const LOOKUP_TIMEOUT: Duration = Duration::from_millis(100);
-/// How long closing waits for the engine's answer after the deadline of the hand-over.
+/// How long closing waits for the engine's result after the hand-over deadline.
 const HAND_OVER_GRACE: Duration = Duration::from_secs(1);
 
-/// What a thread does.
+/// The kind of work that a thread does.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ThreadKind {
     Pool,
@@ -57,7 +57,7 @@ impl ThreadKind {
         }
     }
 
-    /// What can keep the thread from ending.
+    /// Describes what can keep this kind of thread from exiting.
     const fn blocker(self) -> &'static str {
         match self {
             Self::Pool | Self::Watch => "a state machine, the callback of a call, or the disk",
@@ -74,7 +74,8 @@ impl ThreadKind {
 #[derive(Default)]
 pub(super) struct Threads {
     running: Mutex<Vec<(ThreadKind, JoinHandle<()>)>>,
-    /// Held while threads are joined, so that none is missed, and starting one need not wait.
+    /// Held while threads are joined, so that no thread is missed and spawning does not have to
+    /// wait.
     joining: Mutex<()>,
 }
 
@@ -85,7 +86,7 @@ impl Threads {
         let ended: Vec<_> = running.extract_if(.., |(_, thread)| thread.is_finished()).collect();
         let kinds = running.iter().map(|(kind, _)| *kind).collect();
         drop(running);
-        // The panic hook has reported a panic.
+        // Ignore a thread's panic: the panic hook has already reported it.
         ended.into_iter().for_each(|(_, thread)| drop(thread.join()));
         kinds
     }
@@ -111,8 +112,9 @@ impl Link {
         Ok(())
     }
 
-    /// Starts the thread that copies a backup. A simulation joins no threads, so its own thread
-    /// makes the copy: otherwise the writer and the callback could outlast it.
+    /// Starts the thread that copies a backup. A simulation joins no threads, so there the
+    /// simulation's own thread does the copy. Otherwise the writer and the callback could outlive
+    /// it.
     pub(crate) fn spawn_for_backup(
         self: &Arc<Self>,
         work: impl FnOnce(&Arc<Self>) + Send + 'static,
@@ -130,7 +132,7 @@ impl Link {
         self.closing_since.get().is_none_or(|since| since.elapsed() < HANG_TIMEOUT)
     }
 
-    /// Lets other members take over. The host closes whatever the answer is.
+    /// Hands leadership over to other members. The host closes even if that fails.
     fn hand_over(&self) {
         let pending =
             Pending::of(|callback| self.start(0, self.hand_over_timeout, Ask::Close, callback));
@@ -156,7 +158,8 @@ impl Link {
         let (mut seen, mut last_progress) = (delivered(), Instant::now());
         loop {
             let running = self.threads.reap();
-            // The other threads wait for the engine, and the one for events ends last.
+            // Blame threads in this order: the other threads wait for the engine, and the event
+            // thread exits last.
             let order = [
                 ThreadKind::Pool,
                 ThreadKind::Files,
@@ -171,7 +174,8 @@ impl Link {
                 (seen, last_progress) = (delivered(), Instant::now());
             }
             if last_progress.elapsed() > HANG_TIMEOUT {
-                // The text must not suggest a second call: in C the first one frees the handle.
+                // The message must not suggest a second call, because in C the first call frees the
+                // handle.
                 return Err(Error::stopped(format!(
                     "the host is not closed yet: {} hangs for more than {HANG_TIMEOUT:?}. The \
                      host closes when that call returns: keep the data that the callbacks use \

@@ -1,5 +1,6 @@
-//! Values of the program that only the single thread may drop. The engine drops state machines and
-//! read functions in many places: when it refuses a call, when a call times out, and when it ends.
+//! Wraps application values so that only the `single_thread` thread drops them. The engine drops
+//! state machines and read functions in many places: when it refuses a call, on a timeout, and at
+//! shutdown.
 
 use std::io::{self, Read, Write};
 use std::time::Duration;
@@ -9,7 +10,7 @@ use super::single::SingleThread;
 use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
 
 struct Confined<T: Send + 'static> {
-    /// `None` once it is taken.
+    /// `None` once the value is taken.
     value: Option<T>,
     thread: SingleThread,
 }
@@ -23,13 +24,13 @@ impl<T: Send + 'static> Drop for Confined<T> {
 }
 
 impl Link {
-    /// Without a single thread it returns the argument.
+    /// Wraps a state machine. Without `single_thread` it returns the argument unchanged.
     pub(crate) fn confine_machine(&self, machine: Box<dyn StateMachine>) -> Box<dyn StateMachine> {
         let Some(thread) = self.single_thread() else { return machine };
         Box::new(Confined { value: Some(machine), thread })
     }
 
-    /// Without a single thread it returns the argument.
+    /// Wraps a read function. Without `single_thread` it returns the argument unchanged.
     pub(crate) fn confine_read(&self, read: Box<dyn FnOnce() + Send>) -> Box<dyn FnOnce() + Send> {
         let Some(thread) = self.single_thread() else { return read };
         let confined = Confined { value: Some(read), thread };

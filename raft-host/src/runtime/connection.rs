@@ -10,7 +10,7 @@ use super::stream::{Broken, Stream};
 use super::tls;
 
 pub(super) enum Origin {
-    /// This host has dialed `name`, which stands for `address`.
+    /// This host has dialed `name`, which resolved to `address`.
     Dialed {
         host: u64,
         name: String,
@@ -24,12 +24,12 @@ pub(super) enum Origin {
 /// Why a connection has ended, as a message for the operator.
 pub(super) struct Explained {
     pub(super) reason: String,
-    /// Whether the setup of one side is wrong, so that waiting does not help.
+    /// Whether one side is misconfigured, so that retrying does not help.
     pub(super) is_warning: bool,
 }
 
 impl Origin {
-    /// The other side, for a warning.
+    /// Describes the peer, for a warning.
     pub(super) fn peer(&self) -> String {
         match self {
             Self::Dialed { host, name, .. } => format!("host {host} at {name}"),
@@ -82,13 +82,14 @@ pub(super) struct Connection {
     pub(super) is_connected: bool,
     /// Whether there may be something to read. Readiness events are edge-triggered.
     pub(super) is_readable: bool,
-    /// Whether the other side has closed it: then it is read up to its end.
+    /// Whether the peer has closed the connection. It is then read to EOF.
     is_ending: bool,
-    /// Why a write has failed. What has arrived is read first: it may be the other side's refusal.
+    /// The error of a failed write. Received bytes are read first, as they may contain the peer's
+    /// refusal.
     write_failure: Option<Broken>,
-    /// Whether the other side is a host whose address this one knows.
+    /// Whether the peer is a host whose address this host knows.
     pub(super) is_listed: bool,
-    /// Whether the engine has accepted its hello.
+    /// Whether the engine has accepted the peer's hello.
     pub(super) is_identified: bool,
 }
 
@@ -135,7 +136,7 @@ impl Connection {
         }
     }
 
-    /// Whether the dial has succeeded: `false` while it goes on.
+    /// Whether the dial has succeeded; `false` while it is in progress.
     fn finish_dial(&self) -> io::Result<bool> {
         let socket = &self.stream.socket;
         if let Some(error) = socket.take_error()? {
@@ -153,8 +154,8 @@ impl Connection {
         if let Some(cause) = self.write_failure.take_if(|_| len == 0) {
             return Err(cause);
         }
-        // A short read from a plain socket has brought everything. Windows reports new data only
-        // after a read that found nothing.
+        // A short read has drained a plain socket. But Windows reports new data only after a read
+        // that would block.
         let may_have_more =
             cfg!(windows) || self.is_ending || self.stream.tls.is_some() || len == out.len();
         self.is_readable = len > 0 && may_have_more;

@@ -34,7 +34,7 @@ impl Driver {
 
     /// Runs the engine until another thread has taken over, or the host ends.
     pub(super) fn drive(self: Box<Self>, link: &Arc<Link>) {
-        // The last thread may have left a turn unfinished.
+        // The previous thread may have left a turn unfinished.
         let mut driver = link.pool.lend(self, link);
         let result = catch_unwind(AssertUnwindSafe(|| run(&mut driver, link)));
         let Some(mut driver) = driver else { return };
@@ -51,7 +51,7 @@ impl Driver {
     }
 }
 
-/// `slot` is empty afterwards if another thread has taken over.
+/// Runs the event loop. `slot` is empty afterwards if another thread has taken over.
 fn run(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) -> io::Result<()> {
     let mut until = Duration::ZERO;
     while let Some(driver) = slot.as_mut().filter(|_| !link.is_closing()) {
@@ -70,7 +70,7 @@ fn run(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) -> io::Result<()> {
     Ok(())
 }
 
-/// Runs the program's code until the engine has nothing more for it.
+/// Runs application tasks until the engine produces no more.
 fn run_tasks(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) {
     while let Some(driver) = slot {
         driver.engine.exchange(&mut driver.system);

@@ -19,20 +19,20 @@ use crate::metrics::Metrics;
 pub(super) struct System {
     sockets: Sockets,
     link: Arc<Link>,
-    /// Jobs that only use files.
+    /// The queue for jobs that only do file I/O.
     files: Sender<Job>,
-    /// The program's code that is to run when the engine is parked.
+    /// The application tasks to run once the engine is parked.
     pub(super) tasks: Vec<Task>,
 }
 
 impl System {
-    /// Starts the thread for files. It ends when this is dropped.
+    /// Starts the file I/O thread. The thread exits when this value is dropped.
     pub(super) fn start(sockets: Sockets, link: &Arc<Link>) -> io::Result<Self> {
         let files = workers::start_files(link)?;
         Ok(Self { sockets, link: Arc::clone(link), files, tasks: Vec::new() })
     }
 
-    /// Waits until something happens or this moment has come, and gives the engine its inputs.
+    /// Waits for input or until `until`, and passes the inputs to the engine.
     pub(super) fn wait(&mut self, engine: &mut Engine, until: Duration) -> io::Result<()> {
         self.sockets.wait(engine, until)?;
         for input in self.link.take_inputs() {
@@ -91,7 +91,7 @@ impl Environment for System {
         if job.is_for_state_machine() {
             self.link.pool.run_aside([job.into()], &self.link);
         } else {
-            // The thread lives as long as its sender.
+            // Sending cannot fail: the thread lives as long as its sender.
             let _ = self.files.send(job);
         }
     }
@@ -105,6 +105,6 @@ impl Environment for System {
         self.link.report(event);
     }
 
-    /// The link shares the engine's shared status.
+    /// Nothing to do: the link reads the engine's shared status directly.
     fn publish(&mut self, _: &Metrics) {}
 }

@@ -1,5 +1,5 @@
-//! The events that wait for the program, and the thread that delivers them. A slow receiver delays
-//! no other thread, and gets the latest events.
+//! The queue of events for the application, and the thread that delivers them. A slow receiver
+//! delays no other thread, and gets the latest events.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -24,11 +24,11 @@ pub(super) struct Events {
     queue: Mutex<Queue>,
     /// Notified when the first event is queued, and when the engine ends.
     has_events: Condvar,
-    /// How many events the program has received. `close` sees progress in it.
+    /// How many events the application has received. `close` uses it to detect progress.
     delivered: AtomicU64,
 }
 
-/// Each event has its number in the order of all.
+/// The queued events. Each has a sequence number that gives the overall order.
 #[derive(Default)]
 struct Queue {
     count: u64,
@@ -67,7 +67,7 @@ impl Events {
         self.delivered.load(Ordering::Relaxed)
     }
 
-    /// Wakes the thread, after the link has ended.
+    /// Wakes the event thread at shutdown.
     pub(super) fn wake(&self) {
         // Taking the lock ensures that the thread has seen the flag, or is waiting already.
         drop(lock(&self.queue));
@@ -81,14 +81,15 @@ pub(super) fn start(link: &Arc<Link>, on_event: Option<OnEvent>) -> io::Result<(
             let (has_ended, events) = (link.has_ended(), &link.events);
             for event in events.take().take_while(|_| link.may_deliver_events()) {
                 let Some(on_event) = &on_event else { break };
-                // The panic hook reports a panic, and this thread goes on.
+                // The panic hook reports a panic, and this thread keeps running.
                 let _ = catch_unwind(AssertUnwindSafe(|| on_event(&event)));
                 events.delivered.fetch_add(1, Ordering::Relaxed);
             }
             if has_ended {
                 return;
             }
-            // Joining may wait for the program, which has destructors in the threads' storage.
+            // Joining may block on the application's thread-local destructors, so this thread does
+            // it.
             link.threads.reap();
             let queue = lock(&events.queue);
             if queue.count == 0 && !link.has_ended() {

@@ -1,25 +1,26 @@
-//! A short wait for the next writes of the callers that have just got their answers.
+//! Group commit: briefly waits for the next writes of the callers that have just received results.
 //!
-//! A callback makes its next call before the turn goes on. A caller on another thread, such as a
-//! goroutine or an asynchronous task, comes a little later. Without a wait, the first of them would
-//! get an entry and a sync of their own, and a batch would break into ever more parts.
+//! A callback makes its next call before the turn continues. A caller on another thread, such as a
+//! goroutine or an asynchronous task, arrives a little later. Without a wait, the first such caller
+//! would get its own entry and sync, and batches would keep fragmenting.
 
 use std::time::Duration;
 
 use crate::calls::Calls;
 
-/// Fewer answers are not worth a wait.
+/// Fewer completed writes than this are not worth a wait.
 const MIN_WRITES: usize = 16;
-/// The wait ends after the time of so many syncs, which is about what a second batch would cost.
+/// The wait lasts at most as long as this many syncs, which is about the cost of a second batch.
 const SYNCS: u32 = 3;
 const MAX_WAIT: Duration = Duration::from_millis(1);
-/// Limit for the waits that are left out after one was in vain.
+/// The maximum number of waits that are skipped after a wait has timed out.
 const MAX_PAUSE: u32 = 255;
 
-/// Callers that do not come back cost little: each wait in vain doubles the pause before the next.
+/// The backoff state. Each wait that times out doubles the number of skipped waits, so callers that
+/// do not write again cost little.
 #[derive(Default)]
 pub(super) struct GroupCommit {
-    /// How many waits are still to be left out, and how many after the next one in vain.
+    /// How many waits are still to be skipped, and how many will be after the next timeout.
     pause: u32,
     next_pause: u32,
 }

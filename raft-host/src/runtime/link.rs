@@ -1,4 +1,4 @@
-//! What the threads of a host and the handles of its groups share.
+//! The state that a host's threads and its group handles share.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -31,19 +31,19 @@ pub(crate) struct Link {
     pub(crate) address: String,
     pub(crate) timeout: Duration,
     pub(crate) is_network_allowed: bool,
-    /// The addresses that the options give, by host. They count until a group has its own.
+    /// The addresses from the options, by host id. They apply until a group has replicated its own.
     pub(crate) first_addresses: BTreeMap<u64, String>,
     pub(super) hand_over_timeout: Duration,
     /// The removals that this host has requested, as `(group, host)`. An entry ends when the
     /// removal is refused, or when this host adds the member again.
     removals: Mutex<BTreeSet<(u64, u64)>>,
-    /// For each group: the flag that outdates the handles of its last opening.
+    /// For each group: the flag that invalidates the handles from its last opening.
     handles: Mutex<BTreeMap<u64, Arc<AtomicBool>>>,
     pub(super) calls: Calls,
     started: Instant,
     /// Wakes the engine's thread. `None` if the engine does not wait for sockets.
     waker: Option<Waker>,
-    /// Takes the calls of a simulated host, and has its clock.
+    /// In a simulation: receives the host's calls, and provides its clock.
     pub(crate) port: Option<Port>,
     inbox: Mutex<Vec<Input>>,
     has_input: AtomicBool,
@@ -56,7 +56,7 @@ pub(crate) struct Link {
     #[cfg(unix)]
     pub(super) problems: Mutex<super::control::Problems>,
     pub(super) shared_status: SharedStatus,
-    /// How many turns the engine has begun. The watch thread sees progress in it.
+    /// How many turns the engine has started. The watchdog thread uses it to detect progress.
     pub(super) turns: AtomicU64,
     /// The two metrics that the engine cannot know: it neither runs jobs nor reads certificates.
     pub(super) apply_times: Mutex<Histogram>,
@@ -67,15 +67,15 @@ pub(crate) struct Link {
     has_ended: AtomicBool,
 }
 
-/// A result that another thread sends to the engine's.
+/// A result that another thread sends to the engine's thread.
 pub(super) enum Input {
     Done(Done),
-    /// The answer of the resolver for `name:port`.
+    /// The resolver's result for `name:port`.
     Resolved(String, Resolved),
 }
 
 impl Link {
-    /// `address` is where the host listens, and `own_address` where the others reach it.
+    /// `address` is the listen address, and `own_address` the advertised address.
     pub(crate) fn new(
         options: &Options,
         (address, own_address): (String, &str),
@@ -121,7 +121,7 @@ impl Link {
         self.port.as_ref().map_or_else(|| self.started.elapsed(), Port::now)
     }
 
-    /// Queues a request for the engine. The callback gets the answer, or an error after `timeout`.
+    /// Queues a request for the engine. The callback gets the result, or an error after `timeout`.
     pub(crate) fn start(&self, group: u64, timeout: Duration, what: Ask, callback: Callback) {
         let request = move |call, deadline| Call::Request(Request { group, call, deadline, what });
         self.start_call((group, timeout), callback, request);
@@ -159,7 +159,7 @@ impl Link {
         }
     }
 
-    /// Gives back the place of a call whose answer nobody wants, if it only reads or waits.
+    /// Cancels a call and frees its slot, if the call only reads or waits.
     pub(crate) fn cancel(&self, call: u64) {
         if self.process == this_process() && self.calls.cancel(call) {
             self.wake();
@@ -175,14 +175,15 @@ impl Link {
     }
 
     pub(super) fn wake(&self) {
-        // If it fails, the thread wakes up with its next tick.
+        // If waking fails, the thread wakes up at its next tick.
         let _ = self.waker.as_ref().map(Waker::wake);
     }
 
     pub(super) fn send(&self, input: Input) {
         let mut inbox = lock(&self.inbox);
         if self.has_ended() {
-            // The input may own the folder and a state machine, whose destructor is the program's.
+            // Unlock before the input is dropped: it may own the folder and a state machine, whose
+            // destructor is application code.
             drop(inbox);
             let _ = catch_unwind(AssertUnwindSafe(|| drop(input)));
             return;
@@ -219,11 +220,11 @@ impl Link {
         self.report(Event::Stopped { group: 0, reason: reason.to_owned() });
     }
 
-    /// The engine is gone. All calls get this error, and the threads end.
+    /// Called when the engine has exited. All calls get this error, and the threads exit.
     pub(super) fn end(self: &Arc<Self>, error: &Error) {
         self.pool.run_aside(self.calls.close(error).into_iter().map(Task::from), self);
         self.has_ended.store(true, Ordering::Release);
-        // The results of the last jobs own the folder and state machines.
+        // Drop the unread job results, which own the folder and state machines.
         let unread = std::mem::take(&mut *lock(&self.inbox));
         let _ = catch_unwind(AssertUnwindSafe(|| drop(unread)));
         self.pool.wake_all();
@@ -248,7 +249,8 @@ impl Link {
         self.shared_status.status(group).unwrap_or_else(|| stopped("the group is closed"))
     }
 
-    /// A group has new handles, which share this flag. Its earlier handles are outdated.
+    /// Registers the flag that a reopened group's handles share, and invalidates its earlier
+    /// handles.
     pub(crate) fn on_opened(&self, group: u64, is_outdated: Arc<AtomicBool>) {
         if let Some(earlier) = lock(&self.handles).insert(group, is_outdated) {
             earlier.store(true, Ordering::Relaxed);

@@ -15,7 +15,8 @@ pub(super) struct Listener {
 }
 
 impl Listener {
-    /// Listens on the first of these addresses that this machine has. `name` is what they are for.
+    /// Listens on the first of these addresses that this machine has. They were resolved from
+    /// `name`.
     pub(super) fn bind(name: &str, addresses: &[SocketAddr]) -> Result<Self, Error> {
         let mut failure = io::Error::from(io::ErrorKind::AddrNotAvailable);
         for &address in addresses {
@@ -24,7 +25,8 @@ impl Listener {
                 Ok(listener) => return Ok(listener),
                 Err(error) => failure = error,
             }
-            // Another address of the name would hide that a second host has the same one.
+            // Do not try the name's other addresses: that would hide that a second host uses the
+            // same address.
             if failure.kind() == io::ErrorKind::AddrInUse {
                 break;
             }

@@ -1,4 +1,4 @@
-//! Turns the lines of the log into warnings of the host.
+//! Turns the messages of `raftcore_log` into warning events.
 
 use std::sync::{Arc, Mutex, Weak};
 
@@ -9,7 +9,7 @@ use super::warnings::Warnings;
 use crate::calls::lock;
 use crate::event::Event;
 
-/// The folder is opened before the host starts, so its first lines wait here.
+/// Buffers the log's messages until the host starts, because the folder is opened first.
 #[derive(Default)]
 pub(crate) struct LogWarnings(Arc<Mutex<State>>);
 
@@ -22,7 +22,7 @@ struct State {
 }
 
 impl LogWarnings {
-    /// The receiver for the log's options.
+    /// The callback to put into the log's options.
     pub(crate) fn receiver(&self) -> LogLine {
         let state = Arc::clone(&self.0);
         Arc::new(move |line| {
@@ -32,7 +32,7 @@ impl LogWarnings {
         })
     }
 
-    /// Reports the lines that wait, and all later ones, to this host.
+    /// Reports the buffered messages, and all later ones, as events of this host.
     pub(crate) fn connect(self, link: &Arc<Link>) {
         let mut state = lock(&self.0);
         state.link = Arc::downgrade(link);

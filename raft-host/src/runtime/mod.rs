@@ -76,7 +76,7 @@ impl Runtime {
         let sockets = Sockets::new(poll, listener, identity, names, Arc::clone(&link));
         let mut sockets = sockets.map_err(text)?;
         warnings.iter().for_each(|warning| sockets.warn(warning));
-        // If a thread cannot be started, dropping this ends the others.
+        // If a thread cannot be started, dropping `runtime` stops the threads that already run.
         let runtime = Self {
             link,
             hand_over: Once::new(),
@@ -99,7 +99,7 @@ impl Runtime {
 
 #[cfg(unix)]
 impl Runtime {
-    /// The host also runs if this fails.
+    /// Starts the control channel. A failure is only a warning.
     fn start_control(&self, folder: &Path) {
         match control::Control::start(folder, &self.link) {
             Ok(control) => *crate::calls::lock(&self.control) = Some(control),

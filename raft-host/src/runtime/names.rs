@@ -1,14 +1,14 @@
-//! Host names, resolved so that a slow resolver delays as little as possible.
+//! Resolves host names so that a slow resolver causes as little delay as possible.
 //!
-//! Each name has at most one lookup at a time, on a thread of its own. A dial waits for a fresh
-//! answer. If the name's lookups are slow, the engine could give the dial up first, so the dial
-//! gets the last answer at once, and the lookup serves the next dial.
+//! Each name has at most one lookup at a time, on its own thread. A dial normally waits for a fresh
+//! result. If the name's lookups are slow, the dial could time out first, so it gets the cached
+//! result immediately, and the lookup serves the next dial.
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::time::Duration;
 
-/// An answer that nobody has asked for in this time is forgotten.
+/// A cached result that is unused for this long is dropped.
 const KEEP_UNUSED: Duration = Duration::from_secs(600);
 
 /// The addresses of a name, at least one, or why there are none.
@@ -68,7 +68,7 @@ pub(super) struct Asked {
 /// The names that this host dials.
 pub(super) struct Names {
     names: BTreeMap<String, Name>,
-    /// A lookup that takes longer is slow.
+    /// A lookup that takes longer than this counts as slow.
     patience: Duration,
 }
 
@@ -91,7 +91,7 @@ impl Names {
         Asked { address, must_start_lookup }
     }
 
-    /// Takes the answer of a lookup. Returns the dials that have waited for it.
+    /// Stores the result of a lookup. Returns the dials that were waiting for it.
     pub(super) fn on_resolved(
         &mut self,
         name: &str,
@@ -110,7 +110,7 @@ impl Names {
         waiting.into_iter().filter_map(|dial| Some((dial, entry.choose()?))).collect()
     }
 
-    /// The next dial of this name begins with the address that has worked.
+    /// Records a working address, which the next dial of this name tries first.
     pub(super) fn on_connected(&mut self, name: &str, address: SocketAddr) {
         if let Some(Name { last_answer: Some(Ok(addresses)), next, .. }) = self.names.get_mut(name)
         {
@@ -118,7 +118,7 @@ impl Names {
         }
     }
 
-    /// The engine has given up a dial.
+    /// Removes a dial that the engine has abandoned.
     pub(super) fn cancel(&mut self, connection: u64) {
         for entry in self.names.values_mut() {
             entry.waiting.retain(|dial| dial.connection != connection);
@@ -136,7 +136,7 @@ mod tests {
         names.ask(NAME, Dial { connection, host: 1 }, Duration::from_secs(second))
     }
 
-    /// Answers the running lookup. Returns what the waiting dials connect to.
+    /// Completes the running lookup. Returns the addresses that the waiting dials get.
     fn answer(names: &mut Names, answer: Resolved, second: u64) -> Vec<Result<SocketAddr, String>> {
         let dials = names.on_resolved(NAME, answer, Duration::from_secs(second));
         dials.into_iter().map(|(_, address)| address).collect()

@@ -1,12 +1,12 @@
 //! The threads that run the engine and the program's code: state machines and callbacks.
 //!
-//! Most calls of the program take microseconds, less than waking a thread would. So the thread that
-//! drives the engine runs them itself, but parks the engine first. If it is not back within a few
-//! milliseconds, the watch thread gives the engine to another thread. The slow call's lane then
-//! runs on threads of its own, until it has been quick for a while.
+//! Most calls into the application take microseconds, less than waking a thread. So the thread that
+//! drives the engine runs them itself, but parks the engine first. If it does not return within a
+//! few milliseconds, the watchdog thread gives the engine to another thread. The slow call's lane
+//! (its task queue) then runs on other threads, until it has been fast for a while.
 //!
 //! The tasks of one lane run one at a time, in order. With the option `single_thread`, the pool
-//! passes those of state machines and callbacks on to that thread.
+//! passes state machine and callback tasks on to that thread.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -24,34 +24,34 @@ use crate::event::Event;
 
 /// Limit for the threads of the pool. One of them drives the engine.
 const MAX_THREADS: usize = 64;
-/// Limit for the busy threads at which a slow state machine gets another one. The others are kept
-/// for takeovers.
+/// A slow state machine gets a thread only while fewer threads than this are busy. The rest are
+/// reserved for taking over the engine.
 const MAX_WORKERS: usize = 56;
-/// Limit for the busy threads at which a state machine is still called. The others are kept for
-/// callbacks, so that calls end at their timeouts.
+/// State machines are called only while fewer threads than this are busy. The rest are reserved for
+/// callbacks, so that calls still time out on schedule.
 const MAX_MACHINES: usize = 60;
 /// A thread without work ends after this time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
-/// A task that takes longer is slow. It is also the interval at which the watch thread looks.
+/// A task that takes longer than this is slow. It is also the watchdog thread's polling interval.
 pub(super) const SLOW: Duration = Duration::from_millis(5);
 /// A lane returns to the engine's thread after this many quick tasks in a row.
 const QUICK_TASKS: u32 = 32;
-/// A task that takes longer is reported.
+/// A task that takes longer than this causes a warning.
 pub(super) const LONG: Duration = Duration::from_secs(1);
-/// The pause between two reports about one lane.
+/// The minimum interval between two warnings about one lane.
 pub(super) const REPORT_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct Pool {
     state: Mutex<State>,
     has_work: Condvar,
-    /// Wakes the watch thread.
+    /// Wakes the watchdog thread.
     has_loan: Condvar,
 }
 
 #[derive(Default)]
 struct State {
-    /// The engine while no thread drives it. Without a loan, the next free thread takes it.
+    /// The engine while no thread drives it. Unless `loan` is set, the next free thread takes it.
     parked: Option<Box<Driver>>,
     loan: Option<Loan>,
     loans: u64,
@@ -62,7 +62,7 @@ struct State {
     lanes: BTreeMap<Lane, SlowLane>,
     ready: VecDeque<Lane>,
     threads: usize,
-    /// The threads that sleep, and those that run a lane.
+    /// The number of idle threads, and of threads that are running a lane.
     idle: usize,
     busy: usize,
     /// Whether a thread was woken or started, and has not looked for work yet.
@@ -70,11 +70,11 @@ struct State {
     is_watch_asleep: bool,
 }
 
-/// The engine's thread runs a task of the program.
+/// Marks that the engine's thread has parked the engine to run an application task.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Loan {
     number: u64,
-    /// How many tasks it has begun since it parked the engine.
+    /// How many tasks the thread has started since it parked the engine.
     tasks: u64,
     lane: Lane,
     name: &'static str,
@@ -83,17 +83,17 @@ pub(super) struct Loan {
 #[derive(Default)]
 struct SlowLane {
     tasks: VecDeque<Task>,
-    /// Whether a thread runs it, or it is in `ready`.
+    /// Whether a thread is running the lane, or the lane is in `ready`.
     is_scheduled: bool,
-    /// When its current task began, and the name of that.
+    /// The start time and name of the lane's current task.
     running: Option<(Instant, &'static str)>,
     quick_tasks_needed: u32,
     last_report: Option<Instant>,
-    /// Whether the current task was reported before its end.
+    /// Whether a warning about the current task was already issued.
     is_reported: bool,
 }
 
-/// What the watch thread has seen at its last look.
+/// The state that the watchdog thread saw at its last check.
 #[derive(Default)]
 pub(super) struct WatchState {
     loan: Option<Loan>,
@@ -129,8 +129,8 @@ impl State {
         self.ready.front().is_some_and(|lane| self.busy < limit(lane))
     }
 
-    /// Whether the engine's thread may run a task of this lane: if it is slow, another thread must
-    /// be able to take over. The host's own callbacks are never slow.
+    /// Whether the engine's thread may run a task of this lane. If the task is slow, another thread
+    /// must be free to take over the engine. The host's internal callbacks are never slow.
     const fn may_lend_to(&self, lane: Lane) -> bool {
         match lane.purpose {
             Purpose::Machine | Purpose::Snapshot => self.busy < MAX_MACHINES,
@@ -153,12 +153,12 @@ impl Pool {
     pub(super) fn start(&self, driver: Driver, link: &Arc<Link>) -> io::Result<()> {
         let mut state = lock(&self.state);
         state.parked = Some(Box::new(driver));
-        // The driver refers to the link, so it must not stay here.
+        // On failure drop the driver: it refers to the link, and would form a reference cycle.
         self.wake_worker(&mut state, link).inspect_err(|_| state.parked = None)
     }
 
-    /// Wakes or starts one thread if work waits. That thread does the same, so a queue of quick
-    /// tasks is empty before many threads have started.
+    /// Wakes or starts one thread if there is queued work. That thread does the same, so a queue of
+    /// fast tasks drains before many threads have started.
     fn wake_worker(&self, state: &mut State, link: &Arc<Link>) -> io::Result<()> {
         if state.is_worker_starting || !state.has_free_driver() && !state.has_free_lane() {
             return Ok(());
@@ -175,12 +175,13 @@ impl Pool {
         Ok(())
     }
 
-    /// If no thread can be started, the watch thread tries again.
+    /// Like `wake_worker`, but ignores errors. If no thread can be started, the watchdog thread
+    /// retries.
     fn try_wake_worker(&self, state: &mut State, link: &Arc<Link>) {
         let _ = self.wake_worker(state, link);
     }
 
-    /// Runs tasks on other threads than the engine's.
+    /// Runs tasks on threads other than the engine's.
     pub(super) fn run_aside(&self, tasks: impl IntoIterator<Item = Task>, link: &Arc<Link>) {
         let mut state = lock(&self.state);
         // Earlier tasks of the same lanes may wait for the engine's thread.
@@ -193,7 +194,8 @@ impl Pool {
         self.try_wake_worker(&mut state, link);
     }
 
-    /// Runs the driver's tasks on this thread. Returns the driver, unless another thread has it.
+    /// Runs the driver's tasks on this thread. Returns the driver, unless another thread has taken
+    /// it over.
     pub(super) fn lend(&self, mut driver: Box<Driver>, link: &Arc<Link>) -> Option<Box<Driver>> {
         let mut state = lock(&self.state);
         state.inline.extend(driver.take_tasks().filter_map(|task| link.single.take(task)));
@@ -227,7 +229,7 @@ impl Pool {
         driver
     }
 
-    /// The life of a thread.
+    /// The main loop of a pool thread.
     fn work(&self, link: &Arc<Link>) {
         let (mut state, mut has_timed_out) = (lock(&self.state), false);
         loop {
@@ -285,8 +287,9 @@ impl Pool {
         state
     }
 
-    /// For the watch thread: takes the engine away from a thread that has had it on loan since the
-    /// last look. Then it sleeps: for [`SLOW`] while there are loans, and else for `pause` at most.
+    /// For the watchdog thread: takes the engine away from a thread that has kept it parked since
+    /// the last check. Then sleeps: for [`SLOW`] while the engine's thread runs tasks, and
+    /// otherwise for `pause` at most.
     pub(super) fn watch(&self, last: &mut WatchState, pause: Duration, link: &Arc<Link>) {
         let mut state = lock(&self.state);
         let same_loan = |loan: &Loan| last.loan.is_some_and(|seen| seen.number == loan.number);
@@ -301,7 +304,7 @@ impl Pool {
         }
     }
 
-    /// For the watch thread: reports the tasks that have been running for long.
+    /// For the watchdog thread: warns about long-running tasks.
     pub(super) fn report_long_tasks(&self, link: &Link) {
         for (id, lane) in &mut lock(&self.state).lanes {
             let Some((began, name)) = lane.running else { continue };
@@ -325,7 +328,7 @@ impl Pool {
         })
     }
 
-    /// Wakes all threads, after the link has ended.
+    /// Wakes all threads at shutdown.
     pub(super) fn wake_all(&self) {
         drop(lock(&self.state));
         self.has_work.notify_all();
@@ -333,7 +336,8 @@ impl Pool {
     }
 }
 
-/// Frees the engine. The thread that had it keeps its lane, and other threads get the other tasks.
+/// Releases the engine for another thread. The old thread keeps its lane, and other threads get the
+/// remaining tasks.
 fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
     let now = Instant::now();
     let began = now.checked_sub(SLOW).filter(|_| is_slow).unwrap_or(now);
@@ -354,7 +358,7 @@ fn report(lane: Lane, name: &str, verb: &str, time: Duration, link: &Link) {
     let waiting = match lane.purpose {
         Purpose::Machine => "commands and reads",
         Purpose::Callback | Purpose::Wake => "later callbacks",
-        // Nothing waits for it.
+        // No warning, because no call waits for this task.
         Purpose::Snapshot => return,
     };
     let (what, seconds) = (lane.describe(name), time.as_secs_f64());

@@ -1,8 +1,8 @@
-//! What is checked before a host touches its folder: addresses and certificates.
+//! Validates addresses and certificates before a host touches its folder.
 //!
 //! An input that cannot work is an error. A defect is an input that can work by luck, such as a
-//! wrong address of a host that connects by itself. Earlier releases accepted defects, so they are
-//! errors only for a new folder, and warnings for an existing one.
+//! wrong address for a host that dials in by itself. Earlier releases accepted defects, so they are
+//! errors only for a new folder, and warnings for an existing folder.
 
 use std::net::SocketAddr;
 
@@ -11,11 +11,11 @@ use crate::address::{Address, check_network, parse_peer};
 use crate::error::Error;
 use crate::options::Options;
 
-/// Options that have passed the checks, and what was found on the way.
+/// Validated options, and the results of resolving and loading them.
 pub(crate) struct Setup {
-    /// Their addresses are trimmed.
+    /// The options, with their addresses trimmed.
     pub(super) options: Options,
-    /// What the address to listen on resolves to. It is not empty.
+    /// The resolved listen addresses. The list is not empty.
     pub(super) listen: Vec<SocketAddr>,
     /// `None` without TLS.
     pub(super) identity: Option<Identity>,
@@ -46,7 +46,7 @@ fn in_members(host: u64, text: &str, cause: &str) -> String {
     format!("the address \"{text}\" of host {host} in `members`: {cause}")
 }
 
-/// Where the host can listen, and a warning if other machines will not reach it there.
+/// Resolves the listen address. Also returns a warning if other machines cannot reach it.
 fn resolve_listen(options: &Options) -> Result<(Vec<SocketAddr>, Option<String>), Error> {
     let text = options.listen_address().ok_or_else(|| {
         let (id, members) = (options.id, options.members.keys());
@@ -98,7 +98,7 @@ fn address_defects(options: &Options) -> Vec<String> {
             Err(cause) => defects.push(in_members(host, text, &cause)),
         }
     }
-    // An empty `address` lets the groups keep the one that they have.
+    // An empty `address` is valid: the groups then keep their stored address.
     if let Some(text) = options.address.as_ref().filter(|text| !text.is_empty())
         && let Err(cause) = Address::parse_reachable(text)
     {
@@ -107,10 +107,11 @@ fn address_defects(options: &Options) -> Vec<String> {
     defects
 }
 
-/// The addresses under which others may know this host. Its certificate must fit one of them.
+/// The addresses under which other hosts may know this host. Its certificate must match one of
+/// them.
 fn own_names(options: &Options) -> Vec<&str> {
     let given = [options.address.as_ref(), options.members.get(&options.id)];
-    // With `address`, nobody learns where the host listens.
+    // If `address` is set, other hosts never learn the listen address.
     let listen = options.listen.as_ref().filter(|_| options.address.is_none());
     let texts = given.into_iter().chain([listen]).flatten().map(String::as_str);
     texts.filter(|text| Address::parse(text).is_ok_and(|it| !it.is_unspecified())).collect()

@@ -17,31 +17,32 @@ use super::task::{Lane, Purpose, Task};
 use crate::calls::{Callback, lock};
 use crate::event::Event;
 
-/// What a binding changes about the thread.
+/// The settings of the single thread that a language binding can change.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ForBinding {
-    /// Whether all callbacks are the binding's own. They then stay in the pool, so that calls end
-    /// at their timeouts while a state machine is slow.
+    /// Whether all callbacks are internal to the binding. They then run in the pool, so that calls
+    /// time out on schedule while a state machine is slow.
     pub(crate) has_own_callbacks: bool,
-    /// Is called on the thread, and calls its argument, which returns when the thread is to end.
+    /// Wraps the thread's main loop. It must call its argument, which returns when the thread
+    /// should exit.
     pub(crate) around: Option<Around>,
 }
 
 type Around = fn(&mut dyn FnMut());
 
-/// The way to the thread, which ends when nobody has this any more. The watch thread has it until
-/// the engine has ended.
+/// The thread's work queue. The thread exits when the last reference is dropped. The watchdog
+/// thread holds one until the engine has exited.
 pub(super) type Queue = Arc<Sender<Work>>;
 
 pub(super) enum Work {
     Task(Task),
-    /// A destructor, or a callback that no call has.
+    /// A destructor, or a callback that belongs to no pending call.
     Other(Box<dyn FnOnce() + Send>),
 }
 
 #[derive(Default)]
 pub(super) struct Single {
-    /// The queue, and whether it takes callbacks. It is empty without the option.
+    /// The queue, and whether it runs callbacks. Unset without the option `single_thread`.
     queue: OnceLock<(Weak<Sender<Work>>, bool)>,
     id: Arc<OnceLock<ThreadId>>,
     progress: Mutex<Progress>,
@@ -79,7 +80,7 @@ impl Single {
             Purpose::Snapshot | Purpose::Wake => false,
         };
         let Some(queue) = queue.upgrade().filter(|_| belongs) else { return Some(task) };
-        // The thread lives as long as its queue.
+        // Sending cannot fail: the thread lives as long as its queue.
         let _ = queue.send(Work::Task(task));
         None
     }
@@ -92,12 +93,12 @@ impl Single {
                 lock(&self.progress).running = None;
                 done.into_iter().for_each(|done| link.send_done(done));
             }
-            // The panic hook reports a panic.
+            // Ignore a panic: the panic hook reports it.
             Work::Other(run) => drop(catch_unwind(AssertUnwindSafe(run))),
         }
     }
 
-    /// For the watch thread: reports a task that has been running for long.
+    /// For the watchdog thread: warns about a long-running task.
     pub(super) fn report_long_task(&self, link: &Link) {
         let mut progress = lock(&self.progress);
         let Some((began, lane, name)) = progress.running else { return };
@@ -127,21 +128,21 @@ impl Link {
         (self.process == this_process()).then_some(SingleThread { queue, id })
     }
 
-    /// Makes a callback that runs this one on the single thread, if the host has that, after all
-    /// that is queued there.
+    /// Wraps a callback so that it runs on the single thread, if there is one, after all work
+    /// queued there.
     pub(crate) fn on_single_thread<T: Send + 'static>(&self, callback: Callback<T>) -> Callback<T> {
         let Some(thread) = self.single_thread() else { return callback };
         Box::new(move |answer| thread.run(Box::new(move || callback(answer))))
     }
 
-    /// The same, but a binding's own callback stays as it is.
+    /// Like `on_single_thread`, but leaves a binding's internal callback unwrapped.
     pub(crate) fn callback_on_single_thread(&self, callback: Callback<u64>) -> Callback<u64> {
         let takes_callbacks = self.single.queue.get().is_some_and(|(_, takes)| *takes);
         if takes_callbacks { self.on_single_thread(callback) } else { callback }
     }
 }
 
-/// Keeps the thread from ending, and so the host from being closed.
+/// A handle that keeps the single thread running, and so keeps the host from finishing its close.
 pub(super) struct SingleThread {
     queue: Queue,
     id: Arc<OnceLock<ThreadId>>,
@@ -153,7 +154,7 @@ impl SingleThread {
     }
 
     pub(super) fn run(&self, run: Box<dyn FnOnce() + Send>) {
-        // The thread lives as long as its queue.
+        // Sending cannot fail: the thread lives as long as its queue.
         let _ = self.queue.send(Work::Other(run));
     }
 }

@@ -27,7 +27,7 @@ use crate::event::Event;
 pub(super) const WAKER: Token = Token(usize::MAX);
 const LISTENER: Token = Token(usize::MAX - 1);
 const READ_BYTES: usize = 256 << 10;
-/// How often one connection is read before the others have their turn.
+/// The maximum number of reads from one connection before the other connections get a turn.
 const MAX_READS: usize = 16;
 /// How often the certificate is checked while no connection is made.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(10);
@@ -38,11 +38,11 @@ pub(super) struct Sockets {
     poll: Poll,
     events: Events,
     listener: Listener,
-    /// When to call `accept` next. `None`: no connection waits.
+    /// When to call `accept` next. `None` if no connection is waiting.
     next_accept: Option<Duration>,
     share: Share,
     connections: BTreeMap<u64, Connection>,
-    /// Connections that have ended. The engine learns of them with the next inputs.
+    /// Closed connections that have not been reported to the engine yet.
     ended: Vec<(u64, String)>,
     /// The TLS sessions of connections that have ended in this turn. The engine has not read their
     /// last bytes yet, and a hello among them needs its certificate checked like any other.
@@ -85,7 +85,7 @@ impl Sockets {
         Ok(sockets)
     }
 
-    /// Waits until something happens or this moment has come, and tells the engine what happened.
+    /// Waits for socket events or until `until`, and reports the events to the engine.
     pub(super) fn wait(&mut self, engine: &mut Engine, until: Duration) -> io::Result<()> {
         let (now, until) = (self.link.now(), self.next_accept.map_or(until, |at| at.min(until)));
         let is_busy = until <= now
@@ -185,8 +185,8 @@ impl Sockets {
         match error.kind() {
             io::ErrorKind::WouldBlock => self.next_accept = None,
             io::ErrorKind::Interrupted | io::ErrorKind::ConnectionAborted => {}
-            // The usual cause is a lack of descriptors. The system reports a pending connection
-            // only once.
+            // Retry later. The usual cause is a lack of descriptors, and the OS reports a pending
+            // connection only once.
             _ => {
                 self.next_accept = Some(self.link.now() + ACCEPT_PAUSE);
                 let mut unidentified = self.clients();
@@ -221,7 +221,7 @@ impl Sockets {
     }
 
     pub(super) fn dial(&mut self, dial: Dial, name: &str) {
-        // Earlier releases have replicated addresses as they were given.
+        // Earlier releases replicated addresses without trimming them.
         let name = name.trim();
         if let Ok(address) = name.parse() {
             return self.connect(dial, name, Ok(address));
@@ -274,7 +274,7 @@ impl Sockets {
         }
     }
 
-    /// Whether the other side has shown a certificate for one of these addresses.
+    /// Checks that the peer has presented a certificate for one of these addresses.
     pub(super) fn check_identity(&mut self, number: u64, addresses: &[&str]) -> Result<(), String> {
         let mut open = self.connections.get_mut(&number);
         open.iter_mut().for_each(|connection| connection.is_listed = true);
@@ -326,7 +326,8 @@ impl Sockets {
         self.warn_once(reason, reason.to_owned());
     }
 
-    /// Accepted connections come from any number of addresses, so only their cause counts as new.
+    /// Warns about a connection error. Accepted connections come from arbitrary addresses, so their
+    /// warnings are deduplicated by cause alone.
     fn warn_of(&mut self, origin: &Origin, cause: &str) {
         let reason = format!("{}: {cause}", origin.peer());
         match origin {

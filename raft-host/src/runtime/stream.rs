@@ -1,4 +1,4 @@
-//! A connection as a stream of bytes, encrypted or not, that never blocks.
+//! A non-blocking byte stream, with or without TLS.
 
 use std::io::{self, IoSlice, Read, Write};
 
@@ -10,11 +10,11 @@ use rustls::Connection;
 /// Why a connection has ended.
 #[derive(Debug)]
 pub(super) enum Broken {
-    /// The other side has closed it.
+    /// The peer closed the connection.
     Closed,
-    /// The other side has closed it during the TLS handshake, without an alert.
+    /// The peer closed the connection during the TLS handshake, without an alert.
     ClosedInHandshake,
-    /// The other side speaks TLS, and this one does not.
+    /// The peer uses TLS, and this side does not.
     UnexpectedTls,
     Tls(rustls::Error),
     Io(io::Error),
@@ -38,7 +38,8 @@ impl Stream {
         let Some(tls) = &mut self.tls else {
             let len = received(|| self.socket.read(out))?;
             let is_first = len > 0 && !std::mem::replace(&mut self.has_received, true);
-            // A TLS alert or handshake record. As a frame's length it is too large for a hello.
+            // Detect a TLS alert or handshake record. Read as a frame length, these bytes are too
+            // large for a hello.
             if is_first && matches!(out[..len], [0x15 | 0x16, 3, 1..=4, ..]) {
                 return Err(Broken::UnexpectedTls);
             }
@@ -56,7 +57,8 @@ impl Stream {
                 Err(broken) => return Err(broken),
             }
             let processed = tls.process_new_packets();
-            // An alert tells the other side what was wrong. If writing fails, reading will too.
+            // Send the alert, which tells the peer what was wrong. If writing fails, reading will
+            // too.
             let _ = flush(tls, &mut self.socket);
             processed.map_err(Broken::Tls)?;
         }
@@ -87,7 +89,7 @@ impl Stream {
     }
 }
 
-/// Repeats an interrupted call. `None` if it would block.
+/// Runs an I/O call, and retries it on `EINTR`. `None` if it would block.
 fn unless_blocked(mut call: impl FnMut() -> io::Result<usize>) -> Result<Option<usize>, Broken> {
     loop {
         match call() {
@@ -99,7 +101,7 @@ fn unless_blocked(mut call: impl FnMut() -> io::Result<usize>) -> Result<Option<
     }
 }
 
-/// How many bytes a read has brought: zero if it would block.
+/// Runs a read, and returns the number of bytes; zero if it would block.
 fn received(read: impl FnMut() -> io::Result<usize>) -> Result<usize, Broken> {
     match unless_blocked(read)? {
         Some(0) => Err(Broken::Closed),
@@ -107,7 +109,7 @@ fn received(read: impl FnMut() -> io::Result<usize>) -> Result<usize, Broken> {
     }
 }
 
-/// Sends encrypted bytes. Returns whether that was all.
+/// Sends buffered TLS records. Returns whether all were sent.
 fn flush(tls: &mut Connection, socket: &mut TcpStream) -> Result<bool, Broken> {
     while tls.wants_write() {
         if unless_blocked(|| tls.write_tls(&mut WithoutSigpipe(socket)))?.is_none() {

@@ -1,4 +1,4 @@
-//! A piece of the program's code that the pool runs: a job with a state machine, or callbacks.
+//! A unit of application code that the pool runs: a state machine job, or a batch of callbacks.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -10,7 +10,7 @@ use crate::engine::{Done, Job};
 /// Limit for the callbacks of one task.
 const MAX_REPLIES: usize = 256;
 
-/// Tasks that run one at a time, in order.
+/// Identifies a queue of tasks that run one at a time, in order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Lane {
     pub(super) group: u64,
@@ -32,7 +32,7 @@ impl Lane {
         matches!(self.purpose, Purpose::Machine | Purpose::Snapshot)
     }
 
-    /// What a warning calls its task with this name.
+    /// Describes the lane's task with this name, for a warning.
     pub(super) fn describe(self, name: &str) -> String {
         if self.is_for_machine() {
             format!("the state machine's {name}")
@@ -48,9 +48,9 @@ pub(super) struct Task {
 }
 
 enum Work {
-    /// A job is large, and a task is moved several times.
+    /// Boxed, because a job is large and a task is moved several times.
     Job(Box<Job>),
-    /// Answers that came together. One task for each would cost as much as a quick read.
+    /// Results that completed together. One task per result would cost as much as a fast read.
     Replies(Vec<Reply>),
 }
 
@@ -73,14 +73,16 @@ impl From<Reply> for Task {
 }
 
 impl Task {
-    /// Adds one of `count` replies to a list of tasks: to the last one, if that has its lane.
+    /// Adds one of `count` replies to a list of tasks. It joins the last task if that has the same
+    /// lane.
     #[inline(always)]
     pub(super) fn add_reply(tasks: &mut Vec<Self>, reply: Reply, count: usize) {
         match tasks.last_mut() {
             Some(Self { lane, work: Work::Replies(replies) })
                 if *lane == lane_of(&reply) && replies.len() < MAX_REPLIES =>
             {
-                // After a few, the others are probably of this lane too.
+                // After a few replies for one lane, the rest are probably for it too, so reserve
+                // space.
                 if replies.len() == 4 {
                     replies.reserve_exact(count.min(MAX_REPLIES).saturating_sub(4));
                 }
@@ -90,7 +92,7 @@ impl Task {
         }
     }
 
-    /// Makes a task of each callback, so that each is timed by itself.
+    /// Splits the task into one task per callback, so that each is timed separately.
     pub(super) fn split_into(self, tasks: &mut VecDeque<Self>) {
         match self.work {
             Work::Replies(replies) if replies.len() > 1 => {
@@ -100,7 +102,7 @@ impl Task {
         }
     }
 
-    /// The method of the state machine that it calls, if any.
+    /// The name of the state machine method that the task calls, if any.
     pub(super) fn name(&self) -> &'static str {
         match &self.work {
             Work::Job(job) => job.method().unwrap_or_default(),

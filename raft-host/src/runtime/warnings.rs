@@ -1,4 +1,5 @@
-//! Warnings of the runtime. A fault that lasts, or that strangers cause, must not flood the log.
+//! Rate-limits the runtime's warnings. Persistent faults and unknown clients must not flood the
+//! log.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

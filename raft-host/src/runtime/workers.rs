@@ -1,4 +1,4 @@
-//! Two threads beside the pool: one that uses files, and one that watches the engine's thread.
+//! Two threads outside the pool: the file I/O thread, and the watchdog for the engine's thread.
 
 use std::hash::{BuildHasher, RandomState};
 use std::io;
@@ -14,9 +14,9 @@ use super::stall::Stall;
 use super::task::Task;
 use crate::engine::Job;
 
-/// How often the watch thread looks for a stall, and for calls that have timed out.
+/// How often the watchdog thread checks for a stall, and for calls that have timed out.
 pub(super) const WATCH_INTERVAL: Duration = Duration::from_millis(500);
-/// How long after its deadline a call is left to the engine.
+/// How long after a call's deadline the watchdog waits for the engine to time the call out.
 const GRACE: Duration = Duration::from_secs(1);
 /// From this election timeout on, a tick is as long as [`GRACE`]. The engine checks deadlines
 /// only at a tick, so it may miss one without hanging.
@@ -39,9 +39,9 @@ pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
     Ok(sender)
 }
 
-/// Frees the engine from slow calls of the program, reports long ones, and stands in for an engine
-/// that hangs in the disk. It runs no code of the program itself. It keeps the single thread from
-/// ending while it can have callbacks for that.
+/// Starts the watchdog thread. It frees the engine from slow application calls, warns about long
+/// ones, and stands in for an engine that hangs on the disk. It runs no application code itself. It
+/// keeps the single thread alive while it may still have callbacks for it.
 pub(super) fn start_watch(
     link: &Arc<Link>,
     election_timeout: Duration,

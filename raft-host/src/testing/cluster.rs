@@ -20,7 +20,7 @@ use crate::event::Event;
 use crate::options::{FirstStart, Options};
 use crate::runtime::Link;
 
-/// The test cannot end a cut during a call, so a call without a timeout would run forever.
+/// The test cannot heal a partition during a call, so a call without a timeout would run forever.
 const MAX_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The planned crash of a member.
@@ -29,16 +29,16 @@ pub(super) struct Crash(pub(super) u64);
 pub(super) struct Cluster {
     pub(super) world: World<Crash>,
     referee: Arc<Mutex<Referee>>,
-    /// By host. `None` while it is down.
+    /// The members by host. `None` while a host is down.
     members: Vec<Option<Member>>,
-    /// The answers of the present turn.
+    /// The call results of the current turn.
     answers: Vec<(u64, Answer)>,
 }
 
-/// A member between a start and a crash.
+/// One incarnation of a member, from a start to a crash.
 struct Member {
     link: Arc<Link>,
-    /// When its last job is due. Jobs run in order.
+    /// When the member's last job is due. Jobs run in order.
     last_job: u64,
     last_call: u64,
     replies: BTreeMap<u64, Reply>,
@@ -50,7 +50,7 @@ impl Member {
         replies.into_values().for_each(|mut reply| reply.send(Err(error.clone())));
     }
 
-    /// The calls that wait end with an unknown outcome.
+    /// Fails the member's pending calls with an unknown outcome.
     fn end(mut self, error: &Error) {
         self.link.report_failure(&error.reason);
         self.fail_calls(&Error { kind: ErrorKind::OutcomeUnknown, ..error.clone() });
@@ -75,7 +75,7 @@ impl Cluster {
         self.world.is_up(host_of(member))
     }
 
-    /// A member that is cut off cannot even reach its own address.
+    /// Whether a member is partitioned. Such a member cannot even reach its own address.
     pub(super) fn is_cut(&self, member: u64) -> bool {
         self.world.network.is_cut(host_of(member), host_of(member))
     }
@@ -108,7 +108,7 @@ impl Cluster {
         }
     }
 
-    /// Carries out a planned crash now, so that it does not surprise a later step.
+    /// Executes a planned crash now, so that it does not hit a later step unexpectedly.
     pub(super) fn crash_if_planned(&mut self) {
         if let Some(Crash(member)) = self.world.take_planned() {
             self.crash(member);
@@ -120,7 +120,7 @@ impl Cluster {
         let mut options = Options::new(id, (1..=self.size()).map(|id| (id, address_text(id))));
         options.first_start = FirstStart::Found;
         options.allow_unencrypted_network = true;
-        // A member that was away for a few commands then needs a snapshot.
+        // Snapshot often, so that a member that misses a few commands needs a snapshot.
         options.snapshot_entries = self.world.random.between(4, 40);
         (options.log.segment_bytes, options.log.reserve_bytes) = (64 << 10, 64 << 10);
         let shared_status = self.world.start(host_of(id), &options)?.shared_status();
@@ -137,7 +137,7 @@ impl Cluster {
         member.filter(|member| member.link.port.as_ref().is_some_and(|port| port.life == life))
     }
 
-    /// Makes a call, and runs until it is answered. A watch is only begun.
+    /// Makes a call, and runs until it completes. A watch is only started.
     pub(super) fn call(
         &mut self,
         (id, life): (u64, u64),
@@ -173,7 +173,7 @@ impl Cluster {
         self.run_for(time.as_micros() as u64);
     }
 
-    /// Ends the calls that are left between two tasks. Only watches are.
+    /// Fails the calls that are still pending between two tasks, which can only be watches.
     pub(super) fn refuse_watches(&mut self) {
         let error = Error::misuse(
             "a watch does not advance virtual time, and the test has done nothing for 30 seconds: \
@@ -227,7 +227,7 @@ impl Harness for Cluster {
         }
     }
 
-    /// Callers go on after the turn, so they see the status that it has published.
+    /// Delivers results after the turn, so that callers see the status that the turn has published.
     fn after_turn(&mut self, host: usize) {
         let Some(member) = &mut self.members[host] else { return };
         for (call, answer) in self.answers.drain(..) {

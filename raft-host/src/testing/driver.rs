@@ -1,5 +1,5 @@
-//! The thread that runs a simulation. It does one task after the other, each to its end, so a run
-//! depends on the order of the test's calls and not on the speed of its threads.
+//! The thread that runs a simulation. It runs each task to completion before the next, so a run
+//! depends on the order of the test's calls and not on thread timing.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -18,26 +18,26 @@ use crate::stack::thread_for_program;
 
 pub(super) const ENDED: &str = "the simulation has ended";
 
-/// After so much real time without a task, the test is probably blocked in a watch.
+/// After this much real time without a task, the test is probably blocked in a watch.
 const MAX_IDLE: Duration = Duration::from_secs(30);
 
 /// Makes a call from its number and its deadline.
 pub(super) type MakeCall = Box<dyn FnOnce(u64, Duration) -> Call + Send>;
 
 enum Task {
-    /// A call on a member in one of its lives.
+    /// A call on one incarnation of a member.
     Call((u64, u64), Duration, Reply, MakeCall),
     Run(Box<dyn FnOnce(&mut Cluster) + Send>),
     End,
 }
 
-/// The callback of a call. It gets an error if the simulation ends without an answer.
+/// The callback of a call. It gets an error if the simulation ends before the call completes.
 pub(super) struct Reply(Option<Callback>);
 
 impl Reply {
     pub(super) fn send(&mut self, answer: Answer) {
         if let Some(callback) = self.0.take() {
-            // The panic hook reports a panic, and the simulation goes on.
+            // The panic hook reports a panic, and the simulation continues.
             let _ = guarded(|| callback(answer));
         }
     }
@@ -51,12 +51,12 @@ impl Drop for Reply {
     }
 }
 
-/// Takes the calls of the handles of one member, in one of its lives.
+/// Receives the calls from the handles of one incarnation of a member.
 pub(crate) struct Port {
     member: u64,
     pub(super) life: u64,
     tasks: Sender<Task>,
-    /// The virtual time of its last turn, in microseconds since its start.
+    /// The virtual time of the member's last turn, in microseconds since its start.
     clock: AtomicU64,
 }
 
@@ -101,7 +101,7 @@ impl Driver {
         Ok(Self { tasks, thread: Some(thread), starts: 0 })
     }
 
-    /// Makes the port for the next life of a member.
+    /// Creates the port for the next incarnation of a member.
     pub(super) fn port(&mut self, member: u64) -> Port {
         self.starts += 1;
         Port { member, life: self.starts, tasks: self.tasks.clone(), clock: AtomicU64::new(0) }
@@ -127,7 +127,7 @@ impl Driver {
             act(cluster);
             drop(reply);
         })));
-        // The reply comes also if the task is dropped.
+        // The wait also ends if the task is dropped without running.
         let _ = pending.wait();
     }
 }
@@ -136,7 +136,7 @@ impl Drop for Driver {
     fn drop(&mut self) {
         let _ = self.tasks.send(Task::End);
         if let Some(thread) = self.thread.take().filter(|_| !is_host_thread()) {
-            // The panic hook has reported a panic.
+            // Ignore a panic: the panic hook has already reported it.
             let _ = thread.join();
         }
     }

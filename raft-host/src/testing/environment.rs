@@ -1,4 +1,4 @@
-//! A turn of a simulated host, and what its engine sees of the world meanwhile.
+//! Runs one turn of a simulated host, and implements the engine's `Environment` for it.
 
 use std::time::Duration;
 
@@ -27,11 +27,12 @@ pub(super) fn run_turn(harness: &mut impl Harness, host: usize) {
     state.engine = Some(engine);
 }
 
-/// Only the operations of the disk take time in a turn. The world's clock stands at its beginning.
+/// The environment for one turn. Only disk operations take time, and the world's clock stays at the
+/// turn's start.
 struct Turn<'a, H> {
     harness: &'a mut H,
     host: usize,
-    /// The count of the disk's operations, and how long the turn had taken, at the last look.
+    /// The disk's operation count, and the turn's elapsed time, when they were last read.
     operations: u64,
     elapsed: u64,
 }
@@ -49,7 +50,7 @@ impl<H: Harness> Turn<'_, H> {
         self.elapsed
     }
 
-    /// The time of the world that the turn has reached.
+    /// The world time that the turn has reached.
     fn moment(&mut self) -> u64 {
         self.harness.world().now + self.elapsed()
     }
@@ -58,7 +59,7 @@ impl<H: Harness> Turn<'_, H> {
         (self.host, self.state().life, connection)
     }
 
-    /// Plans an event at the other end of a connection, after what was sent before.
+    /// Schedules an event at the other end of a connection, after the bytes that were sent before.
     fn reach(&mut self, connection: u64, event: fn(End) -> Event<H::Event>) -> Option<End> {
         let end = self.end(connection);
         let other = self.harness.world().network.other(end)?;
@@ -81,7 +82,8 @@ impl<H: Harness> Environment for Turn<'_, H> {
     }
 
     fn dial(&mut self, connection: u64, _host: u64, address: &str) {
-        // Who has the address is known only on arrival, so the trip is that of the dialer's link.
+        // The host at the address is known only on arrival, so use the latency of the dialer's
+        // link.
         let at = self.moment() + self.harness.latency(self.host, self.host);
         let event = Event::Accept(self.end(connection), parse_address(address));
         self.harness.world().add_at(at, event);

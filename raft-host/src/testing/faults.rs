@@ -3,9 +3,9 @@
 use super::cluster::{Cluster, Crash};
 use super::world::{MILLIS, SECONDS};
 
-/// What a step leaves to the test's thread, which makes the state machines.
+/// The actions that a step leaves to the test's thread, which creates the state machines.
 pub(super) struct Step {
-    /// The member that is to make a snapshot first.
+    /// The member that should take a snapshot first.
     pub(super) snapshot: Option<u64>,
     pub(super) restarts: Vec<u64>,
     /// How long the cluster then runs.
@@ -47,7 +47,7 @@ impl Cluster {
         let longest = if self.world.random.percent(10) { 5 * SECONDS } else { 100 * MILLIS };
         let pause = self.world.random.between(0, longest);
         if is_doomed {
-            // The crash falls into the calls that follow the pause.
+            // Schedule the crash during the calls that follow the pause.
             let after = pause + self.world.random.between(1, 2 * MILLIS);
             self.world.add(after, Crash(victim));
         }

@@ -1,5 +1,5 @@
-//! What a simulation adds to the [`World`], and the loop that runs both. The test kit is one
-//! harness, and the host's own simulator is another.
+//! The traits that a simulation implements on top of the [`World`], and the event loop. The test
+//! kit is one harness, and the host's own simulator is another.
 
 use super::environment::run_turn;
 use super::network::End;
@@ -8,17 +8,17 @@ use crate::calls::Answer;
 use crate::engine::{Done, Engine, Job};
 use crate::metrics::Metrics;
 
-/// After this time the network tries again to deliver bytes across a cut.
+/// After this time the network retries delivering bytes across a partition.
 const RETRANSMISSION: u64 = 100 * MILLIS;
-/// After this time a host learns that it has dialed in vain.
+/// After this time a host learns that its dial has failed.
 const REFUSAL: u64 = 10 * MILLIS;
 
-/// How long things take in a world, and what goes wrong on the way. The defaults have no faults.
+/// The latencies and faults of a world. The defaults have no faults.
 pub trait Conditions {
     /// The time of one trip across the network.
     fn latency(&mut self, from: usize, to: usize) -> u64;
 
-    /// When a job is done that a host hands over at the moment `at`.
+    /// When a job that a host submits at time `at` completes.
     fn job_due(&mut self, host: usize, job: &Job, at: u64) -> u64;
 
     /// The time between an input and the turn that takes it.
@@ -31,18 +31,18 @@ pub trait Conditions {
         false
     }
 
-    /// How long the work has taken that a job of this host has just done. Its result comes so much
-    /// later.
+    /// How long the job that this host has just run should take. Its result is delayed by that
+    /// time.
     fn work_time(&mut self, _host: usize) -> u64 {
         0
     }
 
-    /// How many of these bytes a connection takes now.
+    /// How many of `len` bytes a connection accepts now.
     fn sendable(&mut self, len: usize) -> usize {
         len
     }
 
-    /// May change bytes before they arrive.
+    /// May corrupt bytes before they arrive.
     fn damage(&mut self, _bytes: &mut [u8]) {}
 
     /// Whether two hosts may connect, if the network lets them.
@@ -51,12 +51,12 @@ pub trait Conditions {
     }
 }
 
-/// The owner of a world: it makes the calls and the faults, and gets what the hosts report.
+/// The owner of a world: it makes the calls, injects the faults, and receives the hosts' outputs.
 ///
 /// `on_answer`, `on_event` and `on_publish` come during a turn. They may queue calls, but must not
 /// stop a host.
 pub trait Harness: Conditions + Sized {
-    /// What it plans with [`World::add`].
+    /// The harness's own events, which it schedules with [`World::add`].
     type Event;
 
     fn world(&mut self) -> &mut World<Self::Event>;
@@ -147,7 +147,7 @@ pub(super) fn run_job(harness: &mut impl Harness, host: usize, job: Job, at: u64
     None
 }
 
-/// The engine of a running host, which then has a turn soon.
+/// Returns the engine of a running host, and schedules a turn for it.
 fn engine_for_input<H: Harness>(harness: &mut H, host: usize) -> &mut Engine {
     let after = harness.reaction_time();
     let world = harness.world();
@@ -182,7 +182,8 @@ fn arrive(harness: &mut impl Harness, at: End) {
     let Some(other) = world.network.other(at) else { return };
     let held_until = world.network.held_until(at);
     if held_until > world.now {
-        // As a new arrival, so that a later close of the connection does not overtake the bytes.
+        // Requeue as a new arrival, so that a later close of the connection does not overtake the
+        // bytes.
         let arrival = world.network.arrival(at, held_until, 0);
         world.add_at(arrival, Event::Arrive(at));
     } else if world.network.is_cut(other.0, at.0) {

@@ -32,13 +32,14 @@
 //! # Time
 //!
 //! Time passes only in the methods of [`Simulation`], and in calls on its groups. Each call runs to
-//! its answer before the next one begins, also if its caller does not wait. So the same seed with
+//! completion before the next one starts, even if its caller does not wait. So the same seed with
 //! the same calls gives the same run.
 //!
-//! The exceptions are `wait_for_newer` and `watch_leadership`: they let no time pass, and end
-//! during a later call. Use their forms that return at once.
+//! The exceptions are `wait_for_newer` and `watch_leadership`: they do not advance time, and
+//! complete during a later call. Use their non-blocking forms.
 
-// The parts of any simulation of hosts. What they export through `parts` is hidden.
+// The building blocks of any host simulation. Their exports in `parts` are hidden from the
+// documentation.
 mod environment;
 #[doc(hidden)]
 mod harness;
@@ -51,7 +52,7 @@ mod referee;
 #[doc(hidden)]
 mod world;
 
-// The test kit, which is built on them.
+// The test kit, which is built on those modules.
 mod cluster;
 mod driver;
 mod faults;

@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// One end of a connection: a start of a host, and the number that it gave the connection.
+/// One end of a connection: a host, its incarnation, and its number for the connection.
 pub type End = (usize, u64, u64);
 
 #[derive(Debug, Default)]
 pub struct Network {
-    /// Each end and the other one.
+    /// Maps each end of a connection to the other end.
     ends: BTreeMap<End, End>,
-    /// When the last bytes in a direction arrive: the next ones do so later.
+    /// The arrival time of the last bytes in each direction. Later bytes arrive after it.
     arrivals: BTreeMap<End, u64>,
-    /// What is on its way to each end. It keeps its order, however long a part is held up.
+    /// The bytes in transit to each end. They keep their order, however long a chunk is delayed.
     in_transit: BTreeMap<End, VecDeque<Vec<u8>>>,
-    /// Nothing arrives at these ends before a moment.
+    /// Nothing arrives at these ends before the given time.
     holds: BTreeMap<End, u64>,
     /// No bytes pass from the first host of a pair to the second.
     pub cuts: BTreeSet<(usize, usize)>,
@@ -21,7 +21,7 @@ pub struct Network {
     pub firewalled: Option<usize>,
 }
 
-/// An address is a number in the simulation, and this text for the engine.
+/// Formats a simulated address, which is a number, as a string for the engine.
 pub fn address_text(address: u64) -> String {
     format!("a{address}:7")
 }
@@ -40,7 +40,7 @@ impl Network {
         self.ends.get(&end).copied()
     }
 
-    /// Forgets a connection. Returns the other end, which is to be told.
+    /// Removes a connection. Returns the other end, which must be notified.
     pub fn disconnect(&mut self, end: End) -> Option<End> {
         let other = self.ends.remove(&end)?;
         self.ends.remove(&other);
@@ -65,7 +65,7 @@ impl Network {
         self.ends.keys().filter(|end| end.0 == host).copied().collect()
     }
 
-    /// Lets no bytes pass between two hosts.
+    /// Partitions two hosts from each other.
     pub fn cut(&mut self, one: usize, other: usize) {
         self.cuts.extend([(one, other), (other, one)]);
     }
@@ -88,7 +88,7 @@ impl Network {
         self.holds.get(&at).copied().unwrap_or(0)
     }
 
-    /// When bytes arrive at this end that leave now.
+    /// The arrival time at this end for bytes that are sent now.
     pub(super) fn arrival(&mut self, at: End, now: u64, delay: u64) -> u64 {
         let last = self.arrivals.entry(at).or_default();
         *last = (now + delay).max(*last + 1);

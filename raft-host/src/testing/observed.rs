@@ -1,4 +1,4 @@
-//! Wraps a program's state machine, and tells the referee what it has after each command.
+//! Wraps a program's state machine, and reports its state to the referee after each command.
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
@@ -17,23 +17,24 @@ pub trait Subject: Send {
     /// The state machine.
     fn machine(&self) -> &dyn StateMachine;
 
-    /// The same, to change it.
+    /// The state machine, mutably.
     fn machine_mut(&mut self) -> &mut dyn StateMachine;
 
-    /// Bytes that are equal for equal states. `None`: its own digest, or what `save` writes.
+    /// Bytes that are equal for equal states. With `None`, `state_digest` or the output of `save`
+    /// is used.
     fn digest(&self) -> Option<io::Result<Vec<u8>>>;
 
-    /// Comes before each command, and with `None` before each deadline.
+    /// Called before each command, and with `None` before each deadline.
     fn prepare(&mut self, command: Option<&[u8]>, at: At) {
         let _ = (command, at);
     }
 
-    /// A command as a report shows it.
+    /// Formats a command for a failure report.
     fn show_command(&self, command: &[u8]) -> Vec<u8> {
         command.to_vec()
     }
 
-    /// The function of the last read, as a report shows it.
+    /// Formats the function of the last read for a failure report.
     fn show_read_function(&self) -> Vec<u8> {
         b"a function".to_vec()
     }
@@ -47,8 +48,8 @@ pub trait Subject: Send {
 
 type Outcome = Result<Vec<u8>, ApplyError>;
 
-/// Snapshots and marks start with the index of the last command, so that a restored state can be
-/// compared at once.
+/// A state machine wrapper that reports to the referee. Its snapshots and marks start with the
+/// index of the last command, so that a restored state can be compared immediately.
 #[doc(hidden)]
 pub struct Observed {
     subject: Box<dyn Subject>,
@@ -59,7 +60,7 @@ pub struct Observed {
     index: u64,
     restored: Option<u64>,
     has_read: Cell<bool>,
-    /// The version of the state machine that is in force.
+    /// The active state machine version.
     version: u32,
 }
 
@@ -100,7 +101,7 @@ impl Observed {
         }
     }
 
-    /// What this member has now. It has neither a command nor a result.
+    /// An observation of this member's current state, without a command or a result.
     fn observation(&self) -> Option<Observation> {
         let (state, deadline) = self.look()?;
         let (member, restored, has_read) = (self.member, self.restored, self.has_read.get());
@@ -114,7 +115,7 @@ impl Observed {
         read();
         self.has_read.set(true);
         let after = self.look();
-        // A digest that changes by itself says nothing about the read.
+        // An unstable digest is no evidence that the read changed the state.
         if before != after
             && self.look() == after
             && let Some((before, after)) = before.zip(after)
@@ -125,7 +126,7 @@ impl Observed {
         }
     }
 
-    /// Runs a command, or with `None` a deadline, and reports what it leaves.
+    /// Runs a command, or with `None` a deadline, and reports the result and the new state.
     fn observe(
         &mut self,
         command: Option<&[u8]>,
@@ -161,7 +162,7 @@ impl StateMachine for Observed {
         self.observe(Some(command), at, &mut |machine| machine.apply(command, at))
     }
 
-    /// Each batch of the state machine has one command, so that each command is compared.
+    /// Passes the commands to the state machine one per batch, so that each command is compared.
     fn apply_many(&mut self, commands: &[(&[u8], At)], results: &mut Vec<Outcome>) {
         for &(command, at) in commands {
             let outcome = self.observe(Some(command), at, &mut |machine| {
@@ -218,7 +219,7 @@ impl StateMachine for Observed {
         self.subject.machine_mut().restore(from)?;
         self.index = u64::from_le_bytes(index);
         self.restored = Some(self.index);
-        // With a later version, the state is complete only after the next `on_version`.
+        // With a version above 1, the state is complete only after the next `on_version`.
         if self.version == 1
             && let Some((state, deadline)) = self.look()
         {
@@ -255,7 +256,7 @@ impl StateMachine for Observed {
 
     fn on_version(&mut self, version: u32) -> io::Result<()> {
         self.subject.machine_mut().on_version(version)?;
-        // Only `restore` is followed by a version that is known.
+        // `on_version` repeats the current version only after `restore`.
         let restored = self.restored.filter(|_| version == self.version);
         self.version = version;
         if let Some(seen) = self.observation() {

@@ -34,7 +34,7 @@ impl Random {
         from[self.index(from.len())]
     }
 
-    /// One of these, if there is any.
+    /// A random element of `from`, or `None` if it is empty.
     pub fn choose<T: Copy>(&mut self, from: &[T]) -> Option<T> {
         (!from.is_empty()).then(|| self.pick(from))
     }

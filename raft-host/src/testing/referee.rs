@@ -1,14 +1,14 @@
-//! Compares what the members' state machines do, and keeps the first difference.
+//! Compares the behaviour of the members' state machines, and keeps the first difference.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
-/// So many bytes of each value are kept for the report. A checksum covers all of them.
+/// This many bytes of each value are kept for the report. A checksum covers the whole value.
 const KEPT_BYTES: usize = 4096;
-/// A report shows so many bytes of a value.
+/// A report shows this many bytes of a value.
 const SHOWN_BYTES: usize = 200;
 
-/// What a [`Simulation`](super::Simulation) has found. Its text is the whole report.
+/// A failure that a [`Simulation`](super::Simulation) has found. `Display` prints the whole report.
 #[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Failure {
@@ -50,7 +50,7 @@ impl Value {
         Self { start, len: bytes.len(), checksum: crc32c::crc32c(bytes) }
     }
 
-    /// The text of the bytes from an offset on. Bytes that are no text are escaped.
+    /// Formats the bytes from an offset on. Unprintable bytes are escaped.
     pub(super) fn show(&self, from: usize) -> String {
         let end = self.start.len().min(from + SHOWN_BYTES);
         let mut text = String::from(if from > 0 { "..." } else { "" });
@@ -77,7 +77,7 @@ impl Value {
     }
 }
 
-/// What one member had after a command.
+/// One member's result and state after a command.
 #[derive(Clone)]
 pub(super) struct Observation {
     pub(super) member: u64,
@@ -94,7 +94,7 @@ pub(super) struct Observation {
 #[doc(hidden)]
 pub struct Referee {
     seed: u64,
-    /// The first observation of each command, with the version in force, by its index.
+    /// The first observation of each command, with the active version, by command index.
     history: BTreeMap<u64, (u32, Observation)>,
     /// The first observation of each state that `on_version` has converted, by index and version.
     converted: BTreeMap<(u64, u32), Observation>,
@@ -123,7 +123,8 @@ impl Referee {
         self.failure.clone().map_or(Ok(()), Err)
     }
 
-    /// Lets other commands take the indexes after this one, as after the loss of a quorum.
+    /// Forgets the history after this index, so that other commands may reuse the indexes, as after
+    /// a quorum recovery.
     pub fn forget_after(&mut self, index: u64) {
         self.history.retain(|at, _| *at <= index);
         self.converted.retain(|(at, _), _| *at <= index);
@@ -174,7 +175,8 @@ impl Referee {
         self.fail(Some(index), text);
     }
 
-    /// A read on a member, after the command with this index, has changed its state or deadline.
+    /// Reports that a read has changed a member's state or deadline, after the command with this
+    /// index.
     pub(super) fn on_changed_by_read(
         &mut self,
         (member, index): (u64, u64),
@@ -210,7 +212,7 @@ impl Referee {
         self.fail(Some(index), text);
     }
 
-    /// A member was told a version after the command with this index.
+    /// Records a member's state after `on_version`, which followed the command with this index.
     pub(super) fn on_version(&mut self, index: u64, version: u32, seen: Observation) {
         let command = Value::new(format!("on_version({version})").as_bytes());
         let first = match self.history.get(&index) {

@@ -1,4 +1,4 @@
-//! The handle of a simulation. It makes the state machines on the test's thread.
+//! The handle of a simulation. It creates the state machines on the test's thread.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -18,7 +18,8 @@ use crate::state_machine::StateMachine;
 /// The id of the simulated group.
 pub(super) const GROUP: u64 = 1;
 const MAX_MEMBERS: u64 = 9;
-/// The longest time for one [`Simulation::advance`]. Heartbeats go on, so time costs work.
+/// The longest time for one [`Simulation::advance`]. Heartbeats continue, so virtual time costs CPU
+/// time.
 const MAX_ADVANCE: Duration = Duration::from_secs(7 * 24 * 3600);
 /// A healthy cluster answers within this virtual time.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -30,9 +31,9 @@ pub struct Setup<M> {
     pub seed: u64,
     /// The number of members, 1 to 9. Their ids count from one. Default 3.
     pub members: u64,
-    /// Returns bytes that are equal for equal states, best a text. Default none: the members are
-    /// compared by their `state_digest`, or else by what `save` writes, which must then not depend
-    /// on the order of a `HashMap`.
+    /// Returns bytes that are equal for equal states, preferably readable text. Default none: the
+    /// members are compared by their `state_digest`, or else by the output of `save`, which must
+    /// then not depend on the order of a `HashMap`.
     pub digest: Option<fn(&M) -> Vec<u8>>,
     /// Whether the bytes of results and rejections are compared. Default on.
     pub compare_results: bool,
@@ -93,7 +94,7 @@ impl<M: StateMachine> Subject for Plain<M> {
 
 impl Simulation {
     /// Starts the members, and runs until they have a leader. `make` gets the id of a member at
-    /// each of its starts, and returns its state machine as a new process would make it.
+    /// each of its starts, and returns a fresh state machine, as a new process would.
     ///
     /// # Errors
     /// The number of members is wrong, or a state machine fails at its start.
@@ -132,7 +133,7 @@ impl<G> Simulation<G> {
         Ok(this)
     }
 
-    /// The group on a member. Every restart makes a new handle; older ones answer with errors.
+    /// The group on a member. Every restart creates a new handle; calls on older handles fail.
     ///
     /// # Errors
     /// There is no such member.
@@ -140,7 +141,7 @@ impl<G> Simulation<G> {
         Ok(&self.groups[self.place(member)?].1)
     }
 
-    /// The member that leads in the latest term, if one does. One that is cut off needs up to two
+    /// The member that leads in the latest term, if any. A partitioned leader needs up to two
     /// election timeouts to step down.
     #[must_use]
     pub fn leader(&self) -> Option<u64> {
@@ -158,7 +159,7 @@ impl<G> Simulation<G> {
         self.driver.run(move |cluster| cluster.advance(time))
     }
 
-    /// Cuts a member off from all others, until [`heal`](Self::heal).
+    /// Partitions a member from all other members, until [`heal`](Self::heal).
     ///
     /// # Errors
     /// There is no such member.
@@ -167,7 +168,7 @@ impl<G> Simulation<G> {
         self.driver.run(move |cluster| cluster.cut(member))
     }
 
-    /// Ends all cuts.
+    /// Ends all partitions.
     ///
     /// # Errors
     /// See [`Simulation`].
@@ -195,9 +196,9 @@ impl<G> Simulation<G> {
         Ok(())
     }
 
-    /// Lets the seed make `steps` [steps](Self::step), and then [checks](Self::check). After each
-    /// step, `client` gets the group on a member and a random number, from which it makes a call or
-    /// a few. Calls may fail, because there are faults.
+    /// Runs `steps` random [steps](Self::step), and then [checks](Self::check). After each step,
+    /// `client` gets the group on a member and a random number, from which it makes one or a few
+    /// calls. Calls may fail, because faults are injected.
     ///
     /// # Errors
     /// The first difference between members, or a member that has stopped.
@@ -209,11 +210,11 @@ impl<G> Simulation<G> {
         self.check()
     }
 
-    /// Lets the seed cut, heal, crash, snapshot or restart a member, or do nothing, and lets some
-    /// time pass. Returns a member that runs, and a random number for the next command.
+    /// Randomly partitions, heals, crashes, snapshots or restarts a member, or does nothing, and
+    /// advances the time. Returns a running member, and a random number for the next command.
     ///
     /// # Errors
-    /// As [`run`](Self::run), about what has happened so far.
+    /// As [`run`](Self::run), for the simulation so far.
     pub fn step(&mut self) -> Result<(u64, u64), Failure> {
         self.has_stepped = true;
         self.checked(|this| {
@@ -229,7 +230,8 @@ impl<G> Simulation<G> {
     /// makes a snapshot and is restarted from it.
     ///
     /// # Errors
-    /// As [`run`](Self::run), about the whole simulation. Steps without any command fail too.
+    /// As [`run`](Self::run), for the whole simulation. It also fails if steps ran but no command
+    /// was applied.
     pub fn check(&mut self) -> Result<(), Failure> {
         self.checked(|this| {
             this.driver.run(Cluster::crash_if_planned)?;
@@ -271,7 +273,7 @@ impl<G> Simulation<G> {
     }
 
     fn snapshot(&self, member: u64) {
-        // A member that is down makes none.
+        // Ignore the error: a member that is down takes no snapshot.
         let _ = self.groups[member as usize - 1].0.snapshot();
     }
 

@@ -15,7 +15,7 @@ use crate::options::Options;
 
 pub const MILLIS: u64 = 1000;
 pub const SECONDS: u64 = 1000 * MILLIS;
-/// The date at which every simulation begins: 2030-01-01, since 1970.
+/// The Unix time at which every simulation starts: 2030-01-01.
 pub const FIRST_DATE: u64 = 1_893_456_000 * SECONDS;
 
 pub(super) enum Event<E> {
@@ -36,19 +36,20 @@ pub struct SimHost {
     pub disk: SimDisk,
     /// How long each operation of the disk takes during a turn.
     pub disk_latency: u64,
-    /// No more operations than this take time between two readings of its clock.
+    /// At most this many disk operations are charged between two readings of the host's clock.
     pub timed_operations: u64,
-    /// How much faster its clock runs than that of the world, in parts per million.
+    /// How much faster the host's clock runs than the world's, in parts per million.
     pub drift: u64,
-    /// How far its date is off.
+    /// The error of the host's wall clock.
     pub date_error: i64,
-    /// It has no turn and takes no input before this moment.
+    /// The host has no turn and takes no input before this time.
     pub busy_until: u64,
-    /// Counts its stops, so that nothing reaches the next process that was meant for this one.
+    /// The incarnation, which counts the host's stops. Events for one process must not reach the
+    /// next.
     pub life: u64,
     /// When the process was started. `None` while the host is down.
     started: Option<u64>,
-    /// `None` also while it has its turn.
+    /// `None` while the host is down, and during its turn.
     pub(super) engine: Option<Engine>,
     pub(super) turn_at: u64,
     /// The calls that the engine has not taken yet.
@@ -80,7 +81,8 @@ impl SimHost {
     }
 }
 
-/// `E` are the events of its harness. Hosts are named by their place in `hosts`.
+/// The simulated world. `E` is the event type of its harness. Hosts are identified by their index
+/// in `hosts`.
 pub struct World<E> {
     pub now: u64,
     pub random: Random,
@@ -112,7 +114,7 @@ impl<E> World<E> {
         Duration::from_micros(age + age * drift / 1_000_000)
     }
 
-    /// Plans an event of the harness.
+    /// Schedules an event of the harness.
     pub fn add(&mut self, after: u64, event: E) {
         self.add_at(self.now + after, Event::Harness(event));
     }
@@ -130,7 +132,7 @@ impl<E> World<E> {
         self.queue.insert((at, self.added), event);
     }
 
-    /// Makes an engine for the address of a host, on any disk.
+    /// Creates an engine with the address of a host, on the given disk.
     pub fn open(&mut self, host: usize, disk: SimDisk, options: &Options) -> Result<Engine, Error> {
         let seed = self.random.next();
         let folder = Folder::open_on(Arc::new(disk), &options.log)?;
@@ -152,7 +154,8 @@ impl<E> World<E> {
         if let Some(loss) = loss {
             state.disk = state.disk.restart(loss);
         }
-        // A job may own the state machine, which must be gone before the next one is made.
+        // Drop the host's jobs: one may own the state machine, which must be dropped before the
+        // next is created.
         self.queue.retain(|_, event| match event {
             Event::Job(owner, _) | Event::Done(owner, _) => *owner != host,
             _ => true,
@@ -170,14 +173,14 @@ impl<E> World<E> {
         self.wake(host, 0);
     }
 
-    /// The same for an operation.
+    /// Like `request`, for an operation.
     pub fn operate(&mut self, host: usize, operation: Operation) {
         let SimHost { requests, operations, .. } = &mut self.hosts[host];
         operations.push(Operation { requests_before: requests.len(), ..operation });
         self.wake(host, 0);
     }
 
-    /// Gives a host a turn after this time at the latest.
+    /// Schedules a turn for a host within this time.
     pub(super) fn wake(&mut self, host: usize, after: u64) {
         let host = &mut self.hosts[host];
         host.turn_at = host.turn_at.min(self.now + after);
@@ -194,7 +197,7 @@ impl<E> World<E> {
         self.is_up(host) && self.hosts[host].life == life
     }
 
-    /// Tells an end of a connection after this time that it is closed.
+    /// Notifies one end of a connection, after this delay, that the connection is closed.
     pub fn report_closed(&mut self, at: End, after: u64) {
         self.add_at(self.now + after, Event::Closed(at));
     }

@@ -1,4 +1,4 @@
-//! The answers to typed commands and reads.
+//! The results of typed commands and reads.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -16,9 +16,9 @@ pub type Answer<S> = Result<<S as StateMachine>::Output, Error<<S as StateMachin
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Error<R> {
-    /// The state machine refused the command, before it changed anything.
+    /// The state machine rejected the command, before it changed anything.
     Rejected(R),
-    /// Any other error. Its kind says what is known about the command.
+    /// Any other error. Its kind tells whether the command may have been applied.
     Host(crate::Error),
 }
 
@@ -50,23 +50,23 @@ impl<R: fmt::Debug> fmt::Display for Error<R> {
 
 impl<R: fmt::Debug> std::error::Error for Error<R> {}
 
-/// The answer to a typed command that is still to come: wait for it, or await it.
+/// The future result of a typed command: wait for it, or await it.
 pub struct Proposal<S> {
     pending: crate::Pending,
     machine: PhantomData<fn() -> S>,
 }
 
 impl<S: StateMachine> Proposal<S> {
-    /// Takes the call, or the reason why it was not made.
+    /// Wraps a pending call, or the error that prevented the call.
     pub(super) fn new(call: Result<crate::Pending, crate::Error>) -> Self {
         let refused = |error| crate::Pending::of(|callback| callback(Err(error)));
         Self { pending: call.unwrap_or_else(refused), machine: PhantomData }
     }
 
-    /// Waits for the answer, as [`Pending::wait`](crate::Pending::wait) does.
+    /// Waits for the result, as [`Pending::wait`](crate::Pending::wait) does.
     ///
     /// # Errors
-    /// Those of the call.
+    /// The error of the call.
     pub fn wait(self) -> Answer<S> {
         decode::<S>(self.pending.wait())
     }
@@ -86,7 +86,7 @@ impl<S> fmt::Debug for Proposal<S> {
     }
 }
 
-/// The result of a read that is still to come: wait for it, or await it.
+/// The future result of a read: wait for it, or await it.
 #[derive(Debug)]
 pub struct Reading<T>(pub(super) crate::Pending<crate::Answer<T>>);
 
@@ -94,7 +94,7 @@ impl<T: Send + 'static> Reading<T> {
     /// Waits for the result, as [`Pending::wait`](crate::Pending::wait) does.
     ///
     /// # Errors
-    /// Those of the call.
+    /// The error of the call.
     pub fn wait(self) -> crate::Answer<T> {
         self.0.wait()?
     }
@@ -108,7 +108,7 @@ impl<T> Future for Reading<T> {
     }
 }
 
-/// Wraps a typed callback, so that it takes the bytes of an answer.
+/// Wraps a typed callback, so that it accepts the encoded result.
 pub(super) fn decoding<S: StateMachine>(
     callback: impl FnOnce(Answer<S>) + Send + 'static,
 ) -> crate::Callback {
@@ -117,7 +117,7 @@ pub(super) fn decoding<S: StateMachine>(
 
 pub(super) fn decode<S: StateMachine>(answer: crate::Answer) -> Answer<S> {
     match answer {
-        // The other kinds promise that nothing was changed.
+        // A decoding error must not use a kind that promises that nothing was changed.
         Ok(bytes) => decode_answer(&bytes).map_err(|why| {
             let reason = format!("the command was applied, but its result {why}");
             crate::Error::new(ErrorKind::OutcomeUnknown, reason).into()

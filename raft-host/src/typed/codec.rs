@@ -1,5 +1,5 @@
-//! MessagePack with the names of fields and variants, so that types can grow. An error names the
-//! path to the value.
+//! Encodes values as MessagePack with field and variant names, so that types can evolve. An error
+//! names the path to the value.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 
@@ -14,7 +14,7 @@ use crate::error::Error;
 /// must not overflow that of a host's thread, on every member and at every restart.
 const MAX_COMMAND_DEPTH: usize = 128;
 
-/// MessagePack never uses this byte. It starts an answer that could not be encoded.
+/// MessagePack never uses this byte. It marks a result that could not be encoded.
 const NOT_ENCODED: u8 = 0xc1;
 
 /// Encodes a command, and checks that the members can decode it.
@@ -39,8 +39,8 @@ pub(super) fn decode_command<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> R
     if rmp_serde::encode::write_named(&mut len, &command).is_err() || len.0 == bytes.len() {
         return Ok(command);
     }
-    // This program has other fields, so defaults may have been filled in. Sorting the bytes hides
-    // the order of a `HashMap`.
+    // This program has different fields, so defaults may have been filled in. Decode twice and
+    // compare, with sorted bytes to ignore the order of a `HashMap`.
     let [first, second] = [&command, &decode(bytes)?].map(|command| {
         let mut bytes = encode(command).unwrap_or_default();
         bytes.sort_unstable();
@@ -107,9 +107,10 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     }
 }
 
-/// The decoder's own limit skips enums, unless it reads the value without its type.
+/// Checks the nesting depth. The decoder's own limit skips enums, unless it reads the value
+/// untyped.
 fn check_depth(bytes: &[u8]) -> Result<(), String> {
-    // Each level takes a byte at least.
+    // Each nesting level takes at least one byte.
     if bytes.len() <= MAX_COMMAND_DEPTH {
         return Ok(());
     }
@@ -124,7 +125,7 @@ fn check_depth(bytes: &[u8]) -> Result<(), String> {
     }
 }
 
-/// Writes a state, unless a member that restores it would have another one.
+/// Writes a state. Fails if restoring it would give a different state.
 pub(super) fn write_state<T: Serialize + DeserializeOwned>(
     state: &T,
     out: &mut dyn Write,
@@ -152,13 +153,14 @@ fn write_unchecked(state: &impl Serialize, out: &mut dyn Write) -> io::Result<()
 
 pub(super) fn read_state<T: DeserializeOwned>(from: &mut dyn Read) -> io::Result<T> {
     let mut deserializer = Deserializer::new(BufReader::new(from));
-    // The encoder has no limit, and what it wrote must be readable.
+    // The encoder has no depth limit, and its output must be readable.
     deserializer.set_max_depth(usize::MAX);
     serde_path_to_error::deserialize(&mut deserializer)
         .map_err(|error| invalid("the state cannot be read", &error))
 }
 
-/// Keeps the innermost cause, such as a full disk, which the encoder's own text leaves out.
+/// Builds an error with the innermost cause, such as a full disk, which the encoder's own message
+/// omits.
 fn invalid(what: &str, error: &dyn std::error::Error) -> io::Error {
     let cause = std::iter::successors(error.source(), |error| error.source()).last();
     let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();

@@ -52,7 +52,7 @@ impl<S: StateMachine> Group<S> {
         Proposal::new(encode_command(command).map(|bytes| self.group.propose_async(bytes)))
     }
 
-    /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.
+    /// As [`propose`](Self::propose). The result goes to a callback, on a thread of the host.
     pub fn propose_with(
         &self,
         command: &S::Command,
@@ -68,7 +68,7 @@ impl<S: StateMachine> Group<S> {
     /// a `HashMap` does not.
     ///
     /// # Errors
-    /// Also those of [`propose`](Self::propose).
+    /// Also the errors of [`propose`](Self::propose).
     pub fn propose_once(&self, request_id: impl AsRef<[u8]>, command: &S::Command) -> Answer<S> {
         decode::<S>(self.group.propose_once(request_id.as_ref(), encode_command(command)?))
     }
@@ -83,7 +83,7 @@ impl<S: StateMachine> Group<S> {
         Proposal::new(bytes.map(|bytes| self.group.propose_once_async(request_id.as_ref(), bytes)))
     }
 
-    /// As [`propose_once`](Self::propose_once), with a callback for the answer.
+    /// As [`propose_once`](Self::propose_once), with a callback for the result.
     pub fn propose_once_with(
         &self,
         request_id: impl AsRef<[u8]>,
@@ -101,8 +101,8 @@ impl<S: StateMachine> Group<S> {
     /// Runs a function on the state, and returns its result. The state has every command that any
     /// member has acknowledged before this call, unless the handle is [`local`](Self::local).
     ///
-    /// The function runs on a thread of the host, never beside `apply`. It may run, or be dropped,
-    /// after the call has timed out.
+    /// The function runs on a thread of the host, never concurrently with `apply`. It may run, or
+    /// be dropped, after the call has timed out.
     ///
     /// # Errors
     /// As [`crate::Group::read_fn`].
@@ -121,7 +121,7 @@ impl<S: StateMachine> Group<S> {
         Reading(self.group.read_fn_async(self.on_state(read)))
     }
 
-    /// As [`read`](Self::read). The answer goes to a callback, on a thread of the host.
+    /// As [`read`](Self::read). The result goes to a callback, on a thread of the host.
     pub fn read_with<T: Send + 'static>(
         &self,
         read: impl FnOnce(&S) -> T + Send + 'static,
@@ -157,7 +157,7 @@ impl<S: StateMachine> Group<S> {
         Pending::of(|callback| self.session_with(callback))
     }
 
-    /// As [`session`](Self::session), with a callback for the answer.
+    /// As [`session`](Self::session), with a callback for the result.
     pub fn session_with(&self, callback: impl FnOnce(Result<Session<S>, Error>) + Send + 'static) {
         self.group.session_with(Box::new(|session| callback(session.map(Session::new))));
     }

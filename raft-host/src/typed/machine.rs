@@ -14,11 +14,12 @@ use crate::state_machine::{At, Frozen};
 /// A [state machine](crate::StateMachine) with the program's own types. The same rules hold:
 /// `apply` must be deterministic, and the host calls one method at a time.
 pub trait StateMachine: Snapshot + Send + 'static {
-    /// What `propose` takes. The log keeps commands, so later programs must still decode them.
+    /// The argument of `propose`. The log keeps commands, so later program versions must still
+    /// decode them.
     type Command: Serialize + DeserializeOwned;
-    /// What `propose` returns.
+    /// The result of `propose`.
     type Output: Serialize + DeserializeOwned + Send;
-    /// Why `apply` refuses a command; `()` if it never does.
+    /// The reason why `apply` rejects a command; `()` if it never does.
     type Rejection: Serialize + DeserializeOwned + Send;
 
     /// Applies a command.
@@ -85,7 +86,7 @@ pub trait StateMachine: Snapshot + Send + 'static {
     /// As [`crate::StateMachine::state_digest`]. A state with a `HashMap` or a `HashSet` needs it.
     ///
     /// # Errors
-    /// This member gives no digest, and goes on.
+    /// After an error this member reports no digest, and keeps running.
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
@@ -122,9 +123,10 @@ impl<T: Serialize + DeserializeOwned> Snapshot for T {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ApplyError<R> {
-    /// The command is refused and nothing was changed. The value goes to the caller.
+    /// The command is rejected and nothing was changed. The value goes to the caller.
     Rejected(R),
-    /// A local failure, which other members may not have. This member stops, and reports the text.
+    /// A local failure, which other members may not have. This member stops, and reports the
+    /// message.
     Failed(String),
 }
 
@@ -134,13 +136,14 @@ impl<R> From<io::Error> for ApplyError<R> {
     }
 }
 
-/// Owns the state for the host. Reads share it, but never run beside a method, so nothing waits
-/// for the lock.
+/// Adapts a typed state machine to the byte-level trait. Reads share the state, but never run
+/// concurrently with a method, so the lock is uncontended.
 pub(super) struct Adapter<S>(pub(super) Arc<Mutex<S>>);
 
 impl<S: StateMachine> crate::StateMachine for Adapter<S> {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, crate::ApplyError> {
-        // A rejection would let this member differ from those that understand the command.
+        // Fail instead of rejecting: a rejection would make this member diverge from members that
+        // can decode the command.
         let command = codec::decode_command(command).map_err(|why| {
             crate::ApplyError::Failed(format!("command {} cannot be decoded: {why}", at.index))
         })?;

@@ -5,7 +5,7 @@ use rmp_serde::encode::Error;
 use serde::Serialize;
 use serde::ser::{self, Error as _};
 
-/// Counts the `Some` in a value that contain nil.
+/// Counts the `Some` values in `value` whose content encodes as nil.
 pub(super) fn count(value: &impl Serialize) -> usize {
     let mut search = Search { count: 0, fails: false };
     // The encoder reports the errors of the value.
@@ -13,7 +13,7 @@ pub(super) fn count(value: &impl Serialize) -> usize {
     search.count
 }
 
-/// Names the first of them with its path, and the cure.
+/// Describes the first such value, with its path and the remedy.
 pub(super) fn describe(value: &impl Serialize) -> String {
     let found = serde_path_to_error::serialize(value, &mut Search { count: 0, fails: true });
     found.err().map(|error| error.to_string()).unwrap_or_default()
@@ -22,7 +22,7 @@ pub(super) fn describe(value: &impl Serialize) -> String {
 /// A serializer that writes nothing. Its result says whether the value is nil.
 struct Search {
     count: usize,
-    /// Whether the first find is an error, which has a path.
+    /// Whether the first match is reported as an error, which carries its path.
     fails: bool,
 }
 

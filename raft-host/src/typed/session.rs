@@ -34,7 +34,7 @@ impl<S: StateMachine> Session<S> {
         (sent.as_ref().map_or(0, |(number, _)| *number), Proposal::new(sent.map(|sent| sent.1)))
     }
 
-    /// As [`propose`](Self::propose). The answer goes to a callback, on a thread of the host.
+    /// As [`propose`](Self::propose). The result goes to a callback, on a thread of the host.
     pub fn propose_with(
         &self,
         command: &S::Command,
@@ -52,7 +52,7 @@ impl<S: StateMachine> Session<S> {
     /// As [`crate::Session::repeat`].
     ///
     /// # Errors
-    /// About this attempt only: an earlier one may have been applied.
+    /// An error describes only this attempt: an earlier attempt may have been applied.
     pub fn repeat(&self, number: u64, command: &S::Command) -> Answer<S> {
         decode::<S>(self.session.repeat(number, encode_command(command)?))
     }
@@ -62,7 +62,7 @@ impl<S: StateMachine> Session<S> {
         Proposal::new(encode_command(command).map(|bytes| self.session.repeat_async(number, bytes)))
     }
 
-    /// As [`repeat`](Self::repeat). The answer goes to a callback, on a thread of the host.
+    /// As [`repeat`](Self::repeat). The result goes to a callback, on a thread of the host.
     pub fn repeat_with(
         &self,
         number: u64,

@@ -1,7 +1,8 @@
 //! The socket of the control channel, and the file in the host's folder that names it.
 //!
-//! The socket itself is not in the folder: programs that copy folders fail at one, and its path
-//! may have only about 100 bytes. So anybody on the machine can connect, and the secret decides.
+//! The socket itself is not in the folder: programs that copy folders fail on sockets, and a socket
+//! path is limited to about 100 bytes. So any local user can connect, and the secret authenticates
+//! them.
 
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
 use std::io::{self, Write};
@@ -13,10 +14,10 @@ use raftcore_log::CloseOnFork;
 
 use crate::control::{Contact, FILE};
 
-/// Linux has names that end with their socket. Elsewhere it is a file.
+/// Linux has abstract socket names, which vanish with their socket. Elsewhere the socket is a file.
 const SOCKET_PREFIX: &str = if cfg!(target_os = "linux") { "@raftcore-" } else { "/tmp/raftcore-" };
 
-/// A contact in its folder. It is removed when this is dropped.
+/// The contact file in a folder. It is removed when this value is dropped.
 pub(super) struct Published {
     folder: PathBuf,
     pub(super) contact: Contact,
@@ -26,7 +27,7 @@ impl Published {
     pub(super) fn new(folder: &Path) -> io::Result<(Self, CloseOnFork<UnixListener>)> {
         let folder = folder.canonicalize()?;
         let metadata = folder.metadata()?;
-        // A host that was killed has left these.
+        // Remove the contact file and socket that a killed host has left behind.
         if let Ok(Some(old)) = Contact::read(&folder) {
             remove_socket(&old);
         }
@@ -55,7 +56,8 @@ impl Published {
 impl Drop for Published {
     fn drop(&mut self) {
         remove_socket(&self.contact);
-        // After a failure of the engine, another host may have the folder by now.
+        // Remove only our own file: after an engine failure, another host may own the folder by
+        // now.
         if Contact::read(&self.folder).is_ok_and(|it| it.as_ref() == Some(&self.contact)) {
             let _ = fs::remove_file(self.folder.join(FILE));
         }
@@ -78,11 +80,13 @@ fn secret() -> io::Result<String> {
     Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
 }
 
-/// Lets those read the file who may change the files of the folder. Where that fails, fewer can.
+/// Makes the file readable for the users who may modify the folder's files. On failure it stays
+/// more restricted.
 fn share_with_writers(file: &File, path: &Path, folder: &Metadata) {
     let _ = fchown(file, Some(folder.uid()), None);
     let has_group = fchown(file, None, Some(folder.gid())).is_ok();
-    // With the sticky bit, others can only add files. With an ACL, the bits mean something else.
+    // With the sticky bit, other users can only add files. With an ACL, the mode bits have another
+    // meaning.
     if folder.mode() & 0o1000 != 0 || has_acl(path) {
         return;
     }

@@ -1,7 +1,7 @@
 //! The host's side of the channel for the tool `raftcore`. [`crate::control`] has the protocol.
 //!
-//! One thread sleeps until somebody connects, and checks the secret. Each client that knows it gets
-//! a thread. None of them is the engine's, so the tool also reaches a host whose disk hangs.
+//! One thread waits for connections, and checks the secret. Each authenticated client gets its own
+//! thread. None of these is the engine's thread, so the CLI also reaches a host whose disk hangs.
 
 mod contact;
 mod problems;
@@ -28,21 +28,21 @@ pub(super) use problems::Problems;
 
 /// Limit for the clients that are served at a time.
 const MAX_SESSIONS: usize = 16;
-/// Limit for the clients that have not sent the secret yet. A new one displaces the oldest.
+/// Limit for the clients that have not sent the secret yet. A new client evicts the oldest.
 const MAX_UNIDENTIFIED: usize = 8;
-/// They are closed when nothing has happened for so long.
+/// Unauthenticated clients are closed after this idle time.
 const UNIDENTIFIED_TIMEOUT: Timespec = Timespec { tv_sec: 30, tv_nsec: 0 };
-/// The pause after the system has refused a call, as when descriptors are short.
+/// The pause after a system call has failed, for example for lack of descriptors.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// A local connection. It has the type for TCP, because writes to that never raise `SIGPIPE`.
+/// A local connection. It uses the TCP stream type, whose writes never raise `SIGPIPE`.
 type Socket = CloseOnFork<TcpStream>;
 
 fn socket(stream: UnixStream) -> Socket {
     CloseOnFork::new(OwnedFd::from(stream).into())
 }
 
-/// The handle that ends the channel.
+/// The handle that shuts down the control channel.
 #[derive(Debug)]
 pub(super) struct Control(Socket);
 
@@ -67,9 +67,9 @@ impl Control {
 struct Server {
     published: Published,
     listener: CloseOnFork<UnixListener>,
-    /// It becomes readable when the host closes.
+    /// A socket that becomes readable when the host closes.
     stop: Socket,
-    /// The oldest first, each with the part of the secret that it has sent.
+    /// Unauthenticated clients, oldest first, each with the part of the secret that it has sent.
     unidentified: Vec<(Socket, Vec<u8>)>,
     sessions: Vec<(JoinHandle<()>, Weak<Socket>)>,
 }
@@ -86,7 +86,7 @@ impl Server {
         for socket in self.sessions.iter().filter_map(|(_, socket)| socket.upgrade()) {
             let _ = socket.shutdown(Shutdown::Both);
         }
-        // The panic hook has reported a panic.
+        // Ignore a session's panic: the panic hook has already reported it.
         self.sessions.into_iter().for_each(|(thread, _)| drop(thread.join()));
     }
 
@@ -121,7 +121,8 @@ impl Server {
         }
     }
 
-    /// Reads what a stranger has sent. It stays one, is served, or is closed.
+    /// Reads the secret from an unauthenticated client, which then keeps waiting, is served, or is
+    /// closed.
     fn read_secret(&mut self, mut socket: Socket, mut received: Vec<u8>, link: &Arc<Link>) {
         let mut part = [0; SECRET_BYTES];
         match socket.read(&mut part[received.len()..]) {
@@ -133,7 +134,7 @@ impl Server {
             return self.unidentified.push((socket, received));
         }
         let contact = &self.published.contact;
-        // The time of the comparison must not tell how much was right.
+        // Compare in constant time.
         let pairs = received.iter().zip(contact.tool_secret.as_bytes());
         let difference = pairs.fold(0, |sum, (a, b)| std::hint::black_box(sum | a ^ b));
         if difference == 0 && socket.write_all(contact.host_secret.as_bytes()).is_ok() {
@@ -147,7 +148,7 @@ impl Server {
         if self.sessions.len() < MAX_SESSIONS {
             let (own, link) = (Arc::clone(&socket), Arc::clone(link));
             let builder = thread::Builder::new().name("raftcore-tool".to_owned());
-            // An error means that the client is gone or too slow. Nobody is left to be told.
+            // Ignore a session error: the client is gone or too slow, so it cannot be told.
             if let Ok(thread) = builder.spawn(move || drop(session::run(&own, &link))) {
                 return self.sessions.push((thread, Arc::downgrade(&socket)));
             }

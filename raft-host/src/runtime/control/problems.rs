@@ -7,16 +7,16 @@ use crate::event::Event;
 use crate::json;
 
 const MAX_WARNINGS: usize = 8;
-/// Limit for the hosts whose connection error is kept. A new one displaces the oldest.
+/// Limit for the hosts whose connection error is kept. A new host evicts the oldest.
 const MAX_HOSTS: usize = 64;
-/// The rest of a longer text is cut off.
+/// Longer messages are truncated.
 const MAX_CHARACTERS: usize = 1000;
 
 #[derive(Default)]
 pub(in crate::runtime) struct Problems {
-    /// With their groups, the oldest first.
+    /// The warnings with their group ids, oldest first.
     warnings: VecDeque<(u64, Problem)>,
-    /// By host.
+    /// The connection errors, by host id.
     connections: BTreeMap<u64, Problem>,
 }
 
@@ -67,7 +67,7 @@ impl Problems {
         json::array(&entries.collect::<Vec<_>>())
     }
 
-    /// A JSON array with the errors of those of these hosts that are not connected.
+    /// A JSON array with the connection errors of the wanted hosts that are not connected.
     pub(super) fn connections(&self, is_wanted: impl Fn(u64) -> bool, now: Duration) -> String {
         let wanted = self.connections.iter().filter(|(host, _)| is_wanted(**host));
         let entries = wanted.map(|(host, it)| it.to_json(("host", *host), now));

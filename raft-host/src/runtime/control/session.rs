@@ -1,4 +1,4 @@
-//! One request of the tool: it becomes calls of the groups, as a program would make them.
+//! Serves one CLI request through the same `Group` methods that a program would call.
 
 use std::io::{self, Write};
 use std::net::Shutdown;
@@ -19,9 +19,9 @@ use crate::runtime::Link;
 use crate::status::Status;
 use crate::verification::Verification;
 
-/// A client that neither sends nor reads for so long is closed.
+/// A client that neither sends nor reads for this long is closed.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
-/// How often a session that waits for the host looks whether its client is still there.
+/// How often a session that waits for the host checks whether its client is still connected.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) fn run(socket: &Arc<Socket>, link: &Arc<Link>) -> io::Result<()> {
@@ -59,7 +59,8 @@ fn unknown_call() -> Error {
     )
 }
 
-/// A client sends nothing after its request, so only the end makes its socket readable.
+/// Whether the client has disconnected. It sends nothing after its request, so a readable socket
+/// means EOF.
 fn has_ended(socket: &Socket) -> bool {
     poll(&mut [PollFd::new(&**socket, PollFlags::IN)], Some(&Timespec::default())) == Ok(1)
 }
@@ -73,7 +74,8 @@ fn status(link: &Link, wanted: &[u64]) -> String {
     let stored = link.shared_status.stored();
     let unopened: Vec<_> = stored.iter().filter(|it| is_wanted(**it) && !is_open(it)).collect();
     let left: Vec<_> = groups.iter().map(|it| it.group).filter(|it| !stored.contains(it)).collect();
-    // A host that was removed stays unconnected. Before a group has members, any host may be one.
+    // Hide connection errors of removed hosts. Before a group has members, any host may be
+    // relevant.
     let is_needed = |host| {
         let mut tables = groups.iter().map(|group| &group.members);
         tables.any(|members| members.is_empty() || members.iter().any(|it| it.host == host))
@@ -135,7 +137,7 @@ struct DataWriter(Arc<Socket>);
 
 impl Write for DataWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        // A part of the frame may have been sent, so nothing can follow it.
+        // After an error, part of the frame may have been sent, so nothing can follow it.
         let sent = Reply::Data(bytes.to_vec()).write(&mut &**self.0);
         sent.map(|()| bytes.len()).inspect_err(|_| drop(self.0.shutdown(Shutdown::Both)))
     }

@@ -1,5 +1,5 @@
-//! A host whose engine does not turn. The engine cannot say so itself, so the watch thread does: in
-//! the statuses, in a warning, and to the watches of the leadership, which ends the leader tasks.
+//! Detects a stalled engine. The engine cannot report that itself, so the watchdog thread does: in
+//! the statuses, in a warning, and to the leadership watches, which stops the leader tasks.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,18 +10,18 @@ use super::task::Task;
 use super::workers::WATCH_INTERVAL;
 use crate::event::Event;
 
-/// An engine has stalled after this many election timeouts without a turn. The other members have
-/// given it up by then.
+/// An engine counts as stalled after this many election timeouts without a turn. By then the other
+/// members consider it dead.
 const STALL_ELECTION_TIMEOUTS: u32 = 2;
 /// A shorter pause is normal on a busy machine.
 const MIN_STALL: Duration = Duration::from_secs(2);
 
-/// What the watch thread knows of the engine's turns.
+/// The watchdog thread's view of the engine's progress.
 pub(super) struct Stall {
     limit: Duration,
     turns: u64,
-    /// For how long `turns` has not changed. It counts looks and not the clock, so that a pause of
-    /// the whole process is not blamed on the disk.
+    /// For how long `turns` has not changed. It is counted in checks and not by the clock, so that
+    /// a pause of the whole process is not blamed on the disk.
     quiet: Duration,
     is_stalled: bool,
 }
@@ -32,13 +32,13 @@ impl Stall {
         Self { limit, turns: 0, quiet: Duration::ZERO, is_stalled: false }
     }
 
-    /// The watch thread calls this once in [`WATCH_INTERVAL`].
+    /// Checks for a stall. The watchdog thread calls this once per [`WATCH_INTERVAL`].
     pub(super) fn check(&mut self, link: &Arc<Link>) {
         let was_stalled = self.is_stalled;
         self.observe(link.turns.load(Ordering::Relaxed));
         if self.is_stalled != was_stalled {
             link.shared_status.set_stalled(self.is_stalled);
-            // A host that closes has no more turns, and `close` reports what hangs.
+            // A closing host has no more turns, and `close` reports a hang itself.
             if !link.is_closing() {
                 link.report(Event::Warning { group: 0, reason: self.news(link) });
             }
@@ -49,8 +49,8 @@ impl Stall {
         }
     }
 
-    /// A stall ends with the second sign of progress. After the first one the statuses are still
-    /// old, and the next sync may hang again.
+    /// A stall ends at the second sign of progress. After the first, the statuses are still stale,
+    /// and the next sync may hang again.
     fn observe(&mut self, turns: u64) {
         if std::mem::replace(&mut self.turns, turns) == turns {
             self.quiet = self.quiet.saturating_add(WATCH_INTERVAL);

@@ -1,4 +1,5 @@
-//! Real threads on a simulated disk that hangs. Only the crate can give a host such a disk.
+//! Tests with real threads on a simulated disk that hangs. They need crate-private access for that
+//! disk.
 
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -12,7 +13,7 @@ use super::*;
 use crate::runtime::{Runtime, Setup};
 use crate::{ApplyError, At, ErrorKind, FirstStart, Group, Host, Options, StateMachine};
 
-/// Ends a test that hangs.
+/// The timeout for a test that hangs.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 struct Empty;
@@ -31,7 +32,7 @@ impl StateMachine for Empty {
     }
 }
 
-/// The only voter of a group, and the texts of its events.
+/// Starts a group with one voter. Also returns a receiver for its event messages.
 fn only_voter(disk: &SimDisk) -> (Host, Group, Receiver<String>) {
     let (sender, events) = channel();
     let mut options = Options::new(1, [(1, "127.0.0.1:0")]);

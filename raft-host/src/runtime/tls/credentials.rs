@@ -1,4 +1,4 @@
-//! From the contents of the three files to the configurations of rustls.
+//! Builds the rustls configurations from the three TLS files.
 
 use std::fs::File;
 use std::io::Read;
@@ -40,7 +40,7 @@ impl Contents {
         })
     }
 
-    /// What the files hold now. A pipe can be read only once, so its bytes stay as they are.
+    /// Reads the files again. A pipe can be read only once, so its earlier contents are kept.
     pub(super) fn read_again(&self, files: &Tls) -> Result<Self, String> {
         let again = |path: &Path, role, old: &Vec<u8>| match path.metadata() {
             Ok(found) if !found.is_file() && !found.is_dir() => Ok(old.clone()),
@@ -74,7 +74,7 @@ pub(super) struct Credentials {
     pub(super) client: Arc<ClientConfig>,
     pub(super) server: Arc<ServerConfig>,
     pub(super) expiry: Expiry,
-    /// This host's certificate, then intermediate ones. It is not empty.
+    /// This host's certificate, followed by any intermediate certificates. Never empty.
     chain: Vec<CertificateDer<'static>>,
     roots: Arc<RootCertStore>,
     client_verifier: Arc<dyn ClientCertVerifier>,

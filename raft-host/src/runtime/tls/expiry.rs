@@ -1,4 +1,4 @@
-//! When certificates expire. rustls checks the dates, but does not tell them.
+//! Parses the expiry dates of certificates. rustls checks the dates, but does not expose them.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -10,8 +10,8 @@ const UTC_TIME: u8 = 0x17;
 const GENERALIZED_TIME: u8 = 0x18;
 const SECONDS_PER_DAY: i64 = 86_400;
 
-/// For each of the two files in use: when its first certificate expires, in seconds since 1970.
-/// `None` without TLS, or if no date in the file can be read.
+/// The earliest expiry in the certificate file and in the authority file, as Unix time in seconds.
+/// `None` without TLS, or if no date in the file can be parsed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::runtime) struct Expiry {
     pub(super) certificate: Option<i64>,
@@ -19,7 +19,7 @@ pub(in crate::runtime) struct Expiry {
 }
 
 impl Expiry {
-    /// The days that are left of the certificate and of the authority.
+    /// The days until the certificate expires, and until the authority does.
     #[expect(clippy::cast_precision_loss, reason = "years have four digits")]
     pub(in crate::runtime) fn days_left(self) -> (Option<f64>, Option<f64>) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO);

@@ -1,4 +1,4 @@
-//! Errors of rustls as sentences with the cause and the cure.
+//! Translates rustls errors into messages with a cause and a remedy.
 
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, Error};
@@ -81,7 +81,7 @@ pub(in crate::runtime) fn refusal(error: &Error) -> Option<String> {
     Some(format!("it has refused this host's certificate: {cause}"))
 }
 
-/// A moment as `2031-05-17 09:30 UTC`.
+/// Formats a time as `2031-05-17 09:30 UTC`.
 fn date(time: UnixTime) -> String {
     let (mut days, minutes) = (time.as_secs() / 86_400, time.as_secs() % 86_400 / 60);
     let (mut year, mut month) = (1970u64, 1);

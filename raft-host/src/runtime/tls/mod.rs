@@ -1,7 +1,7 @@
 //! Encryption and authentication of connections.
 //!
-//! Both sides show a certificate that the authority in [`Tls`] has signed. It belongs to a host if
-//! it is valid for the name or the IP address under which the group knows that host.
+//! Both sides present a certificate signed by the authority in [`Tls`]. A certificate identifies a
+//! host if it is valid for the name or IP address under which the group knows that host.
 
 mod credentials;
 mod expiry;
@@ -32,14 +32,15 @@ pub struct Tls {
     /// The certificate of this host, for the name or the IP address in its address, followed by
     /// intermediate ones. It must be allowed for servers and for clients.
     pub certificate: PathBuf,
-    /// Its private key, without a passphrase.
+    /// The private key of the certificate, without a passphrase.
     pub key: PathBuf,
 }
 
 /// This host's certificate and trusted authorities, reloaded when the files change.
 pub(super) struct Identity {
     files: Tls,
-    /// The certificate must be valid for one of these. Empty if the host does not know its name.
+    /// The certificate must be valid for one of these names. Empty if the host does not know its
+    /// own name.
     names: Vec<ServerName<'static>>,
     credentials: Credentials,
     /// The contents of the last failed renewal, so that they are not checked again.
@@ -88,7 +89,7 @@ impl Identity {
             Err(cause) => return failed(cause),
         };
         match renewed.check(&self.files, &self.names) {
-            // A certificate that works is not replaced by one that does not.
+            // Never replace a working certificate with a broken one.
             Err(cause) if self.defect().is_none() => failed(cause),
             checked => {
                 (self.credentials, self.refused) = (renewed, None);
@@ -97,21 +98,21 @@ impl Identity {
         }
     }
 
-    /// As [`renew`](Self::renew), and also for what time changes: a refused certificate can become
+    /// As [`renew`](Self::renew), and also rechecks the dates: a rejected certificate can become
     /// valid, and the one in use can expire.
     pub(super) fn review(&mut self) -> [Option<String>; 2] {
         self.refused = None;
         [self.renew(), self.defect()]
     }
 
-    /// For a connection to the host at this address.
+    /// Creates the TLS session for a connection to the host at this address.
     pub(super) fn client(&self, address: &str) -> Result<Connection, String> {
         let config = Arc::clone(&self.credentials.client);
         let connection = ClientConnection::new(config, name_in(address)?);
         connection.map(Connection::Client).map_err(|error| error.to_string())
     }
 
-    /// For a connection that came in.
+    /// Creates the TLS session for an accepted connection.
     pub(super) fn server(&self) -> Result<Connection, String> {
         let connection = ServerConnection::new(Arc::clone(&self.credentials.server));
         connection.map(Connection::Server).map_err(|error| error.to_string())
@@ -136,7 +137,7 @@ fn verify_names(
     result.unwrap_or_else(|| Err(CertificateError::NotValidForName.into()))
 }
 
-/// Whether the certificate that a connection has shown belongs to a host with these addresses.
+/// Checks that the peer's certificate is valid for a host with these addresses.
 pub(super) fn check_peer(connection: &Connection, addresses: &[&str]) -> Result<(), String> {
     let shown = connection.peer_certificates().and_then(|chain| chain.first());
     let names: Vec<_> = addresses.iter().filter_map(|address| name_in(address).ok()).collect();

@@ -1,7 +1,8 @@
-//! Certificates and keys in the forms in which tools and editors leave them.
+//! Parses certificates and keys, tolerating the variations that tools and editors produce.
 //!
-//! The parser of rustls wants each marker at the start of a line and skips what it does not know.
-//! This file cleans the text for it, and says what a file holds instead of what was expected.
+//! The rustls parser needs each marker at the start of a line, and skips unknown sections. This
+//! module normalizes the text for it, and reports what a file contains instead of the expected
+//! item.
 
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};

@@ -2,29 +2,29 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `start` | making the node and the state from what is stored |
+//! | `start` | creating the node and the state from storage |
 //! | `receive` | frames and messages from other hosts |
-//! | `propose` | commands and reads on their way to the leader |
-//! | `ready` | what the node wants sent and written |
+//! | `propose` | sending commands and read index requests to the leader |
+//! | `ready` | handling the node's Ready |
 //! | `machine` | the next task of the state machine |
 //! | `paging` | committed entries that wait for memory |
-//! | `apply` | committed entries |
+//! | `apply` | applying committed entries |
 //! | `deadline_timer` | the state machine's deadline |
-//! | `lead` | the leader's own work: members and the agreed time |
+//! | `lead` | the leader's membership steps and the agreed time |
 //! | `hand_over` | when a leader hands over, and to whom |
 //! | `resign` | ending a term whose leader task has ended |
-//! | `invitations` | the leader's search for the folders of new and lost members |
-//! | `rejoin` | taking a new number after a removal that this member has missed |
+//! | `invitations` | inviting the hosts of new and lost members |
+//! | `rejoin` | assuming a new member number after a removal that this member has missed |
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
 //! | `rest` | resting and waking |
-//! | `health` | what a member knows of itself, and a leader of all |
+//! | `health` | a member's own health, and the leader's view of all members |
 //! | `backlog` | the bound for entries that wait for the state machine |
 //! | `confirmations` | asking the other voters whether they are ready |
 //! | `repairs` | upgrading, verifying and skipping |
-//! | `replay` | noting what is applied after a crash |
+//! | `replay` | recording the applied commands after a crash |
 //! | `report` | status and events |
-//! | `waits` | calls that wait for a state of the group |
+//! | `waits` | calls that wait for a condition of the group |
 
 mod apply;
 mod backlog;
