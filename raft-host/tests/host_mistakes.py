@@ -1,7 +1,8 @@
-"""Known mistakes of the host, which the simulator or a test finds. Files are below src/engine."""
+"""Known bugs (mutants) of the host, which the simulator or a test must find. Paths are relative to
+src/engine."""
 
-# The mistake, the features of the simulator's operator that show it or the path of a test, the
-# file, what is there, and what is planted.
+# Each row: the bug, the simulator features or the test that detects it, the file, the original
+# code, and the mutated code.
 MISTAKES = [
     ("others are told before the disk has it", "none", "group/running/ready.rs",
      "if append.must_sync {", "if false {"),

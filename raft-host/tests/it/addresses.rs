@@ -1,4 +1,4 @@
-//! Addresses as operators write them, in the options and in `add_member`.
+//! Validation of addresses, in the options and in `add_member`.
 
 use std::sync::atomic::Ordering;
 
@@ -6,7 +6,7 @@ use raftcore_host::{Error, ErrorKind, Host};
 
 use crate::support::{Cluster, free_address, votes, wait_for};
 
-/// Wrong addresses of another host, and a word of the explanation.
+/// Invalid addresses of another host, each with a fragment of the expected error message.
 const WRONG: [(&str, &str); 13] = [
     ("", "empty"),
     ("tcp://127.0.0.1:7", "leave out tcp://"),
@@ -166,7 +166,7 @@ fn spaces_around_addresses_are_ignored() {
 #[test]
 fn a_closed_port_is_reported_with_the_cure() {
     let mut cluster = Cluster::new(&[1, 2]);
-    // Windows takes two seconds to find a port closed.
+    // Windows takes two seconds to detect a closed port.
     cluster.change = |options| options.election_timeout *= 10;
     cluster.start(1);
     cluster.wait_for_event("start that host, or correct its address");

@@ -1,4 +1,4 @@
-//! Who may act as a member, in virtual time: founders, old copies, and hosts that are added again.
+//! Which folders may act as a member, in virtual time: founders, old copies, and re-added hosts.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -50,8 +50,9 @@ fn remove(engines: &mut Engines, host: u64) {
     engines.wait(call).unwrap();
 }
 
-/// Host 3 is put back to a copy from before it became a member of the second group. It is refused,
-/// and a recovery lifts that. Of the others, only host 1 has the command "paid". All are stopped.
+/// Host 3 is rolled back to a copy from before it joined the second group. The copy is refused, and
+/// a recovery lifts the refusal. Of the other hosts, only host 1 has the command "paid". All hosts
+/// are stopped.
 fn with_recovered_copy(founders: &[u64]) -> Engines {
     let mut engines = Engines::founded(3);
     let copy = engines.disks[&3].copy();
@@ -69,7 +70,7 @@ fn with_recovered_copy(founders: &[u64]) -> Engines {
     engines
 }
 
-/// Lets host 3 be refused on this copy, and stops all hosts for a recovery of these.
+/// Starts host 3 on this copy until it is refused, then stops all hosts and recovers `survivors`.
 fn recover_copy(engines: &mut Engines, copy: SimDisk, survivors: &[u64]) {
     engines.stop(3);
     engines.disks.insert(3, copy);
@@ -140,7 +141,7 @@ fn a_copy_that_is_older_than_a_group_does_not_found_it_again_after_a_recovery() 
 fn an_invitation_outlasts_a_restart() {
     let mut engines = Engines::founded(3);
     engines.start(4);
-    // The leader has the answer, but no majority to bind the folder.
+    // The leader has the response to its invitation, but no majority to bind the folder.
     engines.add_member(1, 4);
     [2, 3].into_iter().for_each(|host| engines.hold(host, 1, true));
     let last = engines.status(1).last;
@@ -228,7 +229,7 @@ fn a_host_that_was_removed_and_added_while_it_was_down_joins_with_one_start() {
         assert_eq!(engines.wait(early).unwrap(), b"a b c d");
         engines.write(3, "e");
 
-        // The database may still be that of the old number.
+        // The database may still belong to the old member number.
         engines.stop(3);
         engines.start(3);
         assert_eq!(engines.commands(3), "a b c d e");

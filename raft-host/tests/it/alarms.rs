@@ -62,12 +62,12 @@ fn a_watch_in_a_resting_group_ends_at_its_deadline_without_a_busy_loop() {
     let folder = Folder::open(cluster.path(1), &options.log).unwrap();
     let mut engine = Engine::new(&options, folder, &cluster.addresses[&1], 1).unwrap();
     let open = OperationKind::Open { machine: Box::new(List::default()), members: None };
-    // It lies between two ticks.
+    // The deadline lies between two ticks.
     let deadline = Duration::from_millis(3001);
     let watch = Operation::new(1, 1, deadline, OperationKind::WaitForNewer(0));
     let operations = vec![Operation::new(1, 0, Duration::MAX, open), watch];
     let mut alone = Alone { operations, ..Alone::default() };
-    // That is 100 ticks. Time passes only if the engine asks for a later turn.
+    // The loop covers 100 ticks. Time passes only if the engine asks for a later turn.
     for _ in 0..200 {
         engine.turn(&mut alone);
         if !alone.answers.is_empty() {

@@ -16,7 +16,7 @@ pub(crate) struct Authority {
 }
 
 impl Authority {
-    /// Writes its certificate into this folder.
+    /// Creates an authority, and writes its certificate into this folder.
     pub(crate) fn new(folder: &Path) -> Self {
         fs::create_dir_all(folder).unwrap();
         let mut params = CertificateParams::new([]).unwrap();
@@ -64,7 +64,7 @@ impl Authority {
         roots
     }
 
-    /// For a client that has a certificate for this name.
+    /// A TLS client configuration with a certificate for this name.
     pub(crate) fn client_config(&self, name: &str) -> Arc<ClientConfig> {
         let (certificate, key) = self.issue(name, |_| {});
         let config =

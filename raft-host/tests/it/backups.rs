@@ -1,4 +1,4 @@
-//! Making backups of a running group. `restores` has the way back.
+//! Taking backups of a running group. `restores` tests restoring them.
 
 use std::io::{self, Read, Write};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -66,7 +66,7 @@ fn without_a_quorum_only_a_local_handle_backs_up() {
 #[test]
 fn a_slow_copy_outlasts_writes_newer_snapshots_and_the_close_of_its_group() {
     let cluster = Cluster::founded(&[1]);
-    // The snapshot is larger than what is read of it at once.
+    // Make the snapshot larger than one read buffer.
     cluster.write(1, &"x".repeat(3 << 19));
     let written = Arc::default();
     let (writer, has_begun, hold) = held(&written);
@@ -113,7 +113,7 @@ fn a_writer_that_fails_or_panics_ends_only_its_backup() {
     assert_eq!(group.backup(&mut io::sink()), Ok(1));
 }
 
-/// A state machine without a state, whose `save` waits for its result.
+/// A stateless state machine whose `save` blocks until the test sends its result.
 struct Saving(Mutex<Receiver<io::Result<()>>>, Sender<()>);
 
 impl StateMachine for Saving {
@@ -142,7 +142,7 @@ fn a_backup_waits_for_save_beyond_its_timeout_and_reports_its_failure() {
     let ((results, result), (begins, has_begun)) = (channel(), channel());
     let group = host.group(1, Box::new(Saving(Mutex::new(result), begins))).unwrap();
     group.propose("a").unwrap();
-    // A local handle that is current waits for nothing but the snapshot.
+    // A local handle that has caught up waits only for the snapshot.
     let impatient = group.local(0).with_timeout(Duration::from_millis(100));
     let (answers, answer) = channel();
     let begin = || {

@@ -1,4 +1,4 @@
-//! Proposing, reading, restarting; and what calls answer when something is wrong.
+//! Proposing, reading and restarting, and the errors that calls return.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -43,7 +43,7 @@ fn a_call_that_times_out_names_a_very_long_election_timeout() {
     cluster.change = |options| options.election_timeout = Duration::from_secs(1000);
     cluster.start(1);
     let group = cluster.group(1).with_timeout(Duration::from_millis(1));
-    // The first tick would answer the call itself, with another reason.
+    // Otherwise the first tick would fail the call itself, with a different reason.
     cluster.wait_for_event("host 2: not connected");
     let error = group.propose("a").unwrap_err();
     assert!(error.reason.contains("is 1000 seconds"), "{error}");
@@ -84,7 +84,7 @@ fn a_group_goes_on_without_its_leader() {
 #[test]
 fn without_a_quorum_a_call_ends_in_time_and_names_who_is_silent() {
     let mut cluster = watched(|| Cluster::founded_with(&[1, 2, 3], without_timeout));
-    // The status may be older than the answer.
+    // The status may lag behind the call's result.
     cluster.leader();
     cluster.stop(2);
     cluster.stop(3);
@@ -119,7 +119,7 @@ fn a_call_that_would_wait_inside_a_callback_fails_at_once() {
     group.propose_with("a", Box::new(callback));
     let error = answers.recv_timeout(TIMEOUT).unwrap().unwrap_err();
     assert_eq!(error.kind, ErrorKind::Misuse, "{error}");
-    // And nothing happened.
+    // The failed call had no effect.
     assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
 }
 
@@ -175,10 +175,10 @@ fn when_a_state_machine_hangs_callers_are_answered_and_another_host_leads() {
     cluster.group(1).propose("a").unwrap();
     let leader = cluster.leader();
     let other = cluster.group(1 + leader % 3);
-    // It hangs only on that host, and until the test has ended.
+    // The command hangs only on that host, and until the test has ended.
     cluster.write(1 + leader % 3, &format!("hang {leader}"));
     let hasty = cluster.group(leader).with_timeout(Duration::from_millis(500));
-    // A busy machine may not begin with the command before its deadline.
+    // On a busy machine the command may not start before its deadline.
     let answer = watched(move || hasty.propose("x"));
     assert!(matches!(kind(answer), ErrorKind::OutcomeUnknown | ErrorKind::NotAccepted));
     wait_for("another leader", || other.status().leader.is_some_and(|new| new != leader));
@@ -206,7 +206,7 @@ fn a_refused_connection_has_the_same_reason_at_each_dial() {
     cluster.start(1);
     let refusals = || cluster.told().iter().filter(|line| line.contains("start that host")).count();
     wait_for("a refused dial", || refusals() > 0);
-    // Time for several more dials. A reason that varies would be reported for each.
+    // Allow time for several more dials. A varying error message would be reported for each.
     std::thread::sleep(Duration::from_secs(2));
     assert_eq!(refusals(), 1, "{:#?}", cluster.told());
 }
@@ -217,7 +217,7 @@ fn after_a_fork_calls_fail_and_say_why() {
     let cluster = Cluster::started(&[1]);
     let group = cluster.group(1);
     group.propose("a").unwrap();
-    // SAFETY: the child calls the host, which must not touch its threads, and ends.
+    // SAFETY: the child only calls the host, which must not touch its threads, and exits.
     let child = unsafe { libc::fork() };
     if child == 0 {
         let error = group.propose("b").unwrap_err();
@@ -225,11 +225,11 @@ fn after_a_fork_calls_fail_and_say_why() {
             && error.reason.contains("forked")
             && group.read("").is_err()
             && group.status().stopped.is_some_and(|reason| reason.contains("forked"));
-        // SAFETY: it runs nothing of the parent's.
+        // SAFETY: `_exit` runs none of the parent's destructors or handlers.
         unsafe { libc::_exit(i32::from(!is_right)) };
     }
     let mut status = -1;
-    // SAFETY: the child of this test, and a place for its status.
+    // SAFETY: `child` is this test's child, and `status` is a valid pointer.
     assert_eq!(unsafe { libc::waitpid(child, &raw mut status, 0) }, child);
     assert_eq!(status, 0, "the child did not get the right answers");
     assert_eq!(group.read(""), Ok(b"a".to_vec()));
@@ -244,7 +244,7 @@ fn nonsense_on_a_connection_harms_nobody() {
         let mut stream = TcpStream::connect(&cluster.addresses[&(1 + round % 3)]).unwrap();
         let mut bytes = b"GET / HTTP/1.1\r\n\r\n".to_vec();
         if round > 3 {
-            // A frame of some length, and anything after it.
+            // A frame length, followed by arbitrary bytes.
             bytes = (round * round).to_le_bytes().to_vec();
             bytes.extend((0..2000).map(|_| random.u8(..)));
         }

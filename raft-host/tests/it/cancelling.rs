@@ -1,4 +1,4 @@
-//! Calls whose answer nobody wants any more.
+//! Cancelling calls.
 
 use std::sync::{Arc, mpsc};
 

@@ -1,4 +1,4 @@
-//! Certificate files as operators make them and replace them.
+//! Loading and renewing certificate files.
 
 use std::fs::{self, File};
 use std::net::TcpStream;
@@ -15,7 +15,7 @@ use crate::support::Cluster;
 
 const IP: &str = "127.0.0.1";
 
-/// One host with good files, which a test then changes.
+/// One host with valid TLS files, which a test then changes.
 struct Site {
     cluster: Cluster,
     authority: Authority,
@@ -40,7 +40,7 @@ impl Site {
         Host::open(self.cluster.path(1), &options)
     }
 
-    /// Whether the host shows this certificate to a client, after a whole handshake.
+    /// Whether the host presents this certificate to a client in a full handshake.
     fn shows(&self, certificate: &Certificate) -> bool {
         let mut socket = TcpStream::connect(&self.cluster.addresses[&1]).unwrap();
         let mut session = client(&self.authority.client_config(IP));
@@ -48,7 +48,7 @@ impl Site {
         session.peer_certificates().unwrap()[0] == *certificate.der()
     }
 
-    /// Opening fails, names the file and the cause, and creates no folder.
+    /// Asserts that opening fails, names the file and the cause, and creates no folder.
     fn refuses(&self, file: &Path, cause: &str) {
         let error = self.open().unwrap_err();
         let names_file = error.reason.starts_with(&format!("{}: ", file.display()));

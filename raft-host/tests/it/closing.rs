@@ -10,7 +10,7 @@ use raftcore_host::{ApplyError, At, ErrorKind, Host, StateMachine};
 
 use crate::support::{Cluster, List, wait_for};
 
-/// Counts the callbacks that have begun. They return when it is open.
+/// Counts the callbacks that have started, and blocks them until the gate is opened.
 #[derive(Default)]
 struct Gate {
     entered: AtomicU32,
@@ -28,7 +28,7 @@ impl Gate {
     }
 }
 
-/// Its `save` waits at the gate, and so does the command "wait".
+/// A state machine whose `save` and whose command "wait" block at the gate.
 struct Gated(Arc<Gate>);
 
 impl StateMachine for Gated {
@@ -77,7 +77,8 @@ fn saves_that_are_queued_do_not_begin_after_close() {
     wait_for("the folder", || Host::open(cluster.path(1), &cluster.options(1)).is_ok());
 }
 
-/// Closing reports the callback that waits at the gate, and succeeds once that has returned.
+/// Asserts that closing reports the callback that blocks at the gate, and succeeds once it has
+/// returned.
 fn close_reports(blocker: &str, cluster: &Cluster, host: &Host, gate: &Arc<Gate>) {
     gate.wait_for_a_callback();
     let error = host.try_close().unwrap_err();

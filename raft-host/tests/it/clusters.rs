@@ -1,4 +1,4 @@
-//! Hosts of different clusters that meet: they refuse each other, and say so.
+//! Hosts of different clusters that connect to each other must refuse each other, and report it.
 
 use std::time::Duration;
 
@@ -23,8 +23,8 @@ fn hosts_that_dial_a_reused_address_do_not_disturb_its_new_cluster() {
     assert_eq!((old.list(1), new.list(3)), ("a old".to_owned(), "a new".to_owned()));
 }
 
-/// A cluster that has lost host 3 and still dials its address, and one that gives this address to
-/// a host 3 of its own.
+/// Two clusters: one has lost host 3 and still dials its address, and the other uses that address
+/// for its own host 3.
 fn with_reused_address() -> (Cluster, Cluster) {
     let mut old = Cluster::founded(&[1, 2, 3]);
     old.stop(3);
@@ -37,7 +37,7 @@ fn with_reused_address() -> (Cluster, Cluster) {
 #[test]
 fn a_new_host_joins_the_cluster_in_its_members_and_not_one_that_had_its_address() {
     let (old, mut new) = with_reused_address();
-    // It waits two of these for the hosts in its `members`.
+    // Host 3 waits two election timeouts for the hosts in its `members`.
     let mut options = new.options(3);
     options.election_timeout = Duration::from_secs(5);
     new.start_with(3, &options);
@@ -55,7 +55,7 @@ fn a_named_host_joins_only_the_cluster_of_its_name() {
     let other = Cluster::founded_with(&[1], |options| options.cluster = Some("red".to_owned()));
     let mut own = Cluster::founded_with(&[1], |options| options.cluster = Some("blue".to_owned()));
     own.write(1, "blue");
-    // No host in its `members` is there to speak against the invitation.
+    // No host in its `members` is running to contradict the invitation.
     own.stop(1);
     own.start_new(2);
     other.group(1).add_member(2, &own.addresses[&2]).unwrap();

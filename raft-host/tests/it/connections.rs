@@ -178,7 +178,7 @@ fn connections_to_a_host_that_falls_silent_again_and_again_do_not_pile_up() {
 #[test]
 fn commands_are_forwarded_again_if_the_connection_changes_while_no_leader_is_known() {
     let mut engines = Engines::founded(3);
-    // The leader rests, and does not hear that host 2 misses it.
+    // The leader is resting, and does not receive the `Wake` frames of host 2.
     engines.hold(2, 1, true);
     engines.propose(2, "a");
     engines.run_until(|engines| engines.status(2).leader.is_none());
@@ -205,7 +205,7 @@ fn founders_join_a_group_whose_leader_has_dialed_them_but_was_never_dialed() {
         let call = engines.ask_in(2, 1, Ask::Propose(CommandKind::AddMember, command));
         engines.wait(call).unwrap();
     }
-    // They hear no invitation until both are founding.
+    // Hold back the invitations until both hosts are founding.
     [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
     [2, 3].into_iter().for_each(|host| _ = engines.ask_in(2, host, Ask::Open(machine())));
     engines.run(2 * TICK);

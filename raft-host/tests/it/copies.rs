@@ -1,4 +1,4 @@
-//! Folders in the wrong place: old copies, clones, and folders of other hosts.
+//! Misplaced folders: old copies, clones, and folders of other hosts.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,8 +10,8 @@ use raftcore_host::{ErrorKind, Host, inspect_survivor, recover_lost_quorum, reco
 use crate::operator::{copy, remove};
 use crate::support::{Cluster, List, free_address, wait_for};
 
-/// Adds the command "b" to a group of three, and returns a backup of host 2 that lacks it. Both
-/// other hosts know a later start of host 2.
+/// Adds the command "b" to a group of three, and returns a copy of host 2's folder that lacks it.
+/// Both other hosts have seen a later start of host 2.
 fn with_old_backup(mut cluster: Cluster) -> (Cluster, PathBuf) {
     let backup = cluster.folder.join("backup");
     cluster.stop(2);
@@ -43,7 +43,7 @@ fn an_old_copy_is_refused_after_an_empty_start_and_an_empty_folder_is_the_cure()
     let reason = cluster.start_refused(2);
     assert!(reason.contains("older copy") && reason.contains("add_member"), "{reason}");
 
-    // A supervisor restarts it, also while no other host could object.
+    // A supervisor restarts the refused host, even while no other host is running to refuse it.
     cluster.hosts.clear();
     (0..5).for_each(|_| assert_does_not_open(&cluster, 2));
     cluster.wipe(2);
@@ -55,7 +55,8 @@ fn an_old_copy_is_refused_after_an_empty_start_and_an_empty_folder_is_the_cure()
 #[test]
 fn an_old_copy_is_refused_after_many_starts_that_no_host_has_seen() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
-    // A host that is dropped may not have stored what it has heard in its last election timeout.
+    // Close it properly: a dropped host may not have stored the epochs from its last election
+    // timeout.
     cluster.hosts.remove(&3).unwrap().0.close();
     cluster.hosts.clear();
     cluster.wipe(2);

@@ -43,7 +43,7 @@ fn founders_with_different_lists_wait_and_start_after_the_correction() {
     assert_eq!(cluster.list(2), "a");
 }
 
-/// Starts host 2 so that it dials nobody: the address in `add_member` is the only way to it.
+/// Starts host 2 so that it dials no host. It is reachable only at the address in `add_member`.
 fn start_without_a_way_to_the_group(cluster: &mut Cluster) {
     cluster.add_address(2);
     let mut options = cluster.options(2);
@@ -78,7 +78,7 @@ fn a_wrong_address_in_one_group_does_not_harm_another() {
         first[wrong].add_member(2, &free_address()).unwrap();
         first[right].add_member(2, &cluster.addresses[&2]).unwrap();
         first[right].wait_until_voter(2).unwrap();
-        // A later mistake does not displace the right address either.
+        // A later wrong address does not replace the right address either.
         first[wrong].add_member(2, &free_address()).unwrap();
         write(&second[right], ["b"]);
         assert_eq!(second[right].read("").unwrap(), first[right].read("").unwrap());

@@ -1,4 +1,4 @@
-//! A stored snapshot that is damaged while its member runs. `snapshots.rs` has the transfer.
+//! A stored snapshot that is corrupted while its member runs. `snapshots.rs` tests transfers.
 
 use std::io::{self, Write};
 
@@ -17,7 +17,7 @@ fn snapshot(engines: &mut Engines, host: u64) {
     assert_eq!(engines.wait(call), Ok(1u64.to_le_bytes().to_vec()));
 }
 
-/// Three hosts at rest. The snapshot of this one has all entries, and is damaged at its end.
+/// Three resting hosts. The snapshot of `host` covers all entries, and is corrupt at its end.
 fn with_damage_on(host: u64) -> Engines {
     let mut engines = Engines::founded(3);
     engines.write(1, &"a".repeat(1_200_000));
@@ -63,7 +63,7 @@ fn verifying_replaces_the_damaged_snapshot_of_another_member() {
     assert!(engines.warnings(2).contains(WARNING) && is_intact(&engines, 2));
 }
 
-/// Damages the end of the snapshots in a folder when the backup begins.
+/// A backup writer that corrupts the end of the folder's snapshots on its first write.
 struct SnapshotCorruptor(Option<std::path::PathBuf>);
 
 impl Write for SnapshotCorruptor {

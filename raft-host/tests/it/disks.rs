@@ -1,4 +1,4 @@
-//! Disks that fail: the engine on a simulated one, turn by turn.
+//! Disk failures. The tests drive the engine turn by turn on a simulated disk.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use raftcore_log::{Folder, SimDisk};
 
 use crate::support::List;
 
-/// A host without others, whose clock goes on by 100 ms each turn.
+/// The environment of a host without peers, whose clock advances by 100 ms per turn.
 #[derive(Default)]
 struct Alone {
     now: Duration,
@@ -49,7 +49,7 @@ impl Environment for Alone {
 }
 
 impl Alone {
-    /// Asks for something in a group, and gives the engine some turns.
+    /// Makes a call in a group, and runs some turns of the engine.
     fn ask(&mut self, engine: &mut Engine, group: u64, what: Ask) -> Option<Answer> {
         let deadline = self.now + Duration::from_secs(60);
         self.requests.push(Request { group, call: 1, deadline, what });
@@ -82,7 +82,7 @@ fn open(disk: &SimDisk, world: &mut Alone) -> Engine {
 fn a_sync_that_fails_ends_the_part_of_the_host_in_all_groups() {
     let (disk, mut world) = (SimDisk::new(1), Alone::default());
     let mut engine = open(&disk, &mut world);
-    // Nothing else is written at this time, so it is the command's.
+    // Nothing else is written at this time, so the failing sync is the command's.
     disk.fail_sync_at(disk.operations() + 1, std::io::ErrorKind::Other);
     let error = world.ask(&mut engine, 1, command()).unwrap().unwrap_err();
     assert_eq!(error.kind, ErrorKind::OutcomeUnknown, "{error}");
@@ -117,7 +117,7 @@ fn a_full_disk_refuses_commands_until_there_is_space() {
     assert_eq!(refusal.kind, ErrorKind::NotAccepted, "{refusal}");
     assert!(refusal.reason.contains("full"), "{refusal}");
     disk.set_capacity(None);
-    // The host notices the space during this call.
+    // The host detects the free space during this call.
     world.ask(&mut engine, 1, Ask::Read(Vec::new())).unwrap().unwrap();
     let answer = world.ask(&mut engine, 1, command());
     assert!(matches!(answer, Some(Ok(_))), "{answer:?} after {:#?}", world.events);

@@ -62,7 +62,7 @@ impl StateMachine for Durable {
     }
 }
 
-/// Closes a host if it runs. Its state machine then stores what it has applied.
+/// Closes a host if it is running. Its state machine then persists its state.
 fn close(cluster: &mut Cluster, host: u64) {
     cluster.hosts.remove(&host).into_iter().for_each(|(host, _)| host.close());
 }
@@ -186,8 +186,9 @@ fn the_log_is_compacted_when_no_single_start_reaches_the_limit() {
 /// Stops host 3, and writes until it needs a snapshot. The databases are those of hosts 1 and 2.
 fn leave_behind(cluster: &mut Cluster, databases: &[Database]) {
     close(cluster, 3);
-    // A leader keeps the entries after a snapshot that it has sent, until its ticks show that the
-    // receiver is silent. A group at rest has no ticks, but a restart forgets the receiver.
+    // Restart the other hosts. A leader retains the entries after a snapshot that it has sent,
+    // until its ticks show that the receiver is silent. A resting group has no ticks, but a restart
+    // releases the entries.
     for (host, database) in (1..).zip(databases) {
         open(cluster, host, Durable::on(database)).unwrap();
     }

@@ -1,5 +1,5 @@
-//! Any number of the engines of `pair.rs`, connected as they dial, in virtual time. Bytes take no
-//! time. Every run is the same, so a test can assert what happens when.
+//! A deterministic cluster of the engines from `pair.rs`, in virtual time and without network
+//! latency. Every run is the same, so a test can assert exact timing.
 
 use std::collections::BTreeMap;
 use std::mem::{replace, take};
@@ -18,8 +18,8 @@ pub(crate) const TICK: Duration = ELECTION_TIMEOUT.checked_div(10).unwrap();
 /// The timeout of every call.
 pub(crate) const CALL_TIMEOUT: Duration = ELECTION_TIMEOUT.saturating_mul(20);
 
-/// One direction of a connection. Each end is a host with its number of the connection. The number
-/// is `None` once that end is closed.
+/// One direction of a connection. Each end is a host with its connection number, which is `None`
+/// once that end is closed.
 struct Wire {
     from: (u64, Option<u64>),
     to: (u64, Option<u64>),
@@ -27,7 +27,7 @@ struct Wire {
     is_held: bool,
 }
 
-/// A host, and its number of a call.
+/// A host id and a call number.
 pub(crate) type Call = (u64, u64);
 
 /// Hosts whose groups are numbered from 1. Their state machines are durable [`Probe`]s.
@@ -35,17 +35,17 @@ pub(crate) struct Engines {
     pub(crate) now: Duration,
     /// The hosts that run.
     pub(crate) sides: BTreeMap<u64, Side>,
-    /// Those of each host's state machine in group 1.
+    /// The controls of each host's state machine in group 1.
     pub(crate) controls: BTreeMap<u64, Arc<Controls>>,
     pub(crate) bytes_sent: usize,
     pub(crate) refused_dials: usize,
-    /// All but the id are the same for every host.
+    /// The options of all hosts. Only the id differs.
     pub(crate) options: Options,
     groups: u64,
     pub(crate) disks: BTreeMap<u64, SimDisk>,
     wires: Vec<Wire>,
     holds_all: bool,
-    /// The host that gets no turn for now.
+    /// The host that is simulated as being in a long sync, and gets no turn.
     in_sync: Option<u64>,
     /// The pairs of hosts that cannot connect.
     pub(crate) parted: Vec<[u64; 2]>,
@@ -58,7 +58,7 @@ impl Engines {
         Self::founded_with(hosts, 1, |_| {})
     }
 
-    /// The same with more groups, or other options.
+    /// Like `founded`, with more groups or other options.
     pub(crate) fn founded_with(hosts: u64, groups: u64, change: fn(&mut Options)) -> Self {
         let mut options = Options::new(1, (1..=hosts).map(|id| (id, format!("host-{id}:1"))));
         (options.election_timeout, options.first_start) = (ELECTION_TIMEOUT, FirstStart::Found);
@@ -77,7 +77,7 @@ impl Engines {
         engines
     }
 
-    /// Hosts that do not run yet.
+    /// Creates hosts on these disks, without starting them.
     pub(crate) fn on_disks(options: Options, groups: u64, disks: BTreeMap<u64, SimDisk>) -> Self {
         Self {
             now: Duration::ZERO,
@@ -110,7 +110,7 @@ impl Engines {
         }
     }
 
-    /// Ends a host without handing over anything. What it has sent still arrives.
+    /// Stops a host without a hand-over. Bytes that it has sent still arrive.
     pub(crate) fn stop(&mut self, host: u64) {
         self.sides.remove(&host);
         self.disks.insert(host, self.disks[&host].restart(PowerLoss::WholeSectors));
@@ -118,7 +118,7 @@ impl Engines {
         self.settle();
     }
 
-    /// Ends all hosts at the same moment. What is on its way is lost.
+    /// Stops all hosts at the same time. Bytes in transit are lost.
     pub(crate) fn stop_all(&mut self) {
         self.sides.clear();
         self.wires.clear();
@@ -131,7 +131,7 @@ impl Engines {
         self.holds_all = true;
     }
 
-    /// Delivers the bytes that are on their way, but not the answers to them. A tick passes.
+    /// Delivers the bytes in transit, but not the responses to them, and advances one tick.
     pub(crate) fn pass_one_round(&mut self) {
         let arriving = self.wires.iter_mut().map(|wire| (wire.to, take(&mut wire.bytes)));
         for ((host, connection), bytes) in arriving.collect::<Vec<_>>() {
@@ -143,7 +143,7 @@ impl Engines {
         self.run(TICK);
     }
 
-    /// Gives a host only one turn while this happens, as if its sync took that long.
+    /// Gives a host only one turn while `meanwhile` runs, as if its sync took that long.
     pub(crate) fn during_one_turn(&mut self, host: u64, meanwhile: impl FnOnce(&mut Self)) {
         self.in_sync = Some(host);
         meanwhile(self);
@@ -166,7 +166,7 @@ impl Engines {
         self.settle();
     }
 
-    /// Lets the next call of a host's state machines hang, or return.
+    /// Makes the next call of a host's state machines hang, or lets it return.
     pub(crate) fn hang(&mut self, host: u64, hangs: bool) {
         self.side(host).outside.hangs = hangs;
         self.turn(host);
@@ -198,7 +198,7 @@ impl Engines {
         self.side(host).outside.call_time = Some(Box::new(call_time));
     }
 
-    /// Ends the connections between two hosts. What is on its way is lost.
+    /// Closes the connections between two hosts. Bytes in transit are lost.
     pub(crate) fn cut(&mut self, hosts: [u64; 2]) {
         let is_cut = |wire: &&mut Wire| hosts.contains(&wire.from.0) && hosts.contains(&wire.to.0);
         for wire in self.wires.iter_mut().filter(is_cut) {
@@ -207,13 +207,13 @@ impl Engines {
         self.settle();
     }
 
-    /// The same, and they cannot connect again.
+    /// Like `cut`, and the hosts cannot reconnect.
     pub(crate) fn part(&mut self, hosts: [u64; 2]) {
         self.parted.push(hosts);
         self.cut(hosts);
     }
 
-    /// Lets another program take all free space of a host's disk, or give it back.
+    /// Simulates another program filling a host's disk, or freeing it again.
     pub(crate) fn fill_disk(&mut self, host: u64, is_full: bool) {
         let disk = &self.disks[&host];
         disk.set_capacity(is_full.then(|| disk.used()));
@@ -299,7 +299,7 @@ impl Engines {
         self.sides[&host].outside.answers.get(&call)
     }
 
-    /// Lets time pass until a call is answered.
+    /// Advances the time until a call completes.
     pub(crate) fn wait(&mut self, call: Call) -> Answer {
         self.run_until(|engines| engines.answer(call).is_some());
         self.answer(call).unwrap().clone()
@@ -331,7 +331,7 @@ impl Engines {
         }
     }
 
-    /// Lets time pass until something is so, and returns how long that took.
+    /// Advances the time until the condition holds, and returns how long that took.
     #[track_caller]
     pub(crate) fn run_until(&mut self, is_so: impl Fn(&Self) -> bool) -> Duration {
         let (start, end) = (self.now, self.now + 2 * CALL_TIMEOUT);
@@ -362,7 +362,7 @@ impl Engines {
         (host, self.calls)
     }
 
-    /// Does all that takes no time.
+    /// Runs all work that takes no virtual time.
     fn settle(&mut self) {
         for _ in 0..10_000 {
             let is_due = |side: &Side| side.has_jobs() || side.next_turn() <= self.now;
@@ -374,7 +374,7 @@ impl Engines {
         panic!("the engines stay busy at {:?}", self.now);
     }
 
-    /// Tells an engine of the bytes or the end of one wire. Returns its host.
+    /// Delivers the bytes or the close of one wire to its engine. Returns that engine's host.
     fn deliver(&mut self) -> Option<u64> {
         self.wires.retain(|wire| wire.to.1.is_some());
         let has_news = |wire: &Wire| !wire.bytes.is_empty() || wire.from.1.is_none();
@@ -391,7 +391,7 @@ impl Engines {
         Some(to.0)
     }
 
-    /// Gives an engine a turn, and carries out what it asks of the network.
+    /// Runs one turn of an engine, and executes its network requests.
     fn turn(&mut self, host: u64) {
         self.side(host).turn();
         for (connection, bytes) in take(&mut self.side(host).outside.sent) {

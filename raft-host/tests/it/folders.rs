@@ -1,4 +1,4 @@
-//! Folders that are not what they were: empty ones and older copies.
+//! Hosts that restart on an empty folder, or on an older copy of their folder.
 
 use std::fs;
 use std::time::Duration;
@@ -35,11 +35,11 @@ fn a_founder_that_lost_its_disk_does_not_vote_and_can_be_replaced() {
     cluster.remove(2, 1);
     wait_for("host 1 to be gone", || cluster.group(2).status().members.len() == 2);
     cluster.group(2).add_member(1, &cluster.addresses[&1]).unwrap();
-    // It takes part as a new member, without a restart.
+    // Host 1 joins as a new member, without a restart.
     assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
 }
 
-/// Puts an older copy back after host 1 has gone on, with or without another start.
+/// Rolls host 1 back to an older copy of its folder, with or without a restart after the copy.
 fn put_an_older_copy_back(is_restarted: bool) {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();

@@ -1,4 +1,4 @@
-//! The forms for async programs: opening, closing, and the leader's task.
+//! The async API: opening, closing, and the leader task.
 
 use std::pin::{Pin, pin};
 use std::sync::{Arc, mpsc};
@@ -18,7 +18,7 @@ impl Wake for Signal {
     }
 }
 
-/// Polls a future whenever it is woken, until it is ready or `is_enough` says so.
+/// Polls a future whenever it is woken, until it is ready or `is_enough` returns true.
 fn poll_until<F: Future>(
     mut future: Pin<&mut F>,
     is_enough: impl Fn() -> bool,
@@ -34,7 +34,7 @@ fn poll_until<F: Future>(
     }
 }
 
-/// Runs a future that an executor with many threads could spawn.
+/// Runs a future to completion. The bounds check that a multi-threaded executor could spawn it.
 fn finish<F: Future + Send + 'static>(future: F) -> F::Output {
     poll_until(pin!(future), || false).unwrap()
 }

@@ -1,4 +1,5 @@
-//! Many groups on a host: opening, own first members, closing, deleting, and spreading leaders.
+//! Many groups on a host: opening, per-group initial members, closing, deleting, and leader
+//! balancing.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -26,7 +27,7 @@ const fn patient(options: &mut Options) {
     options.election_timeout = Duration::from_secs(1);
 }
 
-/// How many groups each host leads, by its own account.
+/// How many groups each host leads, according to its own status.
 fn leaders(cluster: &Cluster) -> Vec<usize> {
     let count = |host: &Host| {
         host.metrics().groups.iter().filter(|status| status.leader == Some(status.host)).count()

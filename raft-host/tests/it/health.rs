@@ -1,4 +1,4 @@
-//! Members that run, but are not well: who leads, who votes, and who is ready.
+//! Members that run but are unhealthy: the effects on leadership, promotion and readiness.
 
 use std::time::Duration;
 
@@ -44,7 +44,7 @@ fn the_leader_shows_how_each_member_is() {
     assert!(metrics.contains("member_health{group=\"1\",host=\"4\",state=\"not_running\"} 1"));
     assert!(engines.status(1).to_json().contains("\"disk_full\""));
 
-    // The group rests, and the leader still learns of a change.
+    // The group is resting, and the leader still learns of a change in health.
     assert!(engines.status(1).is_resting);
     engines.hang(2, false);
     engines.run(3 * TICK);
@@ -71,7 +71,7 @@ fn a_full_leader_hands_over_to_a_member_that_may_reach_more_voters() {
     engines.stop(2);
     engines.run(4 * ELECTION_TIMEOUT);
     assert_eq!(engines.status(1).leader, Some(3));
-    // It reaches no more either. Reads go on.
+    // Host 3 reaches no more voters than the leader. Reads still succeed.
     engines.commands(3);
 }
 
@@ -134,7 +134,8 @@ fn no_hand_over_chooses_a_member_with_a_backlog() {
         engines.propose_many(1, "x", 100);
         engines.run(3 * TICK);
         let mut leader = 1;
-        // Each new leader hands over at once, before it has heard from the others.
+        // Each new leader hands over immediately, before it has health reports from the other
+        // members.
         for _ in 0..4 {
             let call = engines.operate(leader, OperationKind::HandOver);
             engines.wait(call).unwrap();
@@ -184,7 +185,7 @@ fn a_ready_voter_is_not_removed_while_the_others_need_it() {
     let call = engines.ask(1, remove(2));
     assert_eq!(kind(engines.wait(call)), ErrorKind::Rejected);
 
-    // Without a dead member the group is no worse off.
+    // Removing a dead member does not weaken the group.
     engines.stop(2);
     let call = engines.ask(1, remove(2));
     engines.wait(call).unwrap();
@@ -202,7 +203,8 @@ fn stopping_is_not_safe_while_another_voter_has_a_full_disk() {
 fn a_member_that_is_cut_off_is_not_ready_when_it_has_applied_what_it_has() {
     let mut engines = Engines::founded(3);
     engines.hang(3, true);
-    // Until it has applied this change it cannot campaign, and so keeps its leader.
+    // Until the member has applied this change it cannot campaign, so it keeps reporting its
+    // leader.
     engines.start(4);
     engines.add_member(1, 4);
     engines.run(2 * ELECTION_TIMEOUT);

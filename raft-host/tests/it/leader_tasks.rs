@@ -80,7 +80,7 @@ fn a_member_whose_task_panics_warns_and_hands_over() {
     }
 }
 
-/// Lets the task of the leader fail, and waits for the next term. Returns who leads in that.
+/// Makes the leader task fail, and waits for the next term. Returns the leader of that term.
 fn fail_task(engines: &mut Engines, leader: u64) -> u64 {
     let term = engines.status(leader).term;
     let watch = engines.operate(leader, OperationKind::WatchLeadership(term));

@@ -1,4 +1,4 @@
-//! What the log tells an operator reaches the host's program.
+//! The log's warnings reach the application as events.
 
 use std::fs;
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,4 @@
-//! A host that lost its disk does not count, and `add_member` brings it back.
+//! A host that lost its disk does not count towards the quorum, and `add_member` brings it back.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ fn grown() -> Cluster {
     cluster
 }
 
-/// Adds a host again through `at`, and checks that the two are a majority without `third`.
+/// Adds a host again through `at`, and checks that the two form a majority without `third`.
 fn cure(cluster: &mut Cluster, at: u64, host: u64, third: u64) {
     let old = cluster.member(at, host).unwrap().member;
     cluster.add(at, host);
@@ -43,7 +43,7 @@ fn a_lone_founder_that_lost_its_disk_serves_no_second_history() {
     let reason = cluster.wait_for_stop(1);
     assert!(reason.contains("add_member"), "{reason}");
 
-    // It remembers the earlier group when no member is there to tell it.
+    // The host remembers the existing group even when no member is running to tell it.
     cluster.hosts.clear();
     cluster.start(1);
     cluster.assert_serves_nothing(1);

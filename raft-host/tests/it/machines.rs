@@ -8,7 +8,7 @@ use raftcore_host::{ApplyError, At, ErrorKind, Frozen, Host, StateMachine};
 
 use crate::support::{Cluster, List, wait_for};
 
-/// Applies commands, and can do nothing else.
+/// A state machine that applies commands, and fails in every other method.
 struct Broken;
 
 impl StateMachine for Broken {
@@ -41,7 +41,7 @@ fn make_snapshot(cluster: &Cluster) {
         cluster.group(1).propose("a").unwrap();
     }
     cluster.wait_for_event("group 1: snapshot at");
-    // It is durable with the next command.
+    // The snapshot becomes durable with the next command's sync.
     cluster.group(1).propose("a").unwrap();
 }
 
@@ -112,7 +112,7 @@ fn events_go_on_after_a_panic_in_their_callback() {
     cluster.wait_for_event("group 1 has stopped here");
 }
 
-/// Puts a surplus result before those of its commands.
+/// A state machine that returns one extra result before the results of its commands.
 struct Miscounting;
 
 impl StateMachine for Miscounting {

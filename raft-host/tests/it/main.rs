@@ -1,4 +1,4 @@
-//! Hosts as their programs use them: real threads, sockets and disks.
+//! Integration tests of the host, with real threads, sockets and disks, or in virtual time.
 
 mod addresses;
 mod admission;

@@ -20,7 +20,7 @@ fn a_new_member_catches_up_and_votes() {
     assert_eq!(cluster.group(1).add_member(2, &cluster.addresses[&2]), Ok(2));
     wait_for("host 2 to vote", || votes(&cluster, 1, 2));
     assert_eq!(cluster.group(2).propose("b"), Ok(b"1".to_vec()));
-    // Its vote counts: without it there is no quorum.
+    // The new member's vote counts: without it there is no quorum.
     cluster.stop(2);
     let group = cluster.group(1).with_timeout(Duration::from_millis(500));
     assert!(group.propose("c").is_err());
@@ -102,7 +102,7 @@ fn a_slow_receiver_of_events_gets_the_latest() {
     cluster.is_released.store(true, Ordering::Relaxed);
     let last = || seen.lock().unwrap().last().copied().flatten();
     wait_for("the latest leader", || last() == Some(leader) || last() == Some(cluster.leader()));
-    // One was being told, and one has waited. Elections may come on a busy machine.
+    // One event was being delivered, and one was queued. A busy machine may add elections.
     let seen = seen.lock().unwrap();
     assert!(seen.len() < 8, "all were told: {seen:?}");
 }
@@ -144,7 +144,7 @@ fn a_leader_that_is_closed_hands_over_first() {
     let leader = cluster.leader();
     let (host, group) = cluster.hosts.remove(&leader).unwrap();
     host.close();
-    // It has seen its successor.
+    // The closed leader has seen its successor.
     let status = group.status();
     assert!(status.leader.is_some_and(|host| host != leader), "{status:?}");
     assert_eq!(cluster.group(1 + leader % 3).propose("b"), Ok(b"1".to_vec()));

@@ -1,4 +1,4 @@
-//! What the histograms observe. `tests/host/operations` gives the text to promtool.
+//! Tests of the histograms. `tests/host/operations` checks the Prometheus text with promtool.
 
 use std::io::{self, Read, Write};
 use std::time::Duration;

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use crate::support::{Cluster, free_address};
 
-/// The first frame of a connection has the id of its sender here.
+/// The offset of the sender's id in the first frame of a connection.
 const SENDER_OFFSET: usize = 29;
 
 /// A sender and a receiver.
@@ -19,7 +19,7 @@ type Direction = (u64, u64);
 #[derive(Default)]
 struct Rules {
     delay: Duration,
-    /// In each direction, the connections with a lower number than this are held.
+    /// In each direction, connections with a number below this value are held back.
     held: BTreeMap<Direction, u64>,
     /// The number of the next connection.
     connections: u64,
@@ -56,13 +56,13 @@ impl Relays {
 impl Drop for Relays {
     fn drop(&mut self) {
         self.network.change(|rules| rules.has_ended = true);
-        // A connection wakes the thread that accepts.
+        // Connect once, to wake each accepting thread.
         self.addresses.iter().for_each(|address| drop(TcpStream::connect(address)));
     }
 }
 
 impl Network {
-    /// Lets all bytes take this long.
+    /// Delays all bytes by this time.
     pub(crate) fn delay(&self, delay: Duration) {
         self.change(|rules| rules.delay = delay);
     }
@@ -72,7 +72,7 @@ impl Network {
         self.change(|rules| rules.held.insert((from, to), u64::MAX));
     }
 
-    /// The same for the connections that exist. Later ones are free.
+    /// Like `hold`, but only for existing connections. Later connections are not held.
     pub(crate) fn hold_existing(&self, from: u64, to: u64) {
         self.change(|rules| rules.held.insert((from, to), rules.connections));
     }
@@ -121,7 +121,7 @@ impl Network {
         self.pipe(io::Cursor::new(head).chain(caller), callee, number, (from, to))
     }
 
-    /// Passes on one direction of a connection. Its end travels like a byte.
+    /// Relays one direction of a connection. A close is delayed and held like data.
     fn pipe(
         &self,
         mut from: impl Read + Send + 'static,

@@ -1,4 +1,4 @@
-//! What an operator does to a cluster, and what it looks at.
+//! Test helpers for operator actions on a cluster, and for inspecting it.
 
 use std::fmt::Debug;
 use std::fs;
@@ -14,7 +14,7 @@ use crate::support::{Cluster, List, wait_for};
 pub(crate) const IN_VAIN: Duration = Duration::from_millis(600);
 
 impl Cluster {
-    /// A running group with the command "a", founded without the wait for an earlier group.
+    /// A running group with the command "a", founded without waiting for an existing group.
     pub(crate) fn founded(members: &[u64]) -> Self {
         Self::founded_with(members, |_| {})
     }
@@ -41,7 +41,7 @@ impl Cluster {
         options
     }
 
-    /// Starts a host that is no founder.
+    /// Starts a host that is not a founder.
     pub(crate) fn start_new(&mut self, host: u64) {
         self.add_address(host);
         self.start(host);
@@ -83,11 +83,11 @@ impl Cluster {
         write(self.group(at), [command]);
     }
 
-    /// Writes until the logs of these hosts no longer reach back to a member that is new or down.
+    /// Writes until these hosts have compacted the entries that a new or stopped member needs.
     pub(crate) fn outrun(&self, group: &Group, hosts: &[u64]) {
         write(group, ["x"]);
         let missed = group.status().last;
-        // A snapshot drops the log up to the one before it.
+        // A snapshot compacts the log up to the previous snapshot.
         let has_dropped = |&host: &u64| {
             self.snapshots_made(host, group.id()).iter().filter(|&&at| at > missed).count() >= 2
         };
@@ -132,8 +132,8 @@ impl Cluster {
         wait_for_stop(self.group(host))
     }
 
-    /// Starts a host that the others refuse, and returns the reason. The refusal may arrive before
-    /// its group is open.
+    /// Starts a host that the other hosts refuse, and returns the reason. The refusal may arrive
+    /// before its group is open.
     pub(crate) fn start_refused(&self, host: u64) -> String {
         let opened = Host::open(self.path(host), &self.options(host)).unwrap();
         let group = opened.group(1, Box::new(List::default()));
@@ -178,8 +178,8 @@ pub(crate) fn for_each_case<T: Send + Debug>(cases: impl IntoIterator<Item = T>,
     });
 }
 
-/// Removes a host. On a busy machine the leader may take live voters for dead ones and refuse;
-/// then this asks again.
+/// Removes a host. On a busy machine the leader may mistake live voters for dead and refuse, so
+/// this retries.
 pub(crate) fn remove(group: &Group, host: u64) {
     wait_for("the removal", || match group.remove_member(host) {
         Err(error) if error.reason.contains("no majority") => false,

@@ -1,4 +1,4 @@
-//! What orchestrators and operators ask of a group: readiness, safe stops, learners, metadata,
+//! The calls that orchestrators and operators use: readiness, safe stops, learners, metadata,
 //! hand-overs, snapshots and persisting.
 
 use std::sync::Arc;
@@ -26,8 +26,9 @@ fn a_member_is_ready_when_it_has_a_leader_and_has_caught_up() {
     let applied = probes[&1].group.status().applied;
     let held = controls.apply.hold();
     let late = cluster.probe_with(3, controls);
-    // Heartbeats name no entry that a member lacks, so only an append tells it that it is behind.
-    // The barrier wakes the leader: a member cannot before it has applied who the others are.
+    // Heartbeats cap the commit index at the member's log, so only an append shows the member that
+    // it is behind. The barrier wakes the leader, which a member cannot do before it has applied
+    // the member table.
     wait_for("the commit index", || {
         probes[&1].group.barrier().unwrap();
         late.group.status().commit >= applied

@@ -1,4 +1,4 @@
-//! More commands than a state machine or a connection can take.
+//! Overload: more commands than a state machine or a connection can handle.
 
 use std::time::Duration;
 
@@ -16,7 +16,8 @@ fn slow_group() -> Engines {
     engines
 }
 
-/// How many calls have succeeded, were not accepted, and have another outcome or none yet.
+/// Counts the calls that succeeded, that were not accepted, and that have another outcome or none
+/// yet.
 fn outcomes(engines: &Engines, calls: &[Call]) -> [usize; 3] {
     let mut counts = [0; 3];
     for call in calls {

@@ -19,12 +19,13 @@ pub(crate) const HEADER: usize = 12;
 /// The kind of a frame with a message of the core.
 pub(crate) const RAFT: u8 = 5;
 
-/// What an engine sees of the world. In a pair, connections that it dials later never come about.
+/// An engine's environment. In a pair, connections that the engine dials later are never
+/// established.
 #[derive(Default)]
 pub(crate) struct Outside {
     pub(crate) now: Duration,
     pub(crate) sent: BTreeMap<u64, Vec<u8>>,
-    /// While this is set, no connection takes bytes.
+    /// While this is set, no connection accepts bytes.
     pub(crate) is_congested: bool,
     pub(crate) closed: Vec<u64>,
     /// Each connection that the engine has dialed, and its host.
@@ -35,9 +36,9 @@ pub(crate) struct Outside {
     pub(crate) jobs: Vec<Job>,
     /// While this is set, no job runs.
     pub(crate) hangs: bool,
-    /// Tells how long the call of a state machine that has just run is to take.
+    /// Returns the simulated duration of the state machine call that has just run.
     pub(crate) call_time: Option<Box<dyn FnMut() -> Duration + Send>>,
-    /// The results of such calls, and when they are due.
+    /// The results of state machine calls with a simulated duration, and when each is due.
     results: Vec<(Duration, Done)>,
     pub(crate) events: Vec<Event>,
     pub(crate) metrics: Metrics,
@@ -128,7 +129,7 @@ impl Side {
         self.engine.turn(&mut self.outside);
     }
 
-    /// The group and its identity, as frames begin with them. There must be a leader.
+    /// The encoded group id and identity with which group frames start. There must be a leader.
     pub(crate) fn group_and_identity(&mut self) -> Vec<u8> {
         self.ask(0, Ask::Read(Vec::new()));
         let request = self.outside.sent.values().find(|sent| sent.get(HEADER) == Some(&RAFT));
@@ -172,7 +173,7 @@ pub(crate) fn frame(kind_and_body: &[u8]) -> Vec<u8> {
     [header.as_flattened(), kind_and_body].concat()
 }
 
-/// A sender, by its place in the pair, and its number of the connection.
+/// A sender's index in the pair, and its connection number.
 pub(crate) type Direction = (usize, u64);
 
 pub(crate) const DIRECTIONS: [Direction; 4] =
@@ -188,7 +189,7 @@ pub(crate) fn deliver(pair: &mut [Side; 2], (from, connection): Direction) {
     pair[1 - from].receive(other_end, &bytes);
 }
 
-/// Lets so many ticks pass. An election timeout has ten.
+/// Runs this many ticks. An election timeout has ten.
 pub(crate) fn run(pair: &mut [Side; 2], ticks: u32) {
     for _ in 0..ticks * 2 {
         pair.iter_mut().for_each(|side| side.outside.now += ELECTION_TIMEOUT / 20);

@@ -1,4 +1,4 @@
-//! A state machine whose methods a test can hold up and count.
+//! A state machine whose method calls a test can block and count.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -9,7 +9,7 @@ use raftcore_host::{ApplyError, At, ErrorKind, Group, Host, Pending, StateMachin
 
 use crate::support::{Cluster, wait_for};
 
-/// Counts the calls that pass it, and blocks them while it is held.
+/// Counts the calls that pass through it, and blocks them while it is held.
 #[derive(Default)]
 pub(crate) struct Gate {
     state: Mutex<GateState>,
@@ -62,7 +62,7 @@ impl Drop for Held {
     }
 }
 
-/// What a test shares with a [`Probe`]. It outlives the probe, as a database does.
+/// The state that a test shares with a [`Probe`]. It outlives the probe, as a database does.
 #[derive(Default)]
 pub(crate) struct Controls {
     pub(crate) apply: Arc<Gate>,
@@ -93,9 +93,9 @@ struct State {
     deadline: Option<Duration>,
 }
 
-/// Keeps every command, and answers with its index. "timer:MILLISECONDS" sets a deadline, at which
-/// it adds "fired@INDEX". "set:ROW:…" replaces the earlier one for its row, and "forget:…" is not
-/// kept. It fails at "fail".
+/// Stores every command, and returns its index. "timer:MILLISECONDS" sets a deadline, at which it
+/// adds "fired@INDEX". "set:ROW:…" replaces the earlier command for that row, and "forget:…" is not
+/// stored. It fails on "fail".
 pub(crate) struct Probe {
     state: State,
     controls: Arc<Controls>,
@@ -228,15 +228,15 @@ pub(crate) fn kind<T: std::fmt::Debug>(answer: Result<T, raftcore_host::Error>) 
     answer.unwrap_err().kind
 }
 
-/// Checks that a call was not accepted in time. A host whose engine has stalled for a second, as on
-/// a busy machine, cannot know that, and says so.
+/// Asserts that a call timed out as not accepted. If the engine has stalled for a second, as on a
+/// busy machine, the host reports an unknown outcome instead.
 pub(crate) fn assert_times_out<T: std::fmt::Debug>(answer: Result<T, raftcore_host::Error>) {
     let error = answer.unwrap_err();
     let has_stalled = error.reason.contains("the disk of this host hangs");
     assert!(error.kind == ErrorKind::NotAccepted || has_stalled, "{error}");
 }
 
-/// Checks that a call has no answer yet.
+/// Asserts that a call is still pending.
 pub(crate) fn assert_waits<T: std::fmt::Debug>(pending: &mut Pending<T>) {
     let mut context = std::task::Context::from_waker(std::task::Waker::noop());
     let answer = std::pin::Pin::new(pending).poll(&mut context);

@@ -33,7 +33,7 @@ fn commands_are_applied_while_a_transfer_to_a_dead_or_silent_host_waits() {
         } else {
             network.isolate(3, &[1, 2]);
         }
-        // The request outlasts every command.
+        // The transfer request stays pending for longer than any command.
         let _transfer =
             cluster.group(caller).with_timeout(10 * TIMEOUT).transfer_leadership_async(3);
         for command in ["b", "c", "d"] {
@@ -43,8 +43,8 @@ fn commands_are_applied_while_a_transfer_to_a_dead_or_silent_host_waits() {
     });
 }
 
-/// Two rules prevent this, and either is enough: a leader closes the connections of an earlier
-/// start, and a host ignores a refusal for one.
+/// Two rules prevent a duplicate, and either is enough: a leader closes the connections of an
+/// earlier incarnation, and a host ignores a refusal for one.
 #[test]
 fn a_refusal_for_an_earlier_start_does_not_apply_a_command_twice() {
     let mut engines = Engines::founded(3);
@@ -55,7 +55,8 @@ fn a_refusal_for_an_earlier_start_does_not_apply_a_command_twice() {
     };
     restart(&mut engines);
 
-    // The first command of one start is held up. The first of the next start has the same number.
+    // The first command of one incarnation is delayed. The first command of the next has the same
+    // call number.
     engines.hold(2, 1, true);
     engines.propose(2, "old");
     restart(&mut engines);

@@ -5,7 +5,7 @@ use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Passes connections on to an address, and cuts the first one that brings too much.
+/// Forwards connections to an address, and cuts the first connection that exceeds a byte limit.
 pub(crate) struct Proxy {
     pub(crate) address: String,
     /// How many bytes went to the host behind it.
@@ -15,7 +15,7 @@ pub(crate) struct Proxy {
 }
 
 impl Proxy {
-    /// Its threads end with the process.
+    /// Starts a proxy for `target`. Its threads run until the process exits.
     pub(crate) fn to(target: &str, cut_after: u64) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();

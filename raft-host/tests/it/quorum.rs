@@ -1,4 +1,4 @@
-//! Changes of members never cost the quorum, and a removed member never counts again.
+//! Membership changes never lose the quorum, and a removed member never counts towards one again.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,8 +10,8 @@ use crate::network::Relays;
 use crate::operator::for_each_case;
 use crate::support::{Cluster, wait_for};
 
-/// A leader refuses a removal when voters are silent for two election timeouts. Tests that cannot
-/// repeat a removal need long ones on a busy machine.
+/// Sets long election timeouts. A leader refuses a removal when voters are silent for two of them,
+/// which on a busy machine would fail tests that cannot retry.
 const fn patient(options: &mut Options) {
     options.election_timeout = Duration::from_secs(2);
 }
@@ -21,7 +21,7 @@ fn removals_that_do_not_wait_for_each_other_take_effect_in_order() {
     let mut cluster = Cluster::founded_with(&[1, 2, 3, 4], patient);
     cluster.group(1).transfer_leadership(1).unwrap();
     cluster.stop(4);
-    // In the order of the numbers, the dead host would be one of two voters.
+    // If the removals ran in order of member numbers, the dead host would become one of two voters.
     let removals = [4, 2, 3].map(|host| cluster.group(1).remove_member_async(host));
     removals.into_iter().for_each(|removal| removal.wait().unwrap());
     [2, 3].into_iter().for_each(|host| cluster.stop(host));
@@ -81,7 +81,7 @@ fn one_of_two_members_is_switched_off_as_soon_as_its_removal_returns() {
         let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2]);
         cluster.found();
         cluster.group(2).transfer_leadership(leader).unwrap();
-        // What host 1 has sent last never arrives.
+        // The last bytes that host 1 sends never arrive.
         network.delay(Duration::from_millis(10));
         cluster.remove(caller, 1);
         network.isolate(1, &[2]);
@@ -91,7 +91,8 @@ fn one_of_two_members_is_switched_off_as_soon_as_its_removal_returns() {
     });
 }
 
-/// Lets the leader 1 change the voters to 1, 2 and 3. It and host 4 are cut off when it shows that.
+/// Leader 1 changes the voters to 1, 2 and 3. As soon as its status shows that, it and host 4 are
+/// partitioned away.
 fn lose_the_leader_when_it_shows_three_voters(founders: &[u64], change: fn(&mut Cluster)) {
     let mut cluster = Cluster::new(founders);
     let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3, 4]);

@@ -1,4 +1,4 @@
-//! Reads for each need: by a function, local, a barrier, and waiting for something newer.
+//! The kinds of read: read functions, local reads, barriers, and `wait_for_newer`.
 
 use std::sync::Arc;
 use std::time::Duration;

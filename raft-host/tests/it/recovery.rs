@@ -1,4 +1,4 @@
-//! Groups that have lost their quorum for good.
+//! Recovery of groups that have permanently lost their quorum.
 
 use raftcore_host::recover_lost_quorum;
 use raftcore_log::{Folder, Options, inspect};
@@ -13,7 +13,7 @@ fn a_group_that_lost_its_quorum_goes_on_with_the_newest_survivor() {
     cluster.group(1).propose("b").unwrap();
     assert_eq!(cluster.group(3).read(""), Ok(b"a b".to_vec()));
     [1, 3, 4, 5].into_iter().for_each(|host| cluster.stop(host));
-    // Of 1, 4 and 5 nothing is left. Host 2 lacks the last command.
+    // Hosts 1, 4 and 5 are lost. Host 2 lacks the last command.
     let folders = [cluster.path(2), cluster.path(3)];
     let folders = [&*folders[0], &*folders[1]];
     let recovered = recover_lost_quorum(&folders).unwrap();

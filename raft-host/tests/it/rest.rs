@@ -1,4 +1,4 @@
-//! Groups rest while they have nothing to do, and wake when they have.
+//! Groups rest while they are idle, and wake when there is work.
 
 use std::io::{self, Read, Write};
 use std::time::Duration;
@@ -140,8 +140,8 @@ fn a_leader_that_restarts_at_once_is_not_taken_for_the_leader() {
     assert_eq!(seen, [(term + 1, Some(seen[0].1.unwrap())); 3]);
 }
 
-/// Stops these hosts, and checks that host 1 gives up its leadership. It notices the loss with its
-/// next tick, and checks its quorum once in each election timeout.
+/// Stops these hosts, and asserts that host 1 steps down. It notices the loss at its next tick, and
+/// checks its quorum once per election timeout.
 fn assert_steps_down_without(engines: &mut Engines, hosts: &[u64]) {
     let watch = engines.operate(1, OperationKind::WatchLeadership(engines.status(1).term));
     engines.run(ELECTION_TIMEOUT);
@@ -166,7 +166,7 @@ fn a_host_that_has_closed_the_group_does_not_count_for_a_resting_leader() {
     assert_steps_down_without(&mut engines, &[2]);
 }
 
-/// Its `read` panics, which stops the member.
+/// A state machine whose `read` panics, which stops the member.
 struct Unreadable;
 
 impl StateMachine for Unreadable {

@@ -71,7 +71,7 @@ fn an_old_cluster_at_the_same_addresses_never_mixes_with_the_restored_one() {
     assert_eq!((old.list(3), new.list(1)), ("a old".to_owned(), "a new".to_owned()));
     assert!(old.group(2).status().term < new.group(1).status().term);
 
-    // Host 2 of the old cluster still dials this address, and knows another folder there.
+    // Host 2 of the old cluster still dials this address, and expects a different folder there.
     old.close(3);
     new.start(3);
     new.wait_for_voters(3, &[1, 3]);
@@ -122,7 +122,7 @@ fn later_restores_of_one_backup_have_higher_terms() {
     assert!(1 << 32 < terms[0] && terms[0] < terms[1] && terms[1] < 1 << 53, "{terms:?}");
 }
 
-/// A source that fails.
+/// A reader that always fails.
 struct Broken;
 
 impl Read for Broken {
@@ -214,7 +214,7 @@ fn wrong_members_are_refused_before_the_backup_is_read() {
     assert!(!cluster.folder.exists());
 }
 
-/// A source that ends at once, after it has copied a folder as a crash would leave it.
+/// A reader that copies a folder, as a crash would leave it, and then returns EOF.
 struct Crash<'a>(&'a Path, &'a Path);
 
 impl Read for Crash<'_> {

@@ -16,7 +16,7 @@ fn a_repeated_command_is_applied_once_on_all_members() {
     assert_eq!(answer, Ok(b"1".to_vec()));
     assert_eq!(session.repeat(second, "b"), Ok(b"1".to_vec()));
     assert_eq!(cluster.group(2).read(""), Ok(b"a b".to_vec()));
-    // The group was told that the first answer has arrived.
+    // The session has acknowledged the first result, so the group no longer has it.
     assert_eq!(session.repeat(number, "a").unwrap_err().kind, ErrorKind::OutcomeUnknown);
 
     [1, 2, 3].into_iter().for_each(|host| cluster.stop(host));
@@ -47,8 +47,8 @@ fn a_command_in_a_session_has_the_same_limit_as_others() {
     assert_eq!(answer.unwrap_err().kind, ErrorKind::Misuse);
 }
 
-/// A group keeps no trace of an expired session, so one that was never opened stands for it. A
-/// real expiry takes a million entries.
+/// A group keeps no trace of an expired session, so a session that was never opened simulates one.
+/// A real expiry takes a million entries.
 #[test]
 fn a_command_of_an_expired_session_is_not_applied_and_the_error_says_to_stop() {
     let mut pair = [1, 2].map(Side::new::<List>);

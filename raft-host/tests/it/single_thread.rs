@@ -11,7 +11,7 @@ use raftcore_host::{ApplyError, At, Callback, ErrorKind, Frozen, StateMachine};
 use crate::probe::{assert_times_out, assert_waits, index_of, kind};
 use crate::support::{Cluster, wait_for};
 
-/// What has run on which thread.
+/// Records which method has run on which thread.
 #[derive(Clone, Default)]
 struct Seen(Arc<Mutex<Vec<(&'static str, ThreadId)>>>);
 
@@ -42,11 +42,11 @@ impl Seen {
     }
 }
 
-/// Notes its calls. Each command sets a deadline.
+/// A state machine that records its calls. Each command sets a deadline.
 struct Noting {
     seen: Seen,
     deadline: Option<Duration>,
-    /// Where its frozen copies note their calls. Without it, it makes none.
+    /// Where frozen copies record their calls. If `None`, `freeze` returns no copy.
     frozen: Option<Seen>,
 }
 

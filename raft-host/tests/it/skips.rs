@@ -1,4 +1,4 @@
-//! A command that fails on every member, and its cure.
+//! Skipping a command that fails on every member.
 
 use std::io::{self, Read, Write};
 
@@ -11,7 +11,7 @@ use crate::operator::{IN_VAIN, for_each_case};
 use crate::support::{Cluster, wait_for};
 use crate::versions::open;
 
-/// Keeps each command with its index. It changes its state before it fails.
+/// Stores each command with its index. It modifies its state before it fails.
 #[derive(Default)]
 struct Fragile {
     commands: String,
@@ -55,7 +55,7 @@ fn founded<const N: usize>(machines: [Fragile; N]) -> Cluster {
     cluster
 }
 
-/// Proposes the command "fail" as the second, and returns a host that has stopped at it.
+/// Proposes "fail" as the second command, and returns a host that has stopped at it.
 fn fail(cluster: &Cluster, at: u64) -> u64 {
     drop(cluster.group(at).propose_once_async("id", "fail"));
     let has_failed = |host: &u64| cluster.group(*host).status().failed_command == Some(2);
@@ -153,7 +153,7 @@ fn a_member_that_has_skipped_alone_is_kept_out_until_it_is_replaced() {
     repair::skip_command(&folder, 1, 2).unwrap();
     drop(folder);
 
-    // The others apply their logs again while they hear of the skip.
+    // The other members replay their logs while they learn of the skip.
     (1..=3).for_each(|host| restart_corrected(&mut cluster, host));
     cluster.wait_until_told(1, "has skipped command 2, which host");
     cluster.write(2, "c");
@@ -225,7 +225,7 @@ fn a_skip_does_not_wait_for_a_joiner_that_never_got_its_seat() {
     let mut engines = Engines::founded(1);
     engines.start(2);
     engines.add_member(1, 2);
-    // The leader binds the folder when it gets the answer to its invitation.
+    // The leader binds the folder when it gets the response to its invitation.
     engines.run_until(|engines| engines.connections() > 0);
     let last = engines.status(1).applied;
     while engines.status(1).applied == last {

@@ -1,4 +1,4 @@
-//! Slow and hanging work of a program delays only what must wait for it.
+//! Slow or hanging application code delays only the work that depends on it.
 
 use std::sync::{Arc, mpsc};
 use std::thread;

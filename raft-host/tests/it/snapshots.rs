@@ -1,4 +1,4 @@
-//! Snapshots: made by themselves, sent to members that are behind, and loaded after a restart.
+//! Snapshots: taken automatically, sent to lagging members, and loaded after a restart.
 
 use std::sync::atomic::Ordering;
 
@@ -14,7 +14,7 @@ fn with_small_snapshots(members: &[u64]) -> Cluster {
     cluster
 }
 
-/// The list after so many commands, one by one.
+/// The expected state of the list after `count` numbered commands.
 fn numbers(count: usize) -> Vec<u8> {
     let numbers: Vec<String> = (0..count).map(|number| format!("c{number}")).collect();
     numbers.join(" ").into()
@@ -49,7 +49,7 @@ fn a_member_that_is_far_behind_receives_a_snapshot() {
 
 #[test]
 fn a_large_snapshot_goes_on_where_its_connection_broke() {
-    // One leader: another one would have another file, and begin anew.
+    // Use a single voter: another leader would have a different file, and restart the transfer.
     let mut cluster = with_small_snapshots(&[1]);
     let large = "x".repeat(300_000);
     let pending: Vec<_> = (0..60).map(|_| cluster.group(1).propose_async(large.clone())).collect();
@@ -102,7 +102,7 @@ fn a_member_needs_one_snapshot_however_long_it_takes() {
     cluster.add_address(2);
     cluster.start(2);
     cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
-    // Meanwhile the host makes many snapshots, and drops what no member needs.
+    // Meanwhile the host takes many snapshots, and compacts the entries that no member needs.
     let has = |text: &str| cluster.told().iter().filter(|line| line.contains(text)).count();
     wait_for("the snapshot to arrive", || {
         cluster.group(1).propose("small").unwrap();
@@ -161,7 +161,7 @@ fn a_member_that_has_moved_receives_a_snapshot_at_its_new_address() {
     for count in 0..200 {
         session.propose(format!("c{count}")).1.unwrap();
     }
-    // The others were started with its old address.
+    // The other hosts were started with host 3's old address.
     cluster.add_address(3);
     cluster.start(3);
     assert_eq!(cluster.group(3).read(""), Ok(numbers(200)));

@@ -1,5 +1,5 @@
-//! Hosts on volumes of their own, in virtual time: they free their disks, and the guide's rule for
-//! the size of a disk holds.
+//! Disk space, in virtual time and with one volume per host: hosts free their disks, and the
+//! guide's rule for the disk size holds.
 
 use raftcore_host::engine::{Ask, CommandKind, Job, OperationKind, Reader};
 use raftcore_host::{Answer, ErrorKind, Health, Options};
@@ -11,9 +11,9 @@ use crate::pair::ELECTION_TIMEOUT;
 const KIB: u64 = 1024;
 const FILE: u64 = 32 * KIB;
 const ROW: u64 = 4 * KIB;
-/// The states of all groups together.
+/// The total size of all groups' states.
 const STATE: u64 = 100 * ROW;
-/// The least size of a disk that the guide names.
+/// The minimum disk size according to the guide.
 const VOLUME: u64 = 3 * STATE + FILE + 6 * FILE;
 
 fn small_files(options: &mut Options) {
@@ -30,7 +30,7 @@ struct Load {
     engines: Engines,
     groups: u64,
     writes: u64,
-    /// The most that the files of host 1 have taken.
+    /// The peak disk usage of host 1.
     peak: u64,
 }
 
@@ -59,7 +59,7 @@ impl Load {
         answer
     }
 
-    /// Writes the state so many times. No command may be refused.
+    /// Overwrites the whole state this many times. No command may be refused.
     #[track_caller]
     fn write(&mut self, times: u64) {
         for _ in 0..times * STATE / ROW {
@@ -76,12 +76,13 @@ impl Load {
         self.engines.wait(snapshot).unwrap();
     }
 
-    /// Overwrites one row of group 2 with a log of so many bytes. No command may be refused.
+    /// Overwrites one row of group 2 until this many bytes are logged. No command may be refused.
     fn write_to_second_group(&mut self, bytes: u64) {
         (0..bytes / ROW).for_each(|_| drop(self.try_set(2, 0).unwrap()));
     }
 
-    /// Runs the jobs of a host that hangs up to one with this name, and lets the host go on.
+    /// Runs a hanging host's jobs until one has this name, returns that job, and lets the host
+    /// continue.
     fn take_job(&mut self, host: u64, name: &str) -> Job {
         let job = loop {
             let side = self.engines.sides.get_mut(&host).unwrap();
@@ -119,7 +120,7 @@ impl Load {
         self.engines.run_until(|engines| applied(engines, host) == applied(engines, 1));
     }
 
-    /// Lets something else take all free space, and writes until the host refuses.
+    /// Fills the disk from outside, and writes until the host refuses commands.
     fn fill_from_outside(&mut self) {
         self.disk(1).set_capacity(Some(self.disk(1).used()));
         let refusal = (0..1000).find_map(|_| self.try_write().err()).expect("the disk is full");
@@ -199,7 +200,7 @@ fn a_follower_whose_state_machine_hangs_keeps_the_room_for_its_snapshot() {
     assert_eq!(load.count_warnings(3, "no snapshot was made"), 0, "{:#?}", load.warnings(3));
 }
 
-/// Host 3 is being sent a snapshot, and takes no chunk of it.
+/// Host 3 is being sent a snapshot, and accepts none of its chunks.
 fn loading_member() -> Load {
     let mut load = Load::new(3, 1, frequent_snapshots);
     load.engines.stop(3);
@@ -294,7 +295,7 @@ fn a_member_that_stalls_after_its_snapshot_does_not_keep_the_log_of_the_leader()
     let mut load = loading_member();
     load.engines.hang(3, false);
     load.wait_until_current(3);
-    // It has no backlog, which would end the hold too.
+    // Host 3 has no backlog, which would also make the leader release the retained log.
     load.engines.fill_disk(3, true);
     load.write(15);
     assert!(load.disk(1).used() < 5 * STATE, "{} bytes", load.disk(1).used());

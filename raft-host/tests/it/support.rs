@@ -1,4 +1,4 @@
-//! A group of hosts in one process, on free ports of this machine and in a folder of its own.
+//! A test cluster of hosts in one process, on free local ports and in a temporary folder.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 
 use raftcore_host::{ApplyError, At, Group, Host, Options, StateMachine};
 
-/// Keeps every command. Answers with the number of commands before it.
+/// A state machine that stores every command, and returns the number of earlier commands.
 #[derive(Default)]
 pub(crate) struct List {
     commands: Vec<String>,
     host: u64,
-    /// Ends a command that hangs.
+    /// Setting this releases a command that hangs.
     is_released: Arc<AtomicBool>,
 }
 
@@ -54,19 +54,19 @@ impl StateMachine for List {
 pub(crate) struct Cluster {
     pub(crate) folder: PathBuf,
     pub(crate) addresses: BTreeMap<u64, String>,
-    /// Where hosts listen that the others do not reach directly.
+    /// The real listen addresses of hosts that are behind a relay.
     pub(crate) hidden: BTreeMap<u64, String>,
     /// The founders.
     pub(crate) members: Vec<u64>,
     pub(crate) hosts: BTreeMap<u64, (Host, Group)>,
     pub(crate) change: fn(&mut Options),
-    /// What the hosts have told: shown when a test fails.
+    /// The events of all hosts. They are printed when a test fails.
     pub(crate) events: Arc<Mutex<Vec<String>>>,
-    /// Ends the commands that hang.
+    /// Setting this releases the commands that hang.
     pub(crate) is_released: Arc<AtomicBool>,
 }
 
-/// After how long a call is answered in any case: no test ends because a machine is busy.
+/// The call timeout. It is long enough that no test fails because the machine is busy.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An election timeout that is longer than the pauses of a busy machine: the leader changes only
@@ -75,7 +75,7 @@ pub(crate) const fn steady(options: &mut Options) {
     options.election_timeout = Duration::from_secs(5);
 }
 
-/// Calls do not time out, so a test hangs if only the timeout would end one.
+/// Disables call timeouts, so that a test hangs if it depends on one.
 pub(crate) const fn without_timeout(options: &mut Options) {
     options.timeout = Duration::from_secs(24 * 3600);
 }
@@ -151,12 +151,12 @@ impl Cluster {
         self.hosts.insert(host, (opened, group));
     }
 
-    /// Ends a host without handing over anything.
+    /// Stops a host without a hand-over.
     pub(crate) fn stop(&mut self, host: u64) {
         drop(self.hosts.remove(&host));
     }
 
-    /// What the hosts have told so far.
+    /// The events of all hosts so far.
     pub(crate) fn told(&self) -> Vec<String> {
         self.events.lock().unwrap().clone()
     }
@@ -200,9 +200,9 @@ pub(crate) fn votes(cluster: &Cluster, at: u64, host: u64) -> bool {
     status.members.iter().any(|member| member.host == host && member.is_voter)
 }
 
-/// An address that no other test has. The system gives out ports from 32768 on, also to what
-/// connects: one of those could be taken before the host listens. The tests of other languages run
-/// at the same time, and use the ports from 7000 on.
+/// An address that no other test uses. The OS assigns ephemeral ports from 32768 on, so one of
+/// those could be taken before the host listens. The tests of other languages run concurrently, and
+/// use the ports from 7000 on.
 pub(crate) fn free_address() -> String {
     static UNUSED: Mutex<Range<u16>> = Mutex::new(0..0);
     let mut unused = UNUSED.lock().unwrap();
@@ -218,8 +218,8 @@ pub(crate) fn free_address() -> String {
     }
 }
 
-/// A hundred ports that no other test process uses, also while their hosts are down. They belong
-/// to the process that holds the first of them for UDP, until it ends.
+/// Reserves a hundred ports for this test process, even while their hosts are down. A process owns
+/// the range by binding its first port for UDP until it exits.
 fn reserve_ports() -> Range<u16> {
     let reserve = |first| Some((first, UdpSocket::bind(("127.0.0.1", first)).ok()?));
     let (first, socket) = (2000..7000).step_by(100).find_map(reserve).expect("unreserved ports");
@@ -227,7 +227,7 @@ fn reserve_ports() -> Range<u16> {
     first..first + 100
 }
 
-/// Waits until something is so; fails after two minutes.
+/// Waits until the condition holds; fails after two minutes.
 pub(crate) fn wait_for(what: &str, mut is_so: impl FnMut() -> bool) {
     let start = Instant::now();
     while !is_so() {

@@ -44,7 +44,8 @@ impl Engines {
         recover_survivor_on(&self.survivor(host)?, &[reports], Some(&mut random_and_time))
     }
 
-    /// Stops all hosts at once. All but the survivors lose their disks, and all their databases.
+    /// Stops all hosts at once. The hosts that are not survivors lose their disks, and all hosts
+    /// lose their databases.
     fn lose_all_but(&mut self, survivors: &[u64]) {
         self.sides.retain(|host, _| survivors.contains(host));
         self.stop_all();
@@ -85,7 +86,8 @@ impl Engines {
     }
 }
 
-/// Hosts 1 and 2 of four, with two groups. Host 2 has the newer log of group 1, and this snapshot.
+/// Hosts 1 and 2 of four, with two groups. Host 2 has the newer log of group 1. Also returns its
+/// snapshot's file name.
 fn two_of_four() -> (Engines, String) {
     let mut engines = Engines::founded_with(4, 2, |_| {});
     engines.write(1, "a");
@@ -313,7 +315,7 @@ fn recover_after_each_step(host: u64, begin: fn() -> Engines) -> Vec<RecoveryAct
                 engines.run(5 * ELECTION_TIMEOUT);
                 engines.write(host, "b");
             }
-            // Its removal is complete.
+            // The member's removal is complete.
             [] => break,
             _ => assert!(plan.remarks[0].starts_with("Group 1 is left out"), "{plan:?}"),
         }
@@ -532,7 +534,7 @@ fn a_removed_host_that_was_invited_again_is_left_out_by_name() {
 
     engines.controls.remove(&3);
     engines.start(3);
-    // The leader has the answer, but no majority to bind the folder.
+    // The leader has the response to its invitation, but no majority to bind the folder.
     engines.add_member(1, 3);
     engines.hold(2, 1, true);
     let last = engines.status(1).last;

@@ -13,7 +13,7 @@ impl Cluster {
     }
 
     fn close_all(&mut self) {
-        // All end at once, and nobody takes over.
+        // Stop all hosts at once, so that no new leader is elected.
         self.hosts.clear();
         let is_free = |host: &u64| inspect_survivor(&self.path(*host)).is_ok();
         wait_for("free folders", || self.members.iter().all(is_free));

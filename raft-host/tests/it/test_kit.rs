@@ -1,4 +1,4 @@
-//! The test kit: what it finds in state machines, and what it accepts.
+//! The test kit: which state machine bugs it detects, and which state machines it accepts.
 
 use std::collections::{BTreeSet, HashSet};
 use std::io::{self, Read, Write};
@@ -21,12 +21,12 @@ enum Mistake {
     Panics,
 }
 
-/// Workers wait for a job. All leave 30 seconds after the last command.
+/// A queue of workers that wait for a job. All leave 30 seconds after the last command.
 #[derive(Default)]
 struct Workers {
     mistake: Mistake,
     waiting: HashSet<u8>,
-    /// How many have got a job.
+    /// How many workers have received a job.
     served: u8,
     expiry: u64,
 }
@@ -38,7 +38,7 @@ impl Workers {
 }
 
 impl StateMachine for Workers {
-    /// 0 gives a job to a worker. Any other byte is a worker that waits.
+    /// The command 0 gives a job to a worker. Any other byte adds a waiting worker.
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
         let now = match self.mistake {
             Mistake::ReadsTheClock => SystemTime::UNIX_EPOCH.elapsed().unwrap() + at.time,
@@ -129,7 +129,8 @@ fn every_size_passes() {
     }
 }
 
-/// Counts commands, and also the reads with the query "take". With `hides` it does not save them.
+/// Counts commands, and also reads with the query "take". With `hides`, the read count is not
+/// saved.
 #[derive(Default)]
 struct Counter {
     hides: bool,
@@ -235,7 +236,7 @@ fn the_same_seed_gives_the_same_run() {
     let trace = |seed| {
         let mut trace = Vec::new();
         let traced = |group: &Group, number: u64| {
-            // A call that nobody waits for must not race with the next one.
+            // A call whose future is dropped must not race with the next call.
             drop(group.propose_async([number as u8]));
             trace.push((group.propose([0]), group.status()));
         };
@@ -246,8 +247,8 @@ fn the_same_seed_gives_the_same_run() {
     assert_ne!(trace(5), trace(6));
 }
 
-/// Programs keep the seeds that found their faults. Every delay and every fault takes a number from
-/// one generator, so the last number shows whether a run has changed.
+/// Programs keep the seeds that found their bugs. Every delay and every fault draws from one
+/// generator, so the last random number shows whether a run has changed.
 #[test]
 fn released_seeds_give_the_same_runs() {
     let last_step = |(seed, members)| {

@@ -1,4 +1,4 @@
-//! Hosts that prove who they are.
+//! Mutual TLS authentication between hosts.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -99,7 +99,7 @@ fn a_certificate_for_another_name_is_refused_until_it_is_replaced() {
     wait_for("host 2 to answer", || !cluster.group(1).status().waits_for.contains(&2));
     cluster.assert_serves_nothing(1);
     assert_eq!(cluster.group(1).status().waits_for, [3]);
-    // No restart: the next connection shows the new one.
+    // No restart is needed: the next connection presents the new certificate.
     authority.sign(3, "localhost");
     assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
 }
@@ -136,7 +136,7 @@ fn start_so_that_host_2_refuses_host_1(cluster: &mut Cluster) {
     start(cluster, &theirs, 2, "127.0.0.1");
 }
 
-/// Repeats a call with a short timeout until its error says why host 2 is not connected.
+/// Retries a call with a short timeout until its error explains why host 2 is not connected.
 fn wait_for_the_refusal_in(group: &Group, cause: &str, call: fn(&Group) -> Option<Error>) {
     let group = group.with_timeout(Duration::from_millis(200));
     wait_for("the refusal in the error", || {
@@ -192,7 +192,7 @@ fn a_hello_is_checked_also_when_its_connection_ends_with_it() {
     let mut socket = TcpStream::connect(&cluster.addresses[&1]).unwrap();
     let mut client = client(&authority.client_config("elsewhere.example"));
     client.complete_io(&mut socket).unwrap();
-    // One write brings the hello and the end.
+    // Send the hello and the close in one write.
     client.writer().write_all(&hello(2)).unwrap();
     client.send_close_notify();
     client.write_tls(&mut socket).unwrap();

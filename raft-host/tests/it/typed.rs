@@ -295,7 +295,7 @@ fn a_result_that_cannot_be_encoded_stops_nobody_and_a_durable_state_persists() {
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 struct Patch {
     limits: Vec<Option<Option<u8>>>,
-    /// The usual way to tell "set to nothing" from "not given".
+    /// The usual way to distinguish "set to null" from "not given".
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "given")]
     name: Option<Option<u8>>,
 }

@@ -11,14 +11,14 @@ use crate::support::{Cluster, wait_for};
 /// The commands and the mark that were stored last.
 type Database = Arc<Mutex<Option<(String, Vec<u8>)>>>;
 
-/// Keeps each command with the version that was in force. A snapshot begins with its version.
+/// Stores each command with the version that was active. A snapshot starts with its version.
 #[derive(Default)]
 struct Versioned {
     supported: u32,
     version: u32,
     commands: String,
     database: Option<Database>,
-    /// Bytes that are saved, but are no part of the state.
+    /// Bytes that are saved, but are not part of the state.
     noise: String,
     has_digest: bool,
 }

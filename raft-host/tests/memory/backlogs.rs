@@ -1,4 +1,4 @@
-//! What the committed entries of many groups take while they wait to be applied.
+//! The memory used by the committed entries of many groups while they wait to be applied.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;

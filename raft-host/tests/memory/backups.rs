@@ -1,4 +1,5 @@
-//! A backup and a restore need no memory for the state. `BACKUP_MEGABYTES` sets its size.
+//! A backup and a restore do not hold the state in memory. `BACKUP_MEGABYTES` sets the state's
+//! size.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -13,7 +14,7 @@ use crate::{BYTES, PEAK, alone};
 const MEGABYTE: usize = 1 << 20;
 const LIMIT: i64 = 8 << 20;
 
-/// A state of so many megabytes, which is made as it is written and checked as it is read.
+/// A state of this many megabytes, which is generated as it is written and verified as it is read.
 struct Streamed(usize);
 
 fn page(number: usize) -> Vec<u8> {
@@ -76,7 +77,7 @@ fn a_backup_and_a_restore_take_at_most_8_mb() {
         .unwrap();
     let (group, _host) = measured("start", || open(&new, 0));
     assert_eq!(group.read(""), Ok(megabytes.to_string().into()));
-    // Linux also knows what does not come from the allocator.
+    // On Linux, also measure memory that does not come from the allocator.
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     status.lines().filter(|line| line.starts_with("VmHWM")).for_each(|line| println!("{line}"));
 }

@@ -1,6 +1,6 @@
-//! What a host takes in memory.
+//! Tests of a host's memory use.
 //!
-//! It is a program of its own, because it counts what the whole process allocates.
+//! This is a separate test binary, because it counts the allocations of the whole process.
 
 mod backlogs;
 mod backups;
@@ -24,7 +24,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 struct Counting;
 
-/// What is allocated now, and the most since a test has set it.
+/// The currently allocated bytes, and the peak since a test last reset it.
 static BYTES: AtomicI64 = AtomicI64::new(0);
 static PEAK: AtomicI64 = AtomicI64::new(0);
 

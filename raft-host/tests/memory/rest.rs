@@ -1,4 +1,4 @@
-//! What a group at rest takes in memory.
+//! The memory used by a resting group.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Other clients on a host's port, in a process that has few descriptors.
+//! Unidentified clients on a host's port, in a process that has few file descriptors.
 
 use std::fs::File;
 use std::io::Write;
@@ -21,7 +21,7 @@ fn set_limit(limit: Option<i32>) {
     }
 }
 
-/// Sockets whose numbers are above the limit, so that they take nothing from the hosts.
+/// Sockets whose descriptors are above the limit, so that they use none of the hosts' descriptors.
 fn sockets_beyond_the_limit() -> Vec<TcpStream> {
     set_limit(None);
     // SAFETY: each socket is new, and its copy gets one owner.
@@ -54,7 +54,7 @@ fn flood(sockets: &mut [TcpStream], address: &str) {
     }
 }
 
-/// With this timeout a host does not close a connection for its silence during the test.
+/// With this election timeout, a host closes no silent connection during the test.
 fn patient_cluster(members: &[u64]) -> Cluster {
     let mut cluster = Cluster::new(members);
     cluster.change = |options| options.election_timeout = TIMEOUT / 20;
@@ -69,10 +69,10 @@ fn strangers_leave_the_log_its_descriptors_when_the_program_has_most() {
         cluster.start(1);
         cluster.group(1).propose("a").unwrap();
         let mut files: Vec<_> = std::iter::from_fn(|| File::open("/dev/null").ok()).collect();
-        // Fewer are left than strangers get otherwise, an eighth.
+        // Leave fewer descriptors than the eighth that unidentified clients normally get.
         files.truncate(files.len() - 30);
         flood(&mut sockets, &cluster.addresses[&1]);
-        // Each of these needs a new file of the log.
+        // Each of these commands needs a new log file.
         for _ in 0..4 {
             cluster.group(1).propose("x".repeat(1 << 20)).unwrap();
         }
@@ -87,7 +87,7 @@ fn strangers_keep_no_member_out() {
     in_own_process(|| {
         let mut sockets = sockets_beyond_the_limit();
         let mut cluster = patient_cluster(&[1, 2]);
-        // Host 1 cannot dial host 2, so host 2 must get in.
+        // Host 1 cannot dial host 2, so host 2's connection must be accepted.
         let mut options = cluster.options(1);
         options.members.insert(2, "127.0.0.1:1".to_owned());
         cluster.start_with(1, &options);

@@ -1,4 +1,4 @@
-//! A forked worker keeps nothing of the host, and never waits for it.
+//! A forked worker inherits none of the host's resources, and never blocks on the host.
 
 use std::io::{self, PipeWriter, Read};
 use std::net::TcpStream;
@@ -11,7 +11,7 @@ use raftcore_host::{ErrorKind, Host};
 use crate::in_own_process;
 use crate::support::{Cluster, TIMEOUT, wait_for};
 
-/// Runs `child` in a forked process, which ends with the number that it returns.
+/// Runs `child` in a forked process, which exits with the returned code.
 fn fork(child: impl FnOnce() -> i32) -> libc::pid_t {
     // SAFETY: the child ends without running anything else of the parent's.
     unsafe {
@@ -28,12 +28,12 @@ fn fork(child: impl FnOnce() -> i32) -> libc::pid_t {
 
 fn exit_status(child: libc::pid_t) -> i32 {
     let mut status = -1;
-    // SAFETY: a child of this process, and a place for its status.
+    // SAFETY: `child` is a child of this process, and `status` is a valid pointer.
     assert_eq!(unsafe { libc::waitpid(child, &raw mut status, 0) }, child);
     status
 }
 
-/// A function that forks a worker. Workers run until the other result is dropped.
+/// Returns a function that forks a worker, and a pipe. Workers run until the pipe is dropped.
 fn workers() -> (impl Fn() -> libc::pid_t, PipeWriter) {
     let (reader, writer) = io::pipe().unwrap();
     let inherited = writer.as_raw_fd();
@@ -56,7 +56,7 @@ fn a_closed_host_frees_its_port_and_connections_while_a_worker_runs() {
         let before = count_descriptors();
         let mut client = TcpStream::connect(host.address()).unwrap();
         wait_for("the host to accept", || count_descriptors() >= before + 2);
-        // The answer comes after the host has finished accepting.
+        // This call returns only after the host has finished accepting.
         host.group(1, Box::new(crate::support::List::default())).unwrap();
         let worker = start_worker();
         drop(host);
@@ -111,8 +111,8 @@ fn a_worker_keeps_its_own_files_when_it_forks() {
     in_own_process(|| {
         let cluster = Cluster::started(&[1]);
         let worker = fork(|| {
-            // Like a daemon, it closes everything. Its files then get the host's numbers.
-            // SAFETY: the worker uses none of the inherited descriptors.
+            // Like a daemon, the worker closes all descriptors, so its own files reuse the host's
+            // numbers. SAFETY: the worker uses none of the inherited descriptors.
             (3..100).for_each(|descriptor| _ = unsafe { libc::close(descriptor) });
             let files: Vec<_> = (3..100).flat_map(|_| std::fs::File::open("/dev/zero")).collect();
             let is_intact = |mut file: &std::fs::File| matches!(file.read(&mut [1]), Ok(1));
@@ -131,7 +131,8 @@ fn a_worker_does_not_wait_for_the_calls_of_its_parent() {
         let session = group.session().unwrap();
         let pending = group.wait_for_newer_async(u64::MAX - 1);
         let worker = fork(|| {
-            // Without a number, the command has not taken the session's lock.
+            // The command number is zero, which shows that the call has not taken the session's
+            // lock.
             let (number, answer) = session.propose("a");
             let kinds = [pending.wait().err(), answer.err()].map(|it| it.map(|it| it.kind));
             i32::from((number, kinds) != (0, [Some(ErrorKind::Misuse); 2]))

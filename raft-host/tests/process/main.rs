@@ -18,7 +18,7 @@ mod support;
 
 use std::process::Command;
 
-/// Starts this program again for the calling test alone, and runs `test` there.
+/// Re-executes this test binary for the calling test alone, and runs `test` in that process.
 fn in_own_process(test: impl FnOnce()) {
     const MARK: &str = "RAFTCORE_TEST_HAS_OWN_PROCESS";
     if std::env::var_os(MARK).is_some() {

@@ -11,7 +11,7 @@ use crate::support::{Cluster, TIMEOUT, wait_for};
 
 static HANGING_LOOKUPS: AtomicU32 = AtomicU32::new(0);
 
-/// Takes the place of libc's function in this program. No query leaves the machine.
+/// Overrides libc's function in this test binary, so that no DNS query leaves the machine.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getaddrinfo(
     name: *const c_char,
@@ -73,7 +73,7 @@ fn a_name_that_hangs_delays_neither_another_name_nor_closing() {
     cluster.wait_for_event("host 2: host 3: connected");
     cluster.wait_for_event("host 2: host 1: not connected");
     wait_for("a lookup of each host", || HANGING_LOOKUPS.load(Ordering::Relaxed) >= 2);
-    // The first dial was given up. The pause gives later ones the chance to start more lookups.
+    // The first dial has timed out. The pause lets later dials try to start more lookups.
     sleep(Duration::from_secs(1));
     assert_eq!(HANGING_LOOKUPS.load(Ordering::Relaxed), 2);
     assert_eq!(cluster.hosts[&2].0.try_close(), Ok(()));

@@ -22,7 +22,7 @@ fn die(socket: TcpStream) {
 #[test]
 fn writing_to_a_dead_tls_peer_raises_no_sigpipe() {
     in_own_process(|| {
-        // SAFETY: it sets the disposition that a C program has.
+        // SAFETY: this only sets the default disposition, as in a C program.
         let set_default = || unsafe { libc::signal(libc::SIGPIPE, libc::SIG_DFL) };
         set_default();
         let mut cluster = Cluster::new(&[1]);
@@ -36,7 +36,8 @@ fn writing_to_a_dead_tls_peer_raises_no_sigpipe() {
             client(&config).write_tls(&mut socket).unwrap();
             die(socket);
         }
-        // The host accepts in order, so it has answered the others when this handshake ends.
+        // The host accepts in order, so it has responded to the earlier clients when this handshake
+        // ends.
         let mut socket = TcpStream::connect(&cluster.addresses[&1]).unwrap();
         client(&config).complete_io(&mut socket).unwrap();
         assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));

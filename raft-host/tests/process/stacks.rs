@@ -12,7 +12,7 @@ use crate::support::Cluster;
 
 const MIB: usize = 1 << 20;
 
-/// Uses so many bytes of the stack.
+/// Uses this many bytes of the stack.
 fn use_stack(bytes: usize) {
     let frame = [0_u8; 1 << 16];
     if let Some(rest) = bytes.checked_sub(black_box(&frame).len()) {
@@ -21,7 +21,7 @@ fn use_stack(bytes: usize) {
     black_box(&frame);
 }
 
-/// A state machine, and a writer, whose methods use so many bytes of the stack.
+/// A state machine, and a writer, whose methods use this many bytes of the stack.
 struct Deep(usize);
 
 impl StateMachine for Deep {
@@ -55,7 +55,7 @@ impl Write for Deep {
     }
 }
 
-/// Uses so many bytes of the stack on each kind of thread that runs the program's code.
+/// Uses this many bytes of the stack on each kind of thread that runs application code.
 fn use_stack_everywhere(bytes: usize, change: fn(&mut Options)) {
     let (cluster, (sender, events)) = (Cluster::new(&[1]), mpsc::channel());
     let mut options = cluster.options(1);

@@ -22,7 +22,7 @@ fn redirect_stderr(to: &impl AsRawFd) {
 #[test]
 fn a_pipe_gets_warnings_and_raises_no_sigpipe_without_its_reader() {
     in_own_process(|| {
-        // SAFETY: it sets the disposition that a C program has.
+        // SAFETY: this only sets the default disposition, as in a C program.
         unsafe { libc::signal(libc::SIGPIPE, libc::SIG_DFL) };
         let (mut reader, mut writer) = io::pipe().unwrap();
         redirect_stderr(&writer);

@@ -1,4 +1,4 @@
-//! Callers on every host: they write, read, and repeat what was in a session.
+//! Simulated clients on every host: they write, read, and retry session commands.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,11 +22,11 @@ pub(crate) struct InSession {
     number: u64,
     command: u64,
     attempts: u32,
-    /// Whether a member had called the session expired before this attempt.
+    /// Whether a member had reported the session as expired before this attempt.
     has_expired: bool,
 }
 
-/// What a call asked for.
+/// The kind of a pending call.
 #[derive(Clone, Debug)]
 pub(crate) enum Call {
     Write {
@@ -52,7 +52,7 @@ pub(crate) enum Call {
     OpenGroup,
     Order(Order),
     Backup(BackupCall),
-    /// Its answer is not checked.
+    /// A call whose result is not checked.
     Other,
 }
 
@@ -62,33 +62,33 @@ pub(crate) enum Access {
     Read,
 }
 
-/// All callers.
+/// The state of all simulated clients.
 #[derive(Default)]
 pub(crate) struct Clients {
-    /// Whether nobody calls any more.
+    /// Whether the clients have stopped making calls.
     pub(crate) are_gone: bool,
     /// The groups that were closed in this turn.
     pub(crate) closed: Vec<usize>,
-    /// By their number: the host, the group and what was asked for.
+    /// The pending calls by number, each with its host, group and kind.
     calls: BTreeMap<u64, (usize, usize, Call)>,
     last_call: u64,
     next_command: u64,
-    /// Open sessions: their group, their number and the next command.
+    /// The open sessions, each with its group, its id and its next command number.
     sessions: Vec<(usize, u64, u64)>,
-    /// The sessions that a member has called expired, with their group.
+    /// The sessions that a member has reported as expired, with their group.
     expired: BTreeSet<(usize, u64)>,
     pub(crate) may_sessions_expire: bool,
     /// The time, host, group and kind of each plain read and write that a caller has begun.
     pub(crate) begun: Vec<(u64, usize, usize, usize)>,
     /// The longest time between two calls.
     pub(crate) gap: u64,
-    /// When their last long pause ends.
+    /// When the clients' last long pause ends.
     pub(crate) pause_ends: u64,
     /// Whether callers only read. Then no snapshot is made unless a member needs it.
     pub(crate) only_reads: bool,
     /// The calls that succeeded in this turn, with their group.
     pub(crate) successes: Vec<(usize, Access)>,
-    /// The answers that the operator got in this turn.
+    /// The results that the operator received in this turn.
     pub(crate) outcomes: Vec<(Order, Answer)>,
     /// The steps of backups that succeeded in this turn.
     pub(crate) backup_steps: Vec<BackupCall>,
@@ -107,14 +107,14 @@ impl Clients {
         Self { next_command: 1, gap: plan.timeout / 25, ..Self::default() }
     }
 
-    /// Notes a call, and returns its number.
+    /// Records a call, and returns its number.
     fn begin(&mut self, host: usize, group: usize, call: Call) -> u64 {
         self.last_call += 1;
         self.calls.insert(self.last_call, (host, group, call));
         self.last_call
     }
 
-    /// A host is gone: its callers hear nothing more.
+    /// Drops the pending calls of a crashed host.
     pub(crate) fn on_crash(&mut self, host: usize) {
         self.calls.retain(|_, (at, ..)| *at != host);
         self.backup_steps.clear();
@@ -124,7 +124,7 @@ impl Clients {
         self.sessions.iter().filter(|it| it.0 == group).map(|it| it.1).collect()
     }
 
-    /// These are the callers of a cluster that was restored from that of `old`.
+    /// Makes these the clients of a cluster that was restored from the cluster of `old`.
     pub(crate) const fn follow(&mut self, old: &Self) {
         (self.next_command, self.may_sessions_expire) = (old.next_command, old.may_sessions_expire);
     }
@@ -165,7 +165,7 @@ impl Simulator {
         self.world.request(host, Request { group, call, deadline, what });
     }
 
-    /// Begins an operation. Those that the host's handles give no timeout have none here.
+    /// Starts an operation. Operations without a timeout in the public API have none here either.
     pub(crate) fn begin(&mut self, host: usize, group: usize, call: Call, kind: OperationKind) {
         use OperationKind::{Close, OpenSnapshot, Snapshot};
         let deadline = match kind {
@@ -197,7 +197,8 @@ impl Simulator {
         command
     }
 
-    /// Commands have different lengths, and the number is what counts.
+    /// Proposes a write. Commands are padded to different lengths, and are identified by their
+    /// number.
     pub(crate) fn write(&mut self, host: usize, group: usize, filling: usize) {
         let command = self.new_command(host, group);
         let mut bytes = command.to_le_bytes().to_vec();
@@ -210,7 +211,7 @@ impl Simulator {
         self.ask(host, group, Call::Read { floor }, Ask::Read(Vec::new()));
     }
 
-    /// A caller on any host acts, and the next one is planned.
+    /// Makes a call on a random host, and schedules the next call.
     pub(crate) fn client(&mut self) {
         if self.clients.pause_ends > self.world.now {
             return self.world.add(self.clients.pause_ends - self.world.now, Event::Client);
@@ -223,7 +224,7 @@ impl Simulator {
         self.world.add(after, Event::Client);
     }
 
-    /// One of the things that callers do.
+    /// Makes one call of a random kind.
     fn call_at_random(&mut self, host: usize) {
         if self.clients.are_gone {
             return;
@@ -255,7 +256,8 @@ impl Simulator {
                 self.read_locally(host, group);
             }
             _ => {
-                // Between two pauses it may be the only write, so it must be one that can succeed.
+                // This may be the only write between two pauses, so it must be a command that can
+                // succeed.
                 if !is_rejected(self.clients.next_command) {
                     self.clients.begun.push((self.world.now, host, group, Access::Write as usize));
                 }
@@ -273,7 +275,7 @@ impl Simulator {
         self.ask(host, group, Call::InSession(call), ask);
     }
 
-    /// Sends a command of a session again, to any host. It must be applied once all the same.
+    /// Retries a session command on a random host. It must still be applied only once.
     fn repeat(&mut self, group: usize, call: InSession) {
         // The commands of an expired session fail every time.
         if call.attempts < 6 {
@@ -361,7 +363,7 @@ impl Simulator {
             (Call::InSession(call), Err(_)) => self.repeat(group, call),
             _ => {}
         }
-        // Some callers go on at once, in the same turn.
+        // Some clients make their next call immediately, in the same turn.
         if !is_session && self.random.percent(30) {
             self.call_at_random(host);
         }

@@ -1,4 +1,4 @@
-//! How long things take in the world, and the small faults that can hit any byte or job.
+//! The latencies of the simulated world, and the small faults that can hit any byte or job.
 
 use std::sync::atomic::Ordering;
 
@@ -8,7 +8,7 @@ use raftcore_host::testing::parts::{Conditions, End, MILLIS, SECONDS};
 use crate::plan::Feature;
 use crate::simulator::{Event, Simulator};
 
-/// Bytes arrive at most so long after their sender has ended.
+/// Bytes arrive at most this long after their sender has stopped.
 pub(crate) const MAX_LATENESS: u64 = 5 * SECONDS;
 
 impl Conditions for Simulator {
@@ -43,12 +43,12 @@ impl Conditions for Simulator {
         time
     }
 
-    /// Now and then the other side reads slowly.
+    /// Occasionally simulates a peer that reads slowly.
     fn sendable(&mut self, len: usize) -> usize {
         if self.world.random.percent(2) { len.div_ceil(2) } else { len }
     }
 
-    /// The checksum of TCP lets some damage pass.
+    /// Occasionally corrupts bytes, because the TCP checksum misses some corruption.
     fn damage(&mut self, bytes: &mut [u8]) {
         let random = &mut self.world.random;
         if self.has_faults && !bytes.is_empty() && random.index(5000) == 0 {
@@ -62,7 +62,7 @@ impl Conditions for Simulator {
 }
 
 impl Simulator {
-    /// Ends the connections of a host that has ended. The other sides learn of it later.
+    /// Closes the connections of a stopped host. The peers are notified later.
     pub(crate) fn drop_connections(&mut self, host: usize) {
         for end in self.world.network.of(host) {
             if self.plan.has(Feature::LateBytes) {

@@ -1,6 +1,6 @@
-//! Hosts that run but stay slow or full, and load above capacity. In an episode one such fault
-//! lasts and no other begins. When the group has had time to adapt, its healthy members must answer
-//! most calls, and a member that can work must lead steadily.
+//! Long-lasting faults: slow or full hosts, and load above capacity. During an episode one such
+//! fault persists and no other starts. Once the group has had time to adapt, its healthy members
+//! must serve most calls, and a healthy member must lead steadily.
 
 use raftcore_host::{Answer, ErrorKind};
 
@@ -12,8 +12,8 @@ use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
 /// The commands that a state machine applies in an election timeout during an overload. That is
 /// three times the usual load.
 const CAPACITY: u64 = 40;
-/// A steady group changes its leader no more often than this in an episode. Slow jobs and damaged
-/// bytes go on, and may cost an election.
+/// The maximum number of leader changes in an episode. Slow jobs and corrupt bytes continue, and
+/// may cause an election.
 const MAX_LEADER_CHANGES: u32 = 4;
 
 /// The part of an episode that is checked.
@@ -28,7 +28,7 @@ pub(crate) struct Episode {
 
 #[derive(Default)]
 struct Counts {
-    /// Plain reads and writes at healthy members.
+    /// The number of plain reads and writes that succeeded on healthy members.
     answered: u32,
     failed: u32,
     leader: Option<usize>,
@@ -52,7 +52,7 @@ impl Simulator {
         }
     }
 
-    /// `time` is that of a command, or of an operation of the disk.
+    /// Injects the fault of a feature. `time` is the duration of a command, or of a disk operation.
     fn make_unwell(&mut self, feature: Feature, host: usize, time: u64) {
         let state = &mut self.hosts[host];
         match feature {
@@ -68,7 +68,7 @@ impl Simulator {
         }
     }
 
-    /// Now and then gives this host, or all hosts alike, the fault of a feature for long.
+    /// Occasionally starts an episode with a feature's fault, on this host or on all hosts.
     pub(crate) fn begin_episode(&mut self, feature: Feature, host: usize) {
         if !self.random.percent(30) {
             return;
@@ -97,15 +97,15 @@ impl Simulator {
         }
     }
 
-    /// Now and then sends a group four times the commands that its members can apply. One call
-    /// timeout after the end, the calls of that time have expired, and new ones must succeed.
+    /// Occasionally sends a group four times as many commands as its members can apply. One call
+    /// timeout after the overload, its calls have expired, and new calls must succeed.
     pub(crate) fn overload(&mut self, group: usize) {
         if !self.random.percent(25) || self.clients.pause_ends > self.world.now {
             return;
         }
         let timeout = self.plan.timeout;
         let time = self.random.between(6 * timeout, 12 * timeout);
-        // A member that is behind could not catch up under this load, so all do that first.
+        // A lagging member could not catch up under this load, so let all members catch up first.
         let pause = self.plan.progress_bound() / 2;
         let (from, until) = (self.world.now + pause, self.world.now + pause + time);
         trace!(
@@ -139,7 +139,7 @@ impl Simulator {
         }
     }
 
-    /// Lets the group adapt for a time, and then watches it for a span.
+    /// Gives the group `time` to adapt, and then checks it for `span`.
     fn watch_after(&mut self, feature: Feature, time: u64, span: u64) -> &mut Episode {
         let (from, until) = (self.world.now + time, self.world.now + time + span);
         self.leave_alone(time + span + self.sample_interval());
@@ -147,7 +147,8 @@ impl Simulator {
         self.episode.insert(Episode { feature, unfit: None, from, until, groups })
     }
 
-    /// Counts the answer to a plain read or write, if its host has been served for long.
+    /// Counts the result of a plain read or write, if its host has had a healthy majority for long
+    /// enough.
     pub(crate) fn count_answer(&mut self, host: usize, group: usize, answer: &Answer) {
         let Some(episode) = self.episode.as_mut().filter(|_| host < HOSTS) else { return };
         let long_ago = episode.from.saturating_sub(self.plan.progress_bound() / 2);
@@ -175,7 +176,7 @@ impl Simulator {
             return;
         }
         let Episode { feature, unfit, from, groups, .. } = episode;
-        // An action that the operator had planned before may have repaired the host.
+        // An operator action that was scheduled earlier may have repaired the host.
         let unfit = unfit.filter(|&host| self.is_degraded(host));
         for (counts, id) in groups.into_iter().zip(1..) {
             let Counts { answered, failed, leader, leader_changes } = counts;

@@ -1,4 +1,4 @@
-//! How a check ends a run. Each failure has a kind, by which the summary sorts it.
+//! How a failed check ends a run. Each failure has a kind, by which the summary groups it.
 
 use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};

@@ -1,4 +1,4 @@
-//! Faults of processes, disks and the network. What people do is in `operator`.
+//! Faults of processes, disks and the network. Human actions are in `operator`.
 
 use std::io;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::plan::Feature;
 use crate::simulator::{Event, HOSTS, Simulator, seconds, trace};
 
 impl Simulator {
-    /// Something goes wrong, or gets better.
+    /// Injects a random fault, or repairs one.
     pub(crate) fn fault(&mut self) {
         if !self.has_faults {
             return;
@@ -30,9 +30,9 @@ impl Simulator {
         let (state, machine) = (&mut self.hosts[host], &mut self.world.hosts[host]);
         let soon = machine.disk.operations() + self.random.between(1, 30);
         match self.random.next() % 20 {
-            // The process is killed; what it wrote stays.
+            // The process is killed, and its writes survive.
             0..=2 if is_up => self.crash(host, None),
-            // The power fails in the middle of something.
+            // The power fails during a disk operation.
             3..=5 if is_up => {
                 machine.disk.fail_power_at(soon);
                 (state.power_fails_at, state.may_stop) = (Some(soon), true);
@@ -40,7 +40,8 @@ impl Simulator {
             6 if is_up => {
                 trace!(self, "fault: a sync of {state} may fail");
                 machine.disk.fail_sync_at(soon, io::ErrorKind::Other);
-                // The operator cannot wait for a failure that hits no sync and so never comes.
+                // Also schedule a power failure: the sync fault may never trigger, and the operator
+                // cannot wait for it.
                 (state.power_fails_at, state.may_stop) = (Some(soon + 20), true);
             }
             7 | 8 => self.fill_disk(host, 4096 * (soon % 8)),
@@ -83,7 +84,7 @@ impl Simulator {
         }
     }
 
-    /// Something else takes the free space of a disk, except for so many bytes.
+    /// Fills a disk from outside, leaving `left` bytes free.
     pub(crate) fn fill_disk(&mut self, host: usize, left: u64) {
         let (state, disk) = (&mut self.hosts[host], &self.world.hosts[host].disk);
         trace!(self, "fault: the disk of {state} fills up");
@@ -93,7 +94,7 @@ impl Simulator {
         state.is_disk_limited = true;
     }
 
-    /// The process or its disk stands still.
+    /// Pauses the process or its disk for this time.
     pub(crate) fn pause(&mut self, host: usize, time: u64) {
         let state = &mut self.hosts[host];
         trace!(self, "fault: {state} pauses for {}", seconds(time));
@@ -133,7 +134,8 @@ impl Simulator {
         disk.flip_bit(&names[place], offset, self.random.next() as u32);
     }
 
-    /// An operator replaces a disk whose log reports damage. Any other log must have lost nothing.
+    /// Replaces a disk whose log reports corruption. A log that reports none must have lost
+    /// nothing.
     fn replace_disk_if_damaged(&mut self, host: usize) {
         let copy = Arc::new(self.world.hosts[host].disk.copy());
         if let Err(error) = Folder::open_on(copy, &self.options(host).log) {
@@ -167,7 +169,7 @@ impl Simulator {
         }
     }
 
-    /// Ends the lasting faults of network, disks and programs, and those that wait for their turn.
+    /// Ends all persistent and scheduled faults of the network, disks and programs.
     pub(crate) fn repair(&mut self) {
         self.end_cuts();
         self.world.network.firewalled = None;

@@ -1,5 +1,5 @@
-//! What holds for a member that is behind or has stopped: it does not say that it is ready, and
-//! it is not promoted.
+//! Checks that a member that is behind or has stopped does not report itself ready, and is not
+//! promoted.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,19 +10,20 @@ use crate::failure::check;
 use crate::roster::place;
 use crate::simulator::{HOSTS, Simulator, seconds};
 
-/// A member that is ready has applied what its leader had committed so many samples ago. That is
-/// eight election timeouts, in which a member also notices that it is cut off.
+/// A ready member must have applied its leader's commit index from this many samples ago. That is
+/// eight election timeouts, in which a member also notices a partition.
 const READY_SAMPLES: usize = 16;
-/// It may lack so many of those entries: they can wait long for a new leader's first one.
+/// A ready member may lack this many of those entries, which can wait long for a new leader's first
+/// entry.
 const FEW_ENTRIES: u64 = 3;
 
 #[derive(Debug, Default)]
 pub(crate) struct Health {
     /// The commit index of each host at the last samples, the oldest first.
     commits: VecDeque<[u64; HOSTS]>,
-    /// By its number, each member that was seen: whether it has been unable to apply since then.
+    /// By member number: whether the member has been unable to apply ever since it was first seen.
     is_unable: BTreeMap<u64, bool>,
-    /// By host: when its engine last stood still or was slow, so that its status was old.
+    /// By host: when its engine was last paused or slow, so that its status was stale.
     stalled_at: [u64; HOSTS],
 }
 
@@ -42,7 +43,7 @@ impl Simulator {
         self.check_promotions(group, self.rosters[group].machine_version);
     }
 
-    /// A member that says "ready" runs, and is not far behind its leader.
+    /// Checks that a member that reports itself ready is running, and is not far behind its leader.
     pub(crate) fn check_readiness(&self, host: usize) {
         if host >= HOSTS {
             return;
@@ -65,8 +66,8 @@ impl Simulator {
         }
     }
 
-    /// A learner stays one if its state machine has hung, or been older than this version, ever
-    /// since it was added.
+    /// Checks that a learner is not promoted if its state machine has hung, or been older than this
+    /// version, ever since it was added.
     pub(crate) fn check_promotions(&mut self, group: usize, version: u32) {
         for member in self.rosters[group].members() {
             let state = &self.hosts[place(member)];

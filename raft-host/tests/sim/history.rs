@@ -1,9 +1,9 @@
-//! The calls and the writes of a group, checked with every command, every answer and every read.
-//! The test kit's referee checks that all members have the same results and states.
+//! The linearizability check: a group's calls and writes are checked at every command, result and
+//! read. The test kit's referee checks that all members have the same results and states.
 //!
-//! The order in which members apply commands is the witness of linearizability. A write stands at
-//! its place in it, and a read that saw `n` writes stands behind the n-th. No call may stand before
-//! one that was answered before it began.
+//! The order in which members apply commands is the linearization. A write has its position in that
+//! order, and a read that saw `n` writes comes after the n-th. No call may come before a call that
+//! completed before it started.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -48,32 +48,32 @@ impl Histories {
     }
 }
 
-/// What is known of the calls and the history of one group.
+/// The calls and the applied history of one group.
 pub(crate) struct History {
     pub(crate) referee: Arc<Mutex<Referee>>,
     writes: Vec<Applied>,
-    /// Each command, the least place that it can have, and when it was proposed.
+    /// For each proposed command: its earliest possible position, and when it was proposed.
     begun: BTreeMap<u64, (u64, u64)>,
     applied: BTreeSet<u64>,
-    /// Commands of which callers were told that they were not accepted.
+    /// The commands whose callers got `NotAccepted`.
     refused: BTreeSet<u64>,
-    /// No call that begins now can stand before this place.
+    /// The earliest position that a call starting now may have.
     floor: u64,
-    /// After the recovery of a lost quorum, the history may be cut once, at this index or later.
+    /// After a quorum recovery, the history may be truncated once, at this index or later.
     may_lose_from: Option<u64>,
-    /// The last command that has set a deadline, and the last call for one.
+    /// The index of the last command that set a deadline, and of the last `on_deadline` call.
     pub(crate) timer_indexes: (u64, u64),
     pub(crate) answers: u64,
     /// The time of the world.
     pub(crate) now: u64,
     /// Whether wrong clocks have always been a minority.
     pub(crate) has_true_time: bool,
-    /// Whether a clock was set back. While only a bare majority is connected, a leader cannot tell
-    /// that from a clock that is ahead, so the time may stay behind.
+    /// Whether a clock was set back. While only a bare majority is connected, a leader cannot
+    /// distinguish that from a clock that is ahead, so the group's time may lag.
     pub(crate) may_lag: bool,
 }
 
-/// The beginning of a history, from which a restored group continues.
+/// A prefix of a history, from which a restored group continues.
 pub(crate) struct Start {
     writes: Vec<Applied>,
     has_true_time: bool,
@@ -109,7 +109,7 @@ impl History {
         verdict.unwrap_or_else(|failure| report("agreement", failure.reason));
     }
 
-    /// The least place of a call that begins now.
+    /// The earliest position that a call starting now may have.
     pub(crate) const fn floor(&self) -> u64 {
         self.floor
     }
@@ -118,7 +118,7 @@ impl History {
         self.begun.insert(command, (self.floor, now));
     }
 
-    /// A member applies a command as its n-th.
+    /// Checks and records that a member applies a command at this position.
     pub(crate) fn on_apply(&mut self, place: u64, applied: Applied) {
         let command = applied.command;
         let begun = self.begun.get(&command).copied();
@@ -140,7 +140,7 @@ impl History {
         check!(self.applied.insert(command), "applied-twice", "command {command}");
         check!(!self.refused.contains(&command), "applied-refused", "command {command}");
         let (floor, begun) = begun.unwrap_or_default();
-        // A place between two reads: they stand at even numbers.
+        // Reads have even positions, and writes the odd positions between them.
         check!(2 * place + 1 > floor, "history", "command {command} stands before its time");
         let time = self.last_time();
         let off = time - time.clamp(begun as i64, self.now.max(begun) as i64);
@@ -156,7 +156,7 @@ impl History {
         check!(Some(hash) == expected, "history", "the state after {count} commands is wrong");
     }
 
-    /// A write was answered with its place.
+    /// Checks a completed write, whose result is its position.
     pub(crate) fn on_written(&mut self, command: u64, place: u64) {
         self.answers += 1;
         let found = self.writes.get(place as usize).map(|applied| applied.command);
@@ -164,7 +164,7 @@ impl History {
         self.floor = self.floor.max(2 * place + 1);
     }
 
-    /// A read was answered with the number of writes that it saw.
+    /// Checks a completed read, whose result is the number of writes that it saw.
     pub(crate) fn on_read(&mut self, floor: u64, count: u64, hash: u64) {
         self.answers += 1;
         self.check_state(count, hash);
@@ -173,13 +173,13 @@ impl History {
         self.floor = self.floor.max(2 * count);
     }
 
-    /// A caller was told that nothing happened, and will not.
+    /// Records that a command was not accepted, so that it must never be applied.
     pub(crate) fn on_refused(&mut self, command: u64) {
         check!(!self.applied.contains(&command), "applied-refused", "command {command}");
         self.refused.insert(command);
     }
 
-    /// A lost quorum was recovered from a member that had applied so many commands.
+    /// Records a quorum recovery from a member that had applied this many commands.
     pub(crate) fn on_recovery(&mut self, commands: u64) {
         lock(&self.referee).forget_after(commands);
         self.may_lose_from = Some(commands + 1);
@@ -187,13 +187,13 @@ impl History {
         self.begun.values_mut().for_each(|(floor, _)| *floor = 0);
     }
 
-    /// The first writes, which a backup has.
+    /// The first `count` writes, as contained in a backup.
     pub(crate) fn up_to(&self, count: u64) -> Start {
         let Self { has_true_time, may_lag, .. } = *self;
         Start { writes: self.writes[..count as usize].to_vec(), has_true_time, may_lag }
     }
 
-    /// This new group is restored from a backup.
+    /// Initializes the history of a group that is restored from a backup.
     pub(crate) fn restore(&mut self, start: Start) {
         Start { writes: self.writes, has_true_time: self.has_true_time, may_lag: self.may_lag } =
             start;
@@ -201,7 +201,7 @@ impl History {
         self.floor = 2 * self.len();
     }
 
-    /// Whether the end of the history may be lost, and no other write has taken its place yet.
+    /// Whether the end of the history may be lost, and no new write has replaced it yet.
     pub(crate) const fn is_cut(&self) -> bool {
         self.may_lose_from.is_some()
     }

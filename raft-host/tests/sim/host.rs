@@ -1,4 +1,4 @@
-//! The program on a simulated host: its options, its start and its end.
+//! The program on a simulated host: its options, its startup and its shutdown.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,20 +17,20 @@ use crate::operator::FolderState;
 use crate::plan::{Feature, Plan};
 use crate::simulator::{CLONE, Event, FOREIGN_HOSTS, GROUPS, HOSTS, Simulator, trace};
 
-/// The wall clock of a host that counts as right is ahead by less than this.
+/// A correct wall clock is ahead by less than this.
 pub(crate) const MAX_SKEW: u64 = 10 * SECONDS;
-/// How long bytes travel at most on a link without a fault.
+/// The maximum latency of a link without a fault.
 pub(crate) const LINK_LATENCY: u64 = 500;
 /// The size of a file of the log, and of the reserve.
 pub(crate) const SEGMENT_BYTES: u64 = 32 << 10;
 /// How much of the log stays in memory.
 pub(crate) const MEMORY_BYTES: u64 = 16 << 10;
 
-/// What the simulator knows of a host. Its disk, address and process are in the world.
+/// The simulator's state for a host. Its disk, address and process are in the world.
 pub(crate) struct HostState {
     place: usize,
     pub(crate) id: u64,
-    /// The ids and addresses of its `members` option, where they are not those of the founders.
+    /// The ids and addresses of the host's `members` option, if they differ from the founders.
     pub(crate) list: Option<Vec<(u64, u64)>>,
     pub(crate) folder: FolderState,
     /// `None` if its state machines are in memory only.
@@ -46,21 +46,21 @@ pub(crate) struct HostState {
     pub(crate) statuses: Vec<Status>,
     /// By group: why the group did not open in the present start.
     pub(crate) open_errors: [Option<String>; GROUPS],
-    /// What the operator has added to its date.
+    /// The offset that the operator has added to the host's wall clock.
     pub(crate) clock_error: i64,
-    /// How long bytes travel at most to and from it.
+    /// The maximum latency to and from the host.
     pub(crate) link_latency: u64,
     pub(crate) is_disk_limited: bool,
     /// The power fails with this operation of the disk.
     pub(crate) power_fails_at: Option<u64>,
     turns_in_a_row: u32,
-    /// Whether it may stop by itself: a fault of its disk was planted.
+    /// Whether the host may stop by itself, because a disk fault was injected.
     pub(crate) may_stop: bool,
-    /// Its state machines do not return before this moment.
+    /// The host's state machines hang until this time.
     pub(crate) hangs_until: u64,
     /// How long its state machines take for each command.
     pub(crate) apply_time: u64,
-    /// The commands that its last job has applied.
+    /// The number of commands that the host's last job has applied.
     pub(crate) apply_calls: Arc<AtomicU64>,
     /// When the last job ends that began while `apply` was slow.
     pub(crate) applies_until: u64,
@@ -68,21 +68,21 @@ pub(crate) struct HostState {
     pub(crate) is_closed: [bool; GROUPS],
     /// The group that the program opens late at its next start, and how late.
     pub(crate) late_group: Option<(usize, u64)>,
-    /// When it last had enough space, as far as it says.
+    /// When the host last reported enough disk space.
     pub(crate) had_space_at: u64,
-    /// The most bytes of entries that have waited to be applied lately, and when that was.
+    /// The recent peak size of unapplied entries, and when it occurred.
     pub(crate) waited: (u64, u64),
-    /// What its log had in memory then.
+    /// The log's memory use at that time.
     pub(crate) bytes_in_memory: u64,
 }
 
 impl HostState {
-    /// Also gives the host of the world its clock and the speed of its disk.
+    /// Creates the state, and sets the simulated host's clock and disk latency.
     pub(crate) fn new(place: usize, host: &mut SimHost, plan: &Plan, random: &mut Random) -> Self {
         host.drift = random.between(0, 2000);
         host.date_error = random.between(0, MAX_SKEW) as i64;
         host.disk_latency = random.between(50, 500);
-        // A disk that is slow for every operation soon costs a leader its office.
+        // A leader whose disk is slow for every operation soon loses leadership.
         if plan.has(Feature::SlowDisk) && random.percent(70) {
             host.timed_operations = 1;
         }
@@ -160,7 +160,7 @@ impl Simulator {
             options.balance_leaders = true;
             options.persist_interval = Some(options.election_timeout * host as u32);
         }
-        // No wrong clock ends the window.
+        // Use an unlimited window, so that a wrong clock cannot expire request ids.
         options.request_window = Duration::MAX;
         options.log.segment_bytes = SEGMENT_BYTES;
         options.log.reserve_bytes = SEGMENT_BYTES;
@@ -227,7 +227,7 @@ impl Simulator {
         self.world.hosts[host].engine()?.stopped()
     }
 
-    /// Checks what a host has just done, and ends it if its power has failed.
+    /// Checks a host after its turn, and crashes it if its power has failed.
     pub(crate) fn look_after(&mut self, host: usize) {
         (0..GROUPS).for_each(|group| self.histories.of(host, group).check_agreement());
         failure::resume();
@@ -248,7 +248,7 @@ impl Simulator {
         if let Snapshot { group, what, .. } = event {
             self.sizes.on_snapshot(*group as usize - 1, what);
         }
-        // The process ends after it has stored a snapshot, and before it has restored the state.
+        // Crash after the snapshot is stored, and before the state is restored.
         if matches!(event, Snapshot { what, .. } if what.contains("received"))
             && self.has_faults
             && self.world.now >= self.quiet_until
@@ -258,7 +258,7 @@ impl Simulator {
         }
     }
 
-    /// A host that has something to do after every turn burns a core.
+    /// Fails if a host has work after every turn, which would be a busy loop.
     pub(crate) fn check_spinning(&mut self, host: usize) {
         let next = self.world.hosts[host].engine().map(Engine::next_turn);
         let has_work = next.is_some_and(|next| next <= self.world.clock(host));

@@ -1,4 +1,4 @@
-//! The state machine of the simulation: it counts and hashes commands, and tells the history.
+//! The simulation's state machine: it counts and hashes commands, and reports them to the history.
 
 use std::io::{self, Read, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -22,7 +22,7 @@ pub(crate) const fn is_rejected(command: u64) -> bool {
     command % 16 == 7
 }
 
-/// The database of a state machine that is durable itself: its last transaction, with the mark.
+/// The database of a durable state machine: its last transaction, with the mark.
 #[derive(Clone, Default)]
 pub(crate) struct Database(Option<(u64, u64, At, u64, Vec<u8>)>);
 
@@ -38,7 +38,7 @@ pub(crate) fn copy_databases(databases: &Databases) -> Databases {
     databases.each_ref().map(|database| Arc::new(Mutex::new(copy(database))))
 }
 
-/// A snapshot: the state, and a filling that depends on the state and the offset.
+/// A snapshot: the state, and padding that depends on the state and the offset.
 fn snapshot(state: [u8; 16], filling: usize) -> Vec<u8> {
     let mut bytes = state.to_vec();
     while bytes.len() < filling {
@@ -52,10 +52,10 @@ pub(crate) struct Machine {
     /// `None` if its state is in memory only.
     pub(crate) database: Option<Arc<Mutex<Database>>>,
     history: Arc<Mutex<History>>,
-    /// Whether it takes pictures for its snapshots.
+    /// Whether `freeze` returns a point-in-time copy for snapshots.
     pub(crate) can_freeze: bool,
     filling: usize,
-    /// Counts the calls of `apply`, for which the host takes time.
+    /// Counts the calls of `apply`, for which the simulator charges time.
     pub(crate) calls: Arc<AtomicU64>,
     count: u64,
     hash: u64,
@@ -63,7 +63,8 @@ pub(crate) struct Machine {
     /// Whether some commands set a deadline, and the next one in microseconds, or zero.
     has_timers: bool,
     deadline: u64,
-    /// The latest version of its program, and the one in force. The hash depends on the latter.
+    /// The newest version that the program supports, and the active version, on which the hash
+    /// depends.
     pub(crate) supported: u32,
     version: u32,
 }
@@ -86,7 +87,7 @@ impl Machine {
         }
     }
 
-    /// Lets the test kit's referee compare it with the other members.
+    /// Wraps the state machine, so that the test kit's referee compares it with the other members.
     pub(crate) fn observed(self, member: u64) -> Observed {
         let referee = Arc::clone(&lock(&self.history).referee);
         Observed::new(Box::new(self), member, referee, true)
@@ -116,7 +117,7 @@ impl Subject for Machine {
         self
     }
 
-    /// A big state is not saved after each command.
+    /// A cheap digest, so that a big state is not saved after each command.
     fn digest(&self) -> Option<io::Result<Vec<u8>>> {
         (self.filling > 0).then(|| Ok(self.state().to_vec()))
     }
@@ -153,7 +154,8 @@ impl StateMachine for Machine {
         (self.deadline > 0).then(|| Duration::from_micros(self.deadline))
     }
 
-    /// It takes an index. So a member that misses it, or calls it twice, differs at the next write.
+    /// A deadline consumes an index. So a member that misses it, or runs it twice, diverges at the
+    /// next write.
     fn on_deadline(&mut self, at: At) -> io::Result<()> {
         let is_due = self.next_deadline().is_some_and(|deadline| deadline <= at.time);
         check!(is_due, "timer", "{at:?} is before the deadline {}", self.deadline);

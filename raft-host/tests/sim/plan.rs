@@ -1,5 +1,5 @@
-//! What a seed enables. Few features at a time reach states that all of them together do not
-//! (swarm testing).
+//! The features that a seed enables. Small subsets of features reach states that all features
+//! together do not (swarm testing).
 
 use std::fmt;
 
@@ -24,7 +24,8 @@ features! {
     Wipe = ("wipe", 35),
     /// Puts back a copy of a folder whose later state another host knows.
     OldCopy = ("old-copy", 25),
-    /// Puts back a copy that is too recent for other hosts to tell it from the folder.
+    /// Puts back a copy that is too recent for other hosts to distinguish it from the current
+    /// folder.
     YoungCopy = ("young-copy", 12),
     /// Runs an old copy beside the original.
     Clone = ("clone", 15),
@@ -65,7 +66,7 @@ features! {
     Firewall = ("firewall", 15),
     /// A round trip takes a third of the election timeout, up to a second.
     SlowLinks = ("slow-links", 15),
-    /// A host stands still for minutes.
+    /// A host is paused for minutes.
     LongPause = ("long-pause", 10),
     /// Bytes arrive after their sender has restarted.
     LateBytes = ("late-bytes", 30),
@@ -77,7 +78,7 @@ features! {
     ExpireSessions = ("expire-sessions", 1),
     /// All hosts lose power right after a change of the voters, and the leader stays off.
     Outage = ("outage", 25),
-    /// A leader sleeps through the removal of a member, and then meets only that host.
+    /// A leader is paused during the removal of a member, and then reaches only that host.
     StaleLeader = ("stale-leader", 10),
     /// Each cluster has a name.
     ClusterNames = ("cluster-names", 50),
@@ -105,7 +106,8 @@ features! {
     SlowDisk = ("slow-disk", 20),
     /// Something else fills the disk of one host, or of all, for long.
     FullDisk = ("full-disk", 20),
-    /// The volumes have the least size that the guide allows, and fill before a snapshot is due.
+    /// The volumes have the minimum size that the guide allows, and fill up before a snapshot is
+    /// due.
     SmallVolume = ("small-volume", 15),
     /// For a while, commands come faster than any member applies them.
     Overload = ("overload", 15),
@@ -125,7 +127,7 @@ pub(crate) struct Plan {
     pub(crate) founders: usize,
     /// The election timeout.
     pub(crate) timeout: u64,
-    /// The least time that bytes travel.
+    /// The minimum network latency.
     pub(crate) base_latency: u64,
     /// The longest time between two faults.
     pub(crate) fault_gap: u64,
@@ -186,12 +188,13 @@ impl Plan {
         }
     }
 
-    /// It also limits the log that waits for a slow state machine. `None`: the default.
+    /// The option `snapshot_bytes`, which also limits the backlog of a slow state machine. `None`:
+    /// the default.
     pub(crate) fn snapshot_bytes(&self) -> Option<u64> {
         (self.has(Feature::SlowApply) && !self.has(Feature::SmallVolume)).then_some(SEGMENT_BYTES)
     }
 
-    /// The bytes that a snapshot has besides the state. A big one has three chunks of a transfer.
+    /// The padding of a snapshot. A big snapshot needs three chunks in a transfer.
     pub(crate) fn snapshot_filling(&self) -> usize {
         match (self.has(Feature::BigSnapshots), self.has(Feature::SmallVolume)) {
             (true, _) => (2 << 20) + 4096,
@@ -200,7 +203,7 @@ impl Plan {
         }
     }
 
-    /// The most bytes that a command has besides its number.
+    /// The maximum padding of a command.
     pub(crate) fn command_filling(&self) -> usize {
         if self.has(Feature::SmallVolume) || self.has(Feature::SlowApply) { 2000 } else { 60 }
     }

@@ -11,7 +11,7 @@ use crate::plan::Feature;
 use crate::roster::place;
 use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds};
 
-/// About what the callers write in two election timeouts.
+/// About the number of entries that the clients write in two election timeouts.
 const MANY_ENTRIES: u64 = 25;
 
 #[derive(Debug, Default)]
@@ -20,8 +20,8 @@ pub(crate) struct Progress {
     pub(crate) last_success: [[u64; 2]; HOSTS],
     /// By set of hosts, one bit for each: since when it is a healthy, connected majority.
     majority_since: [Option<u64>; 1 << HOSTS],
-    /// By host: since when it is a healthy member, such a set exists, and all running members are
-    /// connected.
+    /// By host: since when it has been a healthy member, with a healthy majority and all running
+    /// members connected.
     pub(crate) served_since: [Option<u64>; HOSTS],
     /// By host: when it last followed a leader that works.
     last_led: [u64; HOSTS],
@@ -63,7 +63,7 @@ impl Simulator {
         self.world.is_up(host)
             && state.disturbed_at + self.sample_interval() <= self.world.now
             && state.hangs_until.max(state.applies_until) + self.sample_interval() <= self.world.now
-            // A turn that began on a slow disk goes on after the repair.
+            // A turn that started on a slow disk continues after the repair.
             && self.world.hosts[host].busy_until <= self.world.now + self.plan.timeout
             && !state.may_stop
             && !self.is_degraded(host)
@@ -164,10 +164,10 @@ impl Simulator {
         }
     }
 
-    /// Whether slow calls of its state machine have made a member fall behind. It is a slow member
-    /// then, whose own calls may time out.
+    /// Whether slow state machine calls have made a member fall behind. Its own calls may then time
+    /// out.
     fn works_off_slow_calls(&self, host: usize, group: usize) -> bool {
-        // On a small volume the entries that it lacks have no room to wait.
+        // On a small volume there is no room to retain the entries that the member lacks.
         let holder = self.leader(group).filter(|_| self.plan.has(Feature::SmallVolume));
         let commit = self.hosts[holder.unwrap_or(host)].status(group).map_or(0, |it| it.commit);
         let applied = self.hosts[host].status(group).map_or(commit, |it| it.applied);
@@ -180,7 +180,7 @@ impl Simulator {
         self.plan.progress_bound() * if self.plan.has(Feature::SlowLinks) { 2 } else { 1 }
     }
 
-    /// Every healthy member hears from a leader, also while nobody calls.
+    /// Checks that every healthy member has contact with a leader, even while there are no calls.
     fn check_leader(&mut self, host: usize, group: usize) {
         if self.is_led(host, group) {
             self.progress[group].last_led[host] = self.world.now;
@@ -198,7 +198,7 @@ impl Simulator {
         );
     }
 
-    /// One of the hosts in `callers` must have answered a write and a read in time.
+    /// Checks that one of the hosts in `callers` has served a write and a read in time.
     fn check_success(&self, group: usize, healthy: usize, callers: usize, since: u64) {
         let ids = |set| hosts_in(set).map(|host| host + 1).collect::<Vec<_>>();
         for access in [Access::Write, Access::Read] {
@@ -206,9 +206,9 @@ impl Simulator {
             let last = hosts_in(callers).map(|host| successes[host][access as usize]);
             let last = last.fold(since, u64::max);
             let bound = self.patience();
-            // Callers act at random, so the time counts from a host's first call. Another one must
-            // have begun late enough to succeed, and have ended. That must hold for each host,
-            // because some may be cut off from the leader.
+            // Clients call at random, so the time counts from a host's first call. A later call
+            // must have started late enough to succeed, and have completed. That must hold for each
+            // host, because some may be partitioned from the leader.
             let has_failed = |caller: usize| {
                 let calls = self.clients.begun.iter().filter(|&&(time, host, of, kind)| {
                     (host, of, kind) == (caller, group, access as usize) && time >= last

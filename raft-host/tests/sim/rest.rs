@@ -1,5 +1,5 @@
-//! Groups without calls: they rest, and still find a new leader. Also what only the state machine
-//! or one group of a host suffers, while its process keeps sending pings.
+//! Idle groups must rest, and still elect a new leader. Also injects faults that hit only a state
+//! machine or one group, while the process keeps sending pings.
 
 use raftcore_host::engine::OperationKind;
 use raftcore_host::testing::parts::Harness;
@@ -10,10 +10,10 @@ use crate::plan::Feature;
 use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
 
 impl Simulator {
-    /// The time until callers act again. Now and then it is long enough for the groups to rest.
+    /// The time until the next client call. Occasionally it is long enough for the groups to rest.
     pub(crate) fn pause_of_callers(&mut self) -> u64 {
         let may_idle = self.plan.has(Feature::Idle) && self.world.now >= self.quiet_until;
-        // The check of a second cluster counts its answers.
+        // The second-cluster check counts successful calls, so the clients must keep calling.
         let is_counting = self.operator.has_displaced_host();
         if may_idle && !is_counting && self.has_faults && self.random.percent(2) {
             let longest = self.random.pick(&[self.plan.timeout, 2 * self.plan.progress_bound()]);
@@ -25,7 +25,7 @@ impl Simulator {
         self.random.between(100, self.clients.gap)
     }
 
-    /// The calls of a host's state machines do not return for a while.
+    /// Makes a host's state machines hang for a while.
     pub(crate) fn hang_machines(&mut self, host: usize) {
         // An earlier hang may have ended since the last sample.
         for group in 0..GROUPS {
@@ -111,7 +111,7 @@ impl Simulator {
         })
     }
 
-    /// Without calls, all members come to rest. Then they write nothing, and are ready.
+    /// Checks that without calls all members rest, write nothing, and are ready.
     pub(crate) fn check_rest(&mut self) {
         self.clients.are_gone = true;
         let is_member = |(host, group): &(usize, usize)| {

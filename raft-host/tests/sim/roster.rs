@@ -1,4 +1,4 @@
-//! Who belongs to a group, as its hosts report it, and what the operator has done to the members.
+//! The members of a group as its hosts report them, and the operator's changes to them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +33,7 @@ pub(crate) struct Roster {
     pub(crate) has_left: [bool; HOSTS],
 }
 
-/// The place of a member's host in the world.
+/// The index of a member's host in the world.
 pub(crate) const fn place(member: &MemberStatus) -> usize {
     member.host as usize - 1
 }
@@ -55,7 +55,7 @@ impl Roster {
         self.members().filter(|member| member.is_voter)
     }
 
-    /// The places of the voters, one bit for each.
+    /// The voters' hosts, as a bit set.
     pub(crate) fn voting_hosts(&self) -> usize {
         self.voters().fold(0, |set, member| set | 1 << place(member))
     }
@@ -82,8 +82,8 @@ impl Roster {
         format!("members [{}], lost {lost:?}, removed {:?}", list(&self.members), self.removed)
     }
 
-    /// The group continues from logs that end at this entry, without the members on these hosts,
-    /// one bit for each. Changes that were known may be lost.
+    /// Rolls the roster back to logs that end at `last`, without the members on the hosts in the
+    /// bit set `lost_hosts`. Known changes may be lost.
     pub(crate) fn go_back(&mut self, last: u64, lost_hosts: usize, now: u64) {
         let rows = std::mem::take(&mut self.tables).into_values().flat_map(|(_, table)| table.1);
         let lost = rows.filter(|(host, ..)| lost_hosts >> (host - 1) & 1 == 1);

@@ -18,9 +18,9 @@ use crate::space::Sizes;
 
 /// The hosts of the cluster under test are the first in the world. Host `n` has id `n + 1`.
 pub(crate) const HOSTS: usize = 5;
-/// The place of the process that runs a clone.
+/// The index of the process that runs a clone.
 pub(crate) const CLONE: usize = HOSTS;
-/// The places of the hosts of the second cluster.
+/// The indexes of the hosts of the second cluster.
 pub(crate) const FOREIGN_HOSTS: std::ops::Range<usize> = CLONE + 1..CLONE + 4;
 /// Groups are counted from zero here. Group `n` has id `n + 1`.
 pub(crate) const GROUPS: usize = 2;
@@ -40,7 +40,7 @@ pub(crate) fn seconds(time: u64) -> String {
     format!("{}.{:03}s", time / SECONDS, time % SECONDS / MILLIS)
 }
 
-/// What the simulator plans for a moment.
+/// An event that the simulator schedules.
 pub(crate) enum Event {
     Start {
         host: usize,
@@ -48,7 +48,7 @@ pub(crate) enum Event {
     Restart {
         host: usize,
     },
-    /// The program opens a group late or again, unless the process of this life has ended.
+    /// The program opens a group late or reopens it, unless this incarnation has stopped.
     Reopen {
         host: usize,
         life: u64,
@@ -73,7 +73,7 @@ pub(crate) enum Event {
 pub(crate) struct Simulator {
     pub(crate) world: World<Event>,
     pub(crate) plan: Plan,
-    /// What is known of each host of the world.
+    /// The simulator's state for each host of the world.
     pub(crate) hosts: Vec<HostState>,
     pub(crate) clients: Clients,
     pub(crate) histories: Histories,
@@ -91,12 +91,12 @@ pub(crate) struct Simulator {
     pub(crate) trace_level: u64,
     /// Counts the events and turns.
     pub(crate) events: u64,
-    /// The present second and its events.
+    /// The current virtual second, and the number of events in it.
     pace: (u64, u32),
 }
 
 impl Simulator {
-    /// New hosts that begin at this moment.
+    /// Creates new hosts that start at the time `now`.
     pub(crate) fn new(now: u64, seed: u64, plan: Plan, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
         let mut world = World::new(random.next(), FOREIGN_HOSTS.end);
@@ -185,7 +185,7 @@ impl Harness for Simulator {
     fn on_publish(&mut self, host: usize, metrics: &Metrics) {
         let state = &mut self.hosts[host];
         state.statuses.clone_from(&metrics.groups);
-        // What a full disk does not take stays in memory. The leader's flow control limits that.
+        // Data that a full disk cannot take stays in memory, limited by the leader's flow control.
         if !metrics.is_space_short {
             state.bytes_in_memory = metrics.log.bytes_in_memory;
             state.had_space_at = self.world.now;
@@ -202,7 +202,7 @@ impl Harness for Simulator {
         self.look_after(host);
     }
 
-    /// A second has no more than so many events, or something goes round in circles.
+    /// Fails if one virtual second has too many events, which indicates a livelock.
     fn after_step(&mut self) {
         failure::resume();
         self.events += 1;

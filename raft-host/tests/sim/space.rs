@@ -1,4 +1,4 @@
-//! The memory and the disk of a host, by the rules in the guide's section "The size of a disk".
+//! Checks a host's memory and disk usage against the guide's rules for the size of a disk.
 
 use raftcore_host::Status;
 
@@ -9,7 +9,7 @@ use crate::simulator::{GROUPS, HOSTS, Simulator, seconds};
 
 /// The reserve and six files.
 const LOG_BYTES: u64 = 7 * SEGMENT_BYTES;
-/// The commands in a host's first window, and what an entry takes besides the filling of one.
+/// The number of commands in a host's initial window, and the size of an entry without its padding.
 const WINDOW: u64 = 64;
 const ENTRY_BYTES: u64 = 80;
 
@@ -25,7 +25,7 @@ impl Sizes {
         self.0[group] = self.0[group].max(bytes);
     }
 
-    /// The size of all states, with what they may have gained since their last snapshots.
+    /// The size of all states, plus their possible growth since their last snapshots.
     fn states(&self, plan: &Plan) -> u64 {
         let growth = if plan.has(Feature::ExpireSessions) { 512 << 10 } else { 8 << 10 };
         self.0.iter().map(|bytes| growth + *bytes.max(&(plan.snapshot_filling() as u64))).sum()
@@ -36,22 +36,22 @@ impl Sizes {
         plan.has(Feature::SmallVolume).then(|| 3 * self.states(plan) + LOG_BYTES)
     }
 
-    /// The most that a host takes of a large disk. A snapshot is due before the log has grown by a
-    /// file. Four more are for the entries that wait to be applied, or are kept for a member.
+    /// The maximum that a host may use of a large disk. A snapshot is due before the log has grown
+    /// by a file. Four more files are for unapplied entries, and entries retained for a member.
     fn most(&self, plan: &Plan) -> u64 {
         6 * self.states(plan) + LOG_BYTES + (6 + 4) * SEGMENT_BYTES
     }
 }
 
 impl Simulator {
-    /// The log of a host keeps its bounds however slowly it applies, and a small volume does not
-    /// stay full.
+    /// Checks that a host's log stays within its bounds however slowly it applies, and that a small
+    /// volume does not stay full.
     pub(crate) fn check_space(&mut self, host: usize) {
         // A group that does not run cannot make a snapshot, and keeps its log.
         let runs = |group: usize| {
             !self.hosts[host].is_closed[group] && self.stop_reason(host, group).is_none()
         };
-        // Nor can entries be dropped that no majority commits.
+        // Entries that no majority commits cannot be compacted either.
         let is_stuck = |group: usize| {
             let status = self.hosts[host].status(group);
             !self.progress[group].has_majority() && status.is_some_and(|it| it.last > it.commit)
@@ -73,7 +73,7 @@ impl Simulator {
         let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64) * WINDOW;
         let entry_bytes = ENTRY_BYTES + self.plan.command_filling() as u64;
         let windows = 2 * entry_bytes * state.statuses.iter().map(waiting).sum::<u64>();
-        // Once they are applied, they stay until the next snapshot is stored.
+        // Applied entries stay in the log until the next snapshot is stored.
         let (peak, since) = state.waited;
         let is_recent = peak > windows && self.world.now <= since + 2 * self.plan.timeout;
         self.hosts[host].waited = if is_recent { (peak, since) } else { (windows, self.world.now) };

@@ -1,4 +1,4 @@
-//! Hosts with three groups on given disks, in virtual time: together, or one by itself.
+//! Hosts with three groups on given disks, in virtual time: as a cluster, or one in isolation.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -16,7 +16,7 @@ pub(super) const GROUPS: [u64; 3] = [1, 2, 3];
 
 pub(super) type Disks = BTreeMap<u64, SimDisk>;
 
-/// Keeps its commands, and fails at "fail".
+/// A state machine that stores its commands, and fails on "fail".
 #[derive(Default)]
 struct List(String);
 
@@ -128,7 +128,7 @@ impl Hosts {
         *self.engines.sides.iter().find(|(_, side)| has_failed(side)).unwrap().0
     }
 
-    /// Adds the hosts that are no members of a group, with calls on one that is.
+    /// Adds all hosts that are not members of a group, through calls on `member`.
     pub(super) fn add_all(&mut self, member: u64, group: u64) {
         self.read(member, group);
         for host in self.engines.disks.keys().copied().collect::<Vec<_>>() {
@@ -139,7 +139,7 @@ impl Hosts {
         }
     }
 
-    /// The group takes a command, and every host has it after these.
+    /// Asserts that the group accepts a new command, and that every host has it after `commands`.
     #[track_caller]
     pub(super) fn assert_serves(&mut self, group: u64, commands: &[&str]) {
         self.write(1, group, "new");
@@ -151,7 +151,7 @@ impl Hosts {
     }
 }
 
-/// A host that reaches no other. Its disk may fail at any moment.
+/// An isolated host. Its disk may fail at any time.
 pub(super) struct Lone(Side);
 
 impl Lone {

@@ -1,7 +1,7 @@
 //! Each operation that changes a folder is interrupted at every write, sync, rename and deletion.
 //!
-//! `sweep` has what holds for all of them: no host starts on half of the operation, and a repeated
-//! call completes it durably. The tests here say what the groups must then have.
+//! `sweep` checks the common invariants: no host starts on a half-finished operation, and a retry
+//! completes the operation durably. The tests here check the resulting state of the groups.
 
 mod hosts;
 mod sweep;
@@ -23,7 +23,8 @@ use crate::pair::ELECTION_TIMEOUT;
 
 const RANDOM_AND_TIME: (u64, u64) = (77, 0);
 
-/// Each group has "a" in a snapshot, and "b" in the log after it. A command ends with its group.
+/// Each group has "a" in a snapshot, and "b" in the log after it. Each command ends with its
+/// group's id.
 fn written(founders: u64) -> Hosts {
     let mut hosts = Hosts::founded(founders);
     for group in GROUPS {
@@ -101,7 +102,8 @@ fn survivors() -> Disks {
     hosts.stop().into_iter().take(3).collect()
 }
 
-/// What the survivors had is set aside. They join each other's groups, and have all commands.
+/// Asserts that the survivors' data is set aside, and that they join each other's groups and have
+/// all commands.
 fn assert_recovered(before: &Disks, mut hosts: Hosts) {
     let groups = |disk: &dyn Disk| inspect_disk(disk, true).unwrap().groups.split_off(1);
     for (host, disk) in &hosts.engines.disks {
@@ -166,7 +168,7 @@ fn a_snapshot_in_the_place_of_an_earlier_one() {
     });
 }
 
-/// Each host starts by itself, and deletes a group.
+/// Starts each host in isolation, and deletes a group.
 fn delete(disks: &Disks, founders: u64, group: u64) -> Result<(), Error> {
     disks.iter().try_for_each(|(&host, disk)| {
         let mut lone = Lone::start(host, founders, disk)?;

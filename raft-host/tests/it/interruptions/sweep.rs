@@ -1,4 +1,4 @@
-//! Runs an operation once for each place at which it can be interrupted.
+//! Runs an operation once for each point at which it can be interrupted.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -8,14 +8,14 @@ use raftcore_log::{Disk, PowerLoss, SimDisk};
 
 use super::hosts::{Disks, GROUPS, Hosts, Lone};
 
-/// How an operation ends early.
+/// How an operation is interrupted.
 #[derive(Clone, Copy, Debug)]
 enum Interruption {
-    /// What the process has written can be read, and is still not durable.
+    /// The process is killed. Its writes are readable, but not durable yet.
     Kill,
-    /// All that was not synced is lost.
+    /// The power fails, and all unsynced writes are lost.
     LosesAll,
-    /// Some of that is lost. The first repetition is interrupted as well.
+    /// The power fails, and some unsynced writes are lost. The first retry is interrupted too.
     LosesSome,
 }
 
@@ -31,8 +31,8 @@ impl Interruption {
     }
 }
 
-/// What a host that starts alone shows of each group: its member number, term, last entry and
-/// skipped commands. `None` if it refuses the group or the folder.
+/// The status of each group on a host that starts in isolation: its member number, term, last entry
+/// and skipped commands. `None` if the host rejects the group or the folder.
 type View = [Option<(u64, u64, u64, Vec<u64>)>; GROUPS.len()];
 
 fn view(host: u64, founders: u64, disk: &SimDisk) -> View {
@@ -45,7 +45,7 @@ fn view(host: u64, founders: u64, disk: &SimDisk) -> View {
     })
 }
 
-/// A host has nothing of the operation or all of it, or refuses each group that it changes.
+/// Asserts that a host sees none of the operation or all of it, or rejects each affected group.
 fn assert_not_half(before: &View, found: &View, after: &View) {
     let is_unchanged = |place: usize| found[place] == before[place] && found[place] == after[place];
     let is_refused = (0..GROUPS.len()).all(|place| found[place].is_none() || is_unchanged(place));
@@ -73,8 +73,8 @@ fn copies(disks: &Disks) -> Disks {
     disks.iter().map(|(host, disk)| (*host, disk.copy())).collect()
 }
 
-/// Interrupts `operation` at each change of each disk, and repeats it. Then the power fails, and
-/// `check` gets the running hosts, whose options name so many founders.
+/// Interrupts `operation` at each change of each disk, and retries it. Then the power fails, and
+/// `check` gets the restarted hosts, whose options list `founders` founders.
 pub(super) fn sweep(
     founders: u64,
     start: &Disks,

@@ -1,4 +1,4 @@
-//! The operator takes backups at any moment. `restores` has what becomes of them.
+//! The operator takes backups at random times. `restores` restores them.
 
 use std::io::Read;
 use std::sync::Arc;
@@ -15,11 +15,11 @@ use crate::history::Start;
 use crate::machine::{Machine, read_state};
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
-/// A backup that is under way. It takes the steps of `Group::backup`.
+/// A backup in progress. It follows the steps of `Group::backup`.
 #[derive(Clone, Debug)]
 pub(crate) struct BackupCall {
     pub(crate) group: usize,
-    /// What was acknowledged before it began: the history's floor, and the open sessions.
+    /// The acknowledged state when the backup started: the history's floor, and the open sessions.
     floor: u64,
     sessions: Vec<u64>,
     stage: Stage,
@@ -32,7 +32,7 @@ enum Stage {
     Open(BackupSlot),
 }
 
-/// A backup, and what a group that is restored from it must have.
+/// A backup, and the state that a group restored from it must have.
 pub(super) struct GroupBackup {
     pub(super) bytes: Vec<u8>,
     pub(super) info: BackupInfo,
@@ -80,7 +80,8 @@ impl Simulator {
         }
     }
 
-    /// A backup is a linearizable read: it has a state of the group, and all that was acknowledged.
+    /// Checks and keeps a backup. Like a linearizable read, it must contain all acknowledged
+    /// writes.
     fn keep_backup(&mut self, call: BackupCall, bytes: Vec<u8>, index: u64) {
         let BackupCall { group, floor, sessions, .. } = call;
         trace!(self, "operator: has a backup of group {} at command {index}", group + 1);
@@ -113,7 +114,7 @@ impl Simulator {
     }
 
     /// Takes the last snapshots of a stopped host as backups, whatever state its members are in.
-    /// `damaged` is a group whose snapshot must not become one.
+    /// The backup of the group `damaged` must fail.
     pub(super) fn back_up_last_snapshots(&mut self, host: usize, damaged: Option<usize>) {
         let folder = self.open_folder(host);
         for group in 0..GROUPS {
@@ -127,7 +128,7 @@ impl Simulator {
         }
     }
 
-    /// Returns any backup of a group. Without faults, a missing one can be made.
+    /// Returns a random backup of a group. If there is none and no fault is active, it takes one.
     pub(super) fn pick_backup(&mut self, group: usize) -> GroupBackup {
         if self.operator.group_backups[group].is_empty() {
             let host = self.random.index(HOSTS);

@@ -1,5 +1,5 @@
-//! What the operator sees of the hosts, the documented cures, and the convergence that they must
-//! bring at the end of a run.
+//! The operator's observations of the hosts, the documented remedies, and the check that the
+//! cluster converges at the end of a run.
 
 use raftcore_host::testing::parts::Harness;
 use raftcore_log::PowerLoss;
@@ -8,7 +8,7 @@ use crate::failure::check;
 use crate::roster::{list, place};
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 
-/// A cure may need another one first, such as a restart after a host has learned of its removal.
+/// One remedy may depend on another, such as a restart after a host has learned of its removal.
 const CURE_ROUNDS: usize = 6;
 
 impl Simulator {
@@ -22,7 +22,7 @@ impl Simulator {
             .or_else(|| state.status(group)?.stopped.as_deref().filter(|_| !state.is_closed[group]))
     }
 
-    /// Takes note of what a host has reported and answered in its last turn.
+    /// Records the events and results of a host's last turn.
     pub(crate) fn observe(&mut self, host: usize) {
         for group in 0..GROUPS {
             self.check_own_history(host, group);
@@ -64,7 +64,8 @@ impl Simulator {
         }
     }
 
-    /// A refused folder stays refused. No folder retakes a number that it has left or forgotten.
+    /// Checks that a refused folder stays refused, and that no folder reuses a member number that
+    /// it has left or lost.
     fn check_own_history(&mut self, host: usize, group: usize) {
         let is_refused = self.engine_stop(host).is_some_and(|reason| reason.contains("older copy"));
         let state = &mut self.hosts[host];
@@ -78,7 +79,7 @@ impl Simulator {
             None if member == 0 => state.folder.left[group].1 = left != 0,
             None => {
                 check!(member != left || !is_outside, "membership", "{state} is {left} again");
-                // An old copy cannot know what it has forgotten until it is refused.
+                // An old copy cannot know that it has lost data until it is refused.
                 let has_forgotten = state.folder.forgotten[group].contains(&member);
                 check!(
                     !has_forgotten || state.folder.copy.is_some(),
@@ -91,7 +92,7 @@ impl Simulator {
         }
     }
 
-    /// A host that serves is a member with a state that the group accepts.
+    /// Checks that a host that serves calls is a member with a state that the group accepts.
     fn on_success(&mut self, host: usize, group: usize) {
         let state = &mut self.hosts[host];
         if let Some(copy) = &state.folder.copy {
@@ -102,7 +103,7 @@ impl Simulator {
         }
     }
 
-    /// A host stops only after a fault of its disk, a mistake of the operator, or its removal.
+    /// Checks that a host stops only after a disk fault, an operator error, or its removal.
     fn check_stop(&mut self, host: usize, group: usize) {
         let Some(reason) = self.stop_reason(host, group) else { return };
         let state = &self.hosts[host];
@@ -116,7 +117,7 @@ impl Simulator {
         let is_whole_host = self.engine_stop(host).is_some();
         let may_refuse = &state.folder.may_refuse;
         let is_mistake = may_refuse[group] || is_whole_host && may_refuse.contains(&true);
-        // The database of a member that was removed does not fit the member that follows it.
+        // The database of a removed member is not valid for the host's next member.
         let is_removal = host < HOSTS
             && self.rosters[group].may_have_left(host)
             && (reason.contains("remov") || state.databases.is_some() && is_about_database(reason));
@@ -124,7 +125,7 @@ impl Simulator {
         check!(is_expected, "stopped", "{state} has stopped in group {}: {reason}", group + 1);
     }
 
-    /// Applies some of the cures that are due. The other mistakes stay for a while.
+    /// Applies some of the remedies that are due. The other problems remain for a while.
     pub(super) fn inspect(&mut self) {
         for host in 0..HOSTS {
             if self.random.percent(35) {
@@ -173,7 +174,7 @@ impl Simulator {
         }
     }
 
-    /// Faults end, and the operator cures everything. All five hosts must then vote and serve.
+    /// Ends all faults, and applies all remedies. All five hosts must then vote and serve calls.
     pub(super) fn converge(&mut self) {
         trace!(self, "faults end");
         self.has_faults = false;

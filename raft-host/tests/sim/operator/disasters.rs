@@ -1,5 +1,5 @@
-//! What leads to a recovery: groups with different members, survivors in every state, damaged
-//! files, and the loss of the other hosts. `recovery` has what the operator then does.
+//! The disasters that lead to a recovery: groups with different members, survivors in every state,
+//! corrupt files, and the loss of the other hosts. `recovery` has the operator's response.
 
 use std::sync::Arc;
 
@@ -20,13 +20,13 @@ const LATE_GROUP: usize = 1;
 /// How far a joiner has come when the disaster strikes.
 #[derive(Clone, Copy, Debug)]
 enum Stage {
-    /// It has its member number, and may have no log.
+    /// The joiner has its member number, and may have no log.
     Admitted,
-    /// It has a part of the log, which may not name it.
+    /// The joiner has a part of the log, which may not include its own addition.
     HasEntries,
-    /// It knows that it is a member. Its promotion may be under way.
+    /// The joiner knows that it is a member. Its promotion may be in progress.
     Learner,
-    /// Some host knows it as a voter.
+    /// Some host knows the joiner as a voter.
     Promoted,
 }
 
@@ -39,7 +39,7 @@ pub(super) struct Survivors {
 }
 
 impl Survivors {
-    /// Those whose files of this group are whole.
+    /// The survivors whose files for this group are intact.
     pub(super) fn intact_in(self, group: usize) -> usize {
         let damaged = self.damaged.filter(|it| it.1 == group).map_or(0, |(host, _)| 1 << host);
         self.hosts & !damaged
@@ -94,7 +94,7 @@ impl Simulator {
         }
     }
 
-    /// The copy of its folder is older than its membership.
+    /// Adds a non-member, so that the copy of its folder predates its membership.
     fn add_outsider(&mut self, group: usize) {
         if let Some(new) = self.outsider(group) {
             self.back_up(new);
@@ -136,7 +136,8 @@ impl Simulator {
         }
     }
 
-    /// All hosts lose power, and some their folders. That of `spared` is left if it can be used.
+    /// All hosts lose power, and some lose their folders. The folder of `spared` survives if it is
+    /// usable.
     fn strike(&mut self, spared: usize) {
         let has_backups = !self.operator.group_backups.iter().any(Vec::is_empty);
         if !has_backups || !self.once(Feature::Recover) {
@@ -144,7 +145,7 @@ impl Simulator {
         }
         trace!(self, "fault: a disaster strikes");
         self.end_clone();
-        // Faults and actions go on while the groups grow again.
+        // Extend the run, so that faults and actions continue while the groups grow again.
         self.operator.end = self.operator.end.max(self.world.now + 40 * self.plan.timeout);
         for host in 0..HOSTS {
             self.crash(host, Some(PowerLoss::WholeSectors));
@@ -183,8 +184,8 @@ impl Simulator {
         Some(group as usize - 1)
     }
 
-    /// Whether the operator takes this folder for a survivor's. Limit 2 excludes an old copy that
-    /// nobody has refused.
+    /// Whether the operator uses this folder as a survivor. Limit 2 excludes an old copy that no
+    /// host has refused.
     fn is_usable(&self, host: usize) -> bool {
         let state = &self.hosts[host].folder;
         let copy = Arc::new(self.world.hosts[host].disk.copy());

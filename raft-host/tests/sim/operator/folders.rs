@@ -13,26 +13,27 @@ use crate::plan::Feature;
 use crate::roster::place;
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, seconds, trace};
 
-/// What the operator knows of the folder that a host has now.
+/// The operator's knowledge of a host's current folder.
 #[derive(Debug, Default)]
 pub(crate) struct FolderState {
-    /// Counts the folders of the host.
+    /// Incremented each time the host gets a different folder.
     pub(crate) generation: u64,
     pub(crate) was_opened: bool,
     /// By group: the last member number that the host reported with this folder, or zero.
     pub(crate) numbers: [u64; GROUPS],
     /// By group: the last applied index that was compared with other hosts.
     pub(crate) compared: [u64; GROUPS],
-    /// By group: a mistake of the operator allows the host to stop there until it has served.
+    /// By group: whether an operator error allows the host to stop in the group, until it next
+    /// serves a call.
     pub(crate) may_refuse: [bool; GROUPS],
     /// Whether the databases were emptied and the folder was not.
     pub(crate) has_lost_databases: bool,
-    /// By group: the last number under which the host has learned of its removal, and whether it
-    /// has been no member since.
+    /// By group: the last member number whose removal the host has learned of, and whether it has
+    /// been a non-member since.
     pub(crate) left: [(u64, bool); GROUPS],
-    /// By group: the members whose votes and entries this folder has had and has no more.
+    /// By group: the member numbers whose votes and entries this folder has lost.
     pub(crate) forgotten: [BTreeSet<u64>; GROUPS],
-    /// By group: whether the program is to delete it before it opens it.
+    /// By group: whether the program must delete the group before it opens it.
     pub(crate) must_delete: [bool; GROUPS],
     /// Whether the host was refused as an old copy while its disk worked.
     pub(crate) was_refused: bool,
@@ -42,12 +43,13 @@ pub(crate) struct FolderState {
 /// A folder that is not the newest of its host.
 #[derive(Debug)]
 pub(crate) struct OldCopy {
-    /// The hosts that knew a later state, with the generation of their folders.
+    /// The witnesses: the hosts that saw a later state of the folder, each with its folder's
+    /// generation.
     pub(super) witnesses: Vec<(usize, u64)>,
-    /// Whether it meets only its witnesses.
+    /// Whether the copy may connect only to its witnesses.
     pub(super) is_confined: bool,
     since: u64,
-    /// For how long it has run beside a witness that dials it.
+    /// For how long the copy has run unrefused while a witness was dialing it.
     unrefused_for: u64,
 }
 
@@ -59,10 +61,10 @@ pub(super) struct Backup {
     versions: [u64; GROUPS],
     disk: SimDisk,
     databases: Option<Databases>,
-    /// By host: for how long it has heard from the original without a break.
+    /// By host: for how long that host has been in continuous contact with the original.
     heard_for: [u64; HOSTS],
     witnesses: Vec<(usize, u64)>,
-    /// By group: the members that the original has been since.
+    /// By group: the member numbers that the original has had since the copy was made.
     later_numbers: [BTreeSet<u64>; GROUPS],
 }
 
@@ -106,7 +108,7 @@ impl Simulator {
         }
         self.crash(host, None);
         self.give_empty_folder(host);
-        // A database that stays is ahead of the log.
+        // A database that is kept would be ahead of the log.
         if !self.has_faults || self.random.percent(80) {
             self.hosts[host].empty_databases();
         }
@@ -147,7 +149,7 @@ impl Simulator {
         });
     }
 
-    /// One of the backups of a host that the limits allow.
+    /// Chooses one of a host's folder copies that `limits` allows.
     fn choose_backup(&mut self, host: usize, with_witness: bool, without: bool) -> Option<usize> {
         let versions = self.rosters.each_ref().map(|roster| roster.version);
         let is_usable = |backup: &Backup| {
@@ -163,7 +165,7 @@ impl Simulator {
         self.random.choose(&usable)
     }
 
-    /// Gives a stopped process a backup, mostly with the databases of the same moment.
+    /// Gives a stopped process a folder copy, usually with the databases from the same time.
     fn mount_backup(&mut self, host: usize, backup: usize) {
         let backup = &self.operator.backups[backup];
         let (disk, witnesses) = (backup.disk.copy(), backup.witnesses.clone());
@@ -276,7 +278,7 @@ impl Simulator {
             if !self.hosts[owner].folder.was_opened {
                 continue;
             }
-            // Opening a log may write, whoever opens it.
+            // Compare with a reference disk, because merely opening a log may write to it.
             let (disk, reference) =
                 (self.world.hosts[owner].disk.copy(), self.world.hosts[owner].disk.copy());
             let options = self.options(host);
@@ -316,7 +318,8 @@ impl Simulator {
         }
     }
 
-    /// Whether two healthy hosts serve in one group, and the first has just heard from the second.
+    /// Whether two healthy hosts serve in one group, and the first has had recent contact with the
+    /// second.
     fn hears(&self, host: usize, other: usize) -> bool {
         let is_heard = |group: usize| {
             let serves = |host: usize| {

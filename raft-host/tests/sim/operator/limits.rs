@@ -1,4 +1,4 @@
-//! The limits of the host's guarantees. The operator respects these and no others.
+//! The limits of the host's guarantees. The simulated operator respects these limits and no others.
 //!
 //! 1. **A majority of the voters keeps its current folders.** That includes the voters after the
 //!    changes that are under way. A removal may break this rule if the leader has had time to
@@ -6,12 +6,13 @@
 //!    and is followed by a recovery before any host starts.
 //! 2. **An old copy, a clone or a wiped founder reaches a host that knew its later state**, before
 //!    it acts with hosts that did not. Such a host is a *witness*.
-//!    * An old copy meets only witnesses until it is refused. A copy of a group's only voter needs
-//!      no other host, so none is made.
-//!    * A copy without a witness meets nobody until all other members have what it forgot.
+//!    * An old copy connects only to witnesses until it is refused. A copy of a group's only voter
+//!      needs no other host, so no such copy is made.
+//!    * A copy without a witness connects to no host until all other members have the entries that
+//!      it lost.
 //!    * A clone of a running host starts while all members are connected. If the original leads, it
-//!      stands still until the clone has reached them: it sends entries before it stores them, so
-//!      no witness can tell the clone from a restart.
+//!      is paused until the clone has reached them: it sends entries before it stores them, so no
+//!      witness could distinguish the clone from a restart.
 //!    * A wiped lone founder starts while a member dials it. Founders that are all wiped cannot
 //!      know of their group, so the last of them is started as a joiner.
 //! 3. **Wrong clocks are a minority of the voters.** Otherwise `at.time` only never decreases.
@@ -24,8 +25,8 @@ use crate::conditions::MAX_LATENESS;
 use crate::roster::{Roster, place};
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 
-/// A host is a witness when it has worked with the original for so many election timeouts after
-/// the copy was made.
+/// A host becomes a witness once it has been in contact with the original for this many election
+/// timeouts after the copy was made.
 pub(super) const WITNESS_TIMEOUTS: u64 = 4;
 
 /// The voters with and without their folders, if every change under way ends in the worst way.
@@ -50,7 +51,7 @@ pub(super) fn keeps_majority(roster: &Roster, hosts: usize) -> bool {
 }
 
 impl Simulator {
-    /// Limit 1.
+    /// Whether limit 1 allows this host to lose its folder.
     pub(crate) fn may_lose_folder(&self, host: usize) -> bool {
         let keeps_majority = |roster: &Roster| {
             let (intact, lost) = worst_case(roster, 1 << host, None);
@@ -60,7 +61,7 @@ impl Simulator {
         self.operator.is_active && self.rosters.iter().all(keeps_majority)
     }
 
-    /// Limit 1.
+    /// Whether limit 1 allows the removal of this host.
     pub(super) fn may_remove(&self, group: usize, host: usize) -> bool {
         let roster = &self.rosters[group];
         let (intact, lost) = worst_case(roster, 0, Some(host));
@@ -118,7 +119,7 @@ impl Simulator {
             && members().all(|host| self.is_healthy(host))
     }
 
-    /// Limit 2 for the original of a live clone.
+    /// Limit 2: pauses the original of a live clone if it leads.
     pub(super) fn hold_leader_for_clone(&mut self, host: usize) {
         let state = &self.hosts[host];
         let leads = |group| state.status(group).is_some_and(|it| it.leader == Some(state.id));

@@ -1,4 +1,4 @@
-//! The operator's calls: changes of members, transfers of leadership, and closing a host.
+//! The operator's calls: membership changes, leadership transfers, and closing a host.
 
 use raftcore_host::engine::{Ask, OperationKind};
 use raftcore_host::testing::parts::address_text;
@@ -28,7 +28,7 @@ enum What {
     Add {
         address: u64,
     },
-    /// `numbers` are those that the host had when the call began.
+    /// `numbers` are the host's member numbers when the call started.
     Remove {
         numbers: Vec<u64>,
         then: Then,
@@ -45,14 +45,14 @@ enum Then {
     Restart,
     AddAgain,
     RemoveNext,
-    /// This is the first of two removals that were made at once at this moment.
+    /// This is the first of two removals that were requested together at this time.
     First(u64),
-    /// This is the second of them. It must not succeed while the first waits.
+    /// This is the second of two such removals. It must not succeed while the first is pending.
     Second(u64),
 }
 
 impl Simulator {
-    /// A member on which to make a call: mostly one that has just answered another.
+    /// Chooses a member to make a call on, usually one that has just served another call.
     fn caller(&mut self, group: usize) -> Option<usize> {
         let members = self.rosters[group].members().map(place);
         let mut hosts: Vec<usize> = members.filter(|&h| self.world.is_up(h)).collect();
@@ -92,13 +92,13 @@ impl Simulator {
         self.add_at_address(None, group, host, self.world.hosts[host].address);
     }
 
-    /// Any host that is no member of the group.
+    /// A random host that is not a member of the group.
     pub(super) fn outsider(&mut self, group: usize) -> Option<usize> {
         let outside: Vec<usize> = (0..HOSTS).filter(|&h| !self.rosters[group].has(h)).collect();
         self.random.choose(&outside)
     }
 
-    /// It stays a learner until `add_member` is called for it.
+    /// Adds a learner, which stays one until `add_member` is called for it.
     pub(super) fn add_learner(&mut self, group: usize) {
         let (Some(at), Some(new)) = (self.caller(group), self.outsider(group)) else { return };
         trace!(self, "operator: adds host {} to group {} as a learner", new + 1, group + 1);
@@ -126,7 +126,7 @@ impl Simulator {
             this.hosts[host].late_group = Some((group, delay));
             this.switch_on(host);
             this.leave_alone(time);
-            // The check of a second cluster counts its answers.
+            // The second-cluster check counts successful calls, so the clients must keep calling.
             if !this.operator.has_displaced_host() {
                 this.clients.pause_ends = this.clients.pause_ends.max(this.world.now + time);
             }
@@ -164,7 +164,7 @@ impl Simulator {
         self.call(at, Order { group, host, what: What::Remove { numbers, then } });
     }
 
-    /// Removes two voters at once, on a third one.
+    /// Removes two voters at once, through calls on a third.
     fn remove_two(&mut self, group: usize, first: usize) {
         let Some(at) = self.caller(group) else { return };
         let second = self.random.index(HOSTS);
@@ -181,7 +181,8 @@ impl Simulator {
         }
     }
 
-    /// The leader sleeps while a member is removed and restarted. Then it reaches only that host.
+    /// Pauses the leader while a member is removed and restarted. Afterwards the leader reaches
+    /// only that host.
     pub(super) fn remove_behind_leader(&mut self, group: usize, host: usize) {
         let roster = &self.rosters[group];
         let Some(leader) = roster.leader.filter(|&leader| leader != host) else { return };
@@ -199,7 +200,7 @@ impl Simulator {
         }
     }
 
-    /// The voters that status shows have changed from these hosts.
+    /// Called when the voters in the status have changed from the set `before`.
     pub(super) fn on_voters_changed(&mut self, group: usize, before: usize) {
         // The leader has noticed a host that was off before the last successful write began.
         let last_write = self.progress[group].last_success.iter().map(|times| times[0]).max();
@@ -246,7 +247,8 @@ impl Simulator {
         self.remove(group, host, then);
     }
 
-    /// The second call waits for the answer to the first, or follows it at once.
+    /// Removes a host and adds it again. The second call waits for the first, or follows it
+    /// immediately.
     pub(super) fn readd(&mut self, group: usize, host: usize) {
         if self.random.percent(60) {
             self.remove(group, host, Then::AddAgain);
@@ -327,7 +329,8 @@ impl Simulator {
         }
     }
 
-    /// After `add_member` the caller's status shows the address, unless another call has crossed.
+    /// Checks that the caller's status shows the address after `add_member`, unless another call
+    /// has raced with it.
     fn check_address(&self, at: usize, group: usize, host: usize, address: u64) {
         let is_alone = self.operator.last_wrong_address + 3 * self.plan.call_timeout()
             < self.world.now
@@ -350,7 +353,7 @@ impl Simulator {
                 check!(is_in_order, "membership", "the later of two removals has returned first");
             }
             Then::Restart => {
-                // By then the host has heard of its removal.
+                // Restart the host once it has learned of its removal.
                 self.world.add(self.plan.timeout, Event::Restart { host });
             }
             Then::SwitchOff => self.switch_off_for_long(host),

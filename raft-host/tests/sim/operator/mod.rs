@@ -1,7 +1,7 @@
-//! The operator: a person who acts at any moment, several times in a row, and makes mistakes.
+//! The simulated operator, who acts at any time, several times in a row, and makes mistakes.
 //!
-//! `limits` says what the operator never does. `cures` has what the guide tells an operator to do
-//! about a mistake, and the other files have the actions.
+//! `limits` lists what the operator never does. `cures` has the remedies from the guide, and the
+//! other files have the actions.
 
 mod backups;
 mod cures;
@@ -33,7 +33,7 @@ const RUN_TIMEOUTS: u64 = 120;
 /// A group keeps fewer sessions than this.
 const TOO_MANY_SESSIONS: usize = 10_010;
 
-/// What the operator does at a moment.
+/// One scheduled action of the operator.
 pub(crate) type Step = Box<dyn FnOnce(&mut Simulator)>;
 
 #[derive(Default)]
@@ -46,11 +46,11 @@ pub(crate) struct Operator {
     group_backups: [Vec<backups::GroupBackup>; GROUPS],
     /// In a cluster that was restored: a term of the old one.
     restored_from_term: Option<u64>,
-    /// Whether the programs do not open the late group yet.
+    /// Whether the programs still hold back from opening the late group.
     withholds_group: bool,
-    /// The features that happen once in a run and have happened.
+    /// The once-per-run features that have already been used.
     used: Vec<Feature>,
-    /// The host whose address the second cluster has.
+    /// The host whose address the second cluster has taken.
     displaced: Option<usize>,
     /// The host that races with its clone.
     racing: Option<usize>,
@@ -59,7 +59,7 @@ pub(crate) struct Operator {
     /// When `add_member` was last called with a wrong address.
     last_wrong_address: u64,
     last_clock_change: u64,
-    /// The moments of the pairs of removals whose first call has no answer yet.
+    /// The start times of the pairs of removals whose first call is still pending.
     first_removals: BTreeSet<u64>,
 }
 
@@ -122,7 +122,7 @@ impl Simulator {
         self.quiet_until = u64::MAX;
         self.repair();
         let (since, founders) = (self.world.now, 0..self.plan.founders);
-        // Nobody can be served while the callers pause.
+        // No call can succeed while the clients pause.
         let deadline = since.max(self.clients.pause_ends) + 2 * self.plan.progress_bound();
         while !self.all_serve(founders.clone(), since) && self.world.now < deadline {
             self.run_for(self.plan.timeout);
@@ -136,7 +136,8 @@ impl Simulator {
         self.quiet_until = 0;
     }
 
-    /// With right clocks again, `at.time` is not behind, and it advances even if it is ahead.
+    /// Checks that with correct clocks again, `at.time` is not behind, and advances even if it is
+    /// ahead.
     fn check_time_advances(&mut self) {
         let (before, span) = (self.last_times(), self.plan.progress_bound());
         self.run_for(span);
@@ -151,13 +152,13 @@ impl Simulator {
         std::array::from_fn(|group| self.histories.of(0, group).last_time())
     }
 
-    /// Whether each of these hosts has answered a write and a read in each group since then.
+    /// Whether each of these hosts has served a write and a read in each group since `since`.
     fn all_serve(&self, hosts: std::ops::Range<usize>, since: u64) -> bool {
         let times = self.progress.iter().flat_map(|group| &group.last_success[hosts.clone()]);
         times.flatten().all(|&time| time > since)
     }
 
-    /// Plans a step within so many election timeouts.
+    /// Schedules a step within this many election timeouts.
     pub(crate) fn later(&mut self, timeouts: u64, step: impl FnOnce(&mut Self) + 'static) {
         let time = self.random.between(0, timeouts * self.plan.timeout + 1);
         self.after(time, step);
@@ -167,7 +168,7 @@ impl Simulator {
         self.world.add(time, Event::Operator(Box::new(step)));
     }
 
-    /// Takes a step, unless the faults have ended. During a quiet time it waits.
+    /// Runs a step, unless the faults have ended. During a quiet period the step is postponed.
     pub(crate) fn operate(&mut self, step: Step) {
         match self.quiet_until.saturating_sub(self.world.now) {
             _ if !self.has_faults => {}
@@ -188,7 +189,7 @@ impl Simulator {
             self.act_on(feature, group, host);
         }
         match self.random.next() % 40 {
-            // Everything stays as it is for long enough to show a lack of progress.
+            // Change nothing for long enough to expose a lack of progress.
             0 | 1 => {
                 trace!(self, "operator: waits");
                 self.leave_alone(self.plan.progress_bound() + 6 * self.plan.timeout);
@@ -254,7 +255,7 @@ impl Simulator {
         }
     }
 
-    /// Begins no fault and no action for so long.
+    /// Starts no fault and no action for this time.
     pub(crate) fn leave_alone(&mut self, time: u64) {
         self.quiet_until = self.quiet_until.max(self.world.now + time);
         self.operator.end = self.operator.end.max(self.quiet_until);
@@ -301,7 +302,7 @@ impl Simulator {
         }
     }
 
-    /// A host restarts at once, and what it sent before arrives after its new calls.
+    /// Restarts a host immediately, and delays its earlier bytes until after its new calls.
     fn delay_bytes_past_restart(&mut self, group: usize, host: usize) {
         if !self.world.is_up(host) {
             return;

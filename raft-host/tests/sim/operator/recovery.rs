@@ -1,4 +1,4 @@
-//! The recovery after a disaster, and what must be left of each group.
+//! The recovery after a disaster, and the checks of what must survive in each group.
 //!
 //! A group whose majority has survived loses no acknowledged write. Any other keeps what an intact
 //! survivor has applied. If no survivor can continue it, the operator restores a backup.
@@ -21,16 +21,16 @@ use crate::progress::hosts_in;
 use crate::roster::Roster;
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
-/// What is known of a group before the recovery.
+/// The state of a group before the recovery.
 struct Before {
     has_majority: bool,
     /// The most commands that an intact survivor has applied.
     commands: u64,
-    /// Whether one of them knows itself as a member.
+    /// Whether an intact survivor knows that it is a member.
     has_member: bool,
 }
 
-/// A group, by its id, that goes on with one host and its log up to this entry.
+/// A group id, the host on which the group continues, and the last entry that is kept.
 #[derive(Debug)]
 struct Continued {
     group: u64,
@@ -38,7 +38,7 @@ struct Continued {
     last: u64,
 }
 
-/// No state of the survivors makes a recovery fail.
+/// Unwraps the result of a recovery, which must succeed for every state of the survivors.
 fn done<T: Default>(result: Result<T, Error>) -> T {
     result.inspect_err(|error| report("recovery", error.to_string())).unwrap_or_default()
 }
@@ -68,7 +68,7 @@ impl Simulator {
             self.recover_apart(survivors.hosts)
         };
         trace!(self, "operator: {recovered:?}");
-        // What the recovery has reported as done is durable.
+        // Cut the power, to check that a completed recovery is durable.
         hosts_in(survivors.hosts).for_each(|host| self.crash(host, Some(PowerLoss::WholeSectors)));
         for (group, before) in before.iter().enumerate() {
             let recovered = recovered.iter().find(|it| it.group == group as u64 + 1);
@@ -140,7 +140,7 @@ impl Simulator {
         report.groups.iter().find(|it| it.id == group as u64 + 1).map_or(0, |it| it.last.index.0)
     }
 
-    /// Checks what has become of a group, and tells the roster and the history.
+    /// Checks the outcome for a group, and updates the roster and the history.
     fn take_stock(
         &mut self,
         group: usize,
@@ -152,7 +152,7 @@ impl Simulator {
         let mut members = members.fold(0, |set, host| set | 1 << host);
         let damaged = survivors.hosts & !survivors.intact_in(group);
         if members == damaged && recovered.is_none() {
-            // The recovery leaves the last copy of a group alone, however damaged it is.
+            // The recovery never deletes the last copy of a group, however damaged it is.
             hosts_in(damaged).for_each(|host| self.hosts[host].folder.must_delete[group] = true);
             members = 0;
         }
@@ -203,7 +203,7 @@ impl Simulator {
         }
     }
 
-    /// The group has a new identity, and one member whose log had this last entry.
+    /// Records that the group has a new identity, and one member whose log ended at `last`.
     fn begin_anew(&mut self, group: usize, only: usize, last: u64) {
         self.rosters[group] = Roster::default();
         self.rosters[group].go_back(last, 0, self.world.now);
@@ -222,7 +222,7 @@ impl Simulator {
         }
     }
 
-    /// The checks of a host's space know of no copy in its folder.
+    /// Deletes the set-aside copy, which the disk space checks do not account for.
     fn delete_set_aside(&self, host: usize) {
         let disk = &self.world.hosts[host].disk;
         for name in disk.list().expect("it has power").iter().filter(|name| name.contains('/')) {
@@ -236,7 +236,7 @@ impl Simulator {
         let state = &mut self.hosts[host];
         if refusal.is_none() {
             state.folder.was_refused = false;
-            // Its databases may be of a later moment.
+            // The host's databases may be newer than the folder.
             if state.folder.copy.take().is_some() {
                 state.empty_databases();
             }

@@ -1,6 +1,6 @@
-//! The operator restores backups: one of a group that a disaster has left no member of, and at the
-//! end of the run one of each group into a new cluster. That continues the history of the backups,
-//! and goes through a run of its own.
+//! The operator restores backups: for a group that has no member left after a disaster, and at the
+//! end of the run for all groups, into a new cluster. The new cluster continues the history of the
+//! backups, and has its own run.
 
 use std::io::Read;
 use std::ops::Range;
@@ -33,7 +33,8 @@ impl Simulator {
         restore_backups_on(&mut readers, &folder, (members[0].0, &members), random_and_time)
     }
 
-    /// Restores on the first of these hosts. A damaged file and a loss of power may come before.
+    /// Restores on the first of these hosts, possibly after attempts with a corrupt file or a power
+    /// failure.
     fn restore(&mut self, backups: &[&[u8]], hosts: Range<usize>) {
         let (host, random) = (hosts.start, self.random.next());
         if self.random.percent(40) {
@@ -56,7 +57,7 @@ impl Simulator {
         self.world.stop(host, Some(PowerLoss::WholeSectors));
     }
 
-    /// These bytes, cut short or with one bit changed.
+    /// These bytes, truncated or with one bit flipped.
     fn damaged(&mut self, bytes: &[u8]) -> Vec<u8> {
         let (mut bytes, offset) = (bytes.to_vec(), self.random.index(bytes.len()));
         if self.random.percent(50) {
@@ -67,8 +68,9 @@ impl Simulator {
         bytes
     }
 
-    /// Restores a group that no survivor could continue, into the folder of a stopped host. That
-    /// may have the other group, or have left this one. Returns the last command of the backup.
+    /// Restores a group that no survivor could continue, into the folder of a stopped host. The
+    /// folder may have the other group, or have left this one. Returns the last command of the
+    /// backup.
     pub(super) fn restore_lost_group(&mut self, group: usize, host: usize) -> u64 {
         let backups = &self.operator.group_backups[group];
         let backup = &backups[self.random.index(backups.len())];
@@ -100,8 +102,8 @@ impl Simulator {
         if self.random.percent(50) {
             new.restore(&files, 0..founders);
         } else {
-            // The second group gets a member that `Options::members` lacks. That one may tell an
-            // empty founder of an earlier group, until the founder's invitation comes.
+            // The second group gets a member that `Options::members` lacks. That member may report
+            // an existing group to an empty founder, until the founder's invitation arrives.
             let empty_founders = &mut new.hosts[1..founders];
             empty_founders.iter_mut().for_each(|host| host.folder.may_refuse[1] = true);
             for (more, file) in files.into_iter().enumerate() {
@@ -116,7 +118,8 @@ impl Simulator {
         *self = new;
     }
 
-    /// The listed hosts of a restored cluster come to vote by themselves, in a term above the old.
+    /// Checks that the listed hosts of a restored cluster become voters automatically, in a term
+    /// above the old cluster's.
     pub(super) fn check_restored(&mut self) {
         let Some(old_term) = self.operator.restored_from_term else { return };
         let listed = (1 << self.plan.founders) - 1;

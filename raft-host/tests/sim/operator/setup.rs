@@ -40,7 +40,8 @@ impl Simulator {
         }
     }
 
-    /// Hosts that move at the same time cannot find each other, so a move waits for the last.
+    /// Moves a host to a new address. Hosts that move at the same time cannot find each other, so a
+    /// move waits for the previous one.
     pub(super) fn move_host(&mut self, host: usize) {
         let statuses = self.hosts[..HOSTS].iter().flat_map(|host| &host.statuses);
         let mut members = statuses.flat_map(|status| &status.members);
@@ -137,7 +138,7 @@ impl Simulator {
                 .fill(foreign_host == FOREIGN_HOSTS.start && !self.plan.has(Feature::ClusterNames));
             self.switch_on(foreign_host);
         }
-        // The first cluster may invite the stranger while that is still a founder.
+        // The first cluster may invite the foreign host while that host is still a founder.
         if self.plan.has(Feature::Add) {
             self.later(2, move |this| this.add_member(0, host));
         }
