@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn usual_forms_are_split_into_host_and_port() {
+    fn valid_addresses_are_split_into_host_and_port() {
         for (text, host) in [
             ("db_1.Example.:7", "db_1.Example."),
             ("10.0.0.1:7", "10.0.0.1"),
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn spellings_of_one_socket_are_the_same() {
+    fn different_spellings_of_one_address_compare_equal() {
         let is_same = |a, b| Address::parse(a).unwrap().is_same(&Address::parse(b).unwrap());
         assert!(is_same("DB1.:7", "db1:07") && is_same("[::1]:7", "[0:0::1]:7"));
         assert!(!is_same("db1:7", "db1:8") && !is_same("db1:7", "db2:7"));

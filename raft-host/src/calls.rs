@@ -401,7 +401,7 @@ mod tests {
     use crate::pending::Pending;
 
     #[test]
-    fn what_a_host_has_seen_before_it_ends_has_an_unknown_outcome() {
+    fn calls_dequeued_before_shutdown_have_an_unknown_outcome() {
         let calls = Calls::default();
         let start = || {
             let (pending, callback) = Pending::new();

@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_read_back_and_a_cut_one_is_an_error() {
+    fn a_request_round_trips_and_a_truncated_one_is_an_error() {
         let (request, bytes) = sent(Call::ReplaceMember(1, 2, "there:1".into()), MAX_GROUPS);
         assert_eq!(Request::read(&mut &bytes[..]).unwrap(), Some(request));
         assert!((0..bytes.len()).all(|len| Request::read(&mut &bytes[..len]).is_err()));

@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bucket_includes_its_bound_and_all_below() {
+    fn buckets_are_cumulative_and_include_their_upper_bound() {
         let mut histogram = Histogram::default();
         for nanos in [0, 10_000, 10_001, 11_000_000_000] {
             histogram.observe(Duration::from_nanos(nanos));

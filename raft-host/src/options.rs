@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn others_are_told_a_name_and_never_all_interfaces() {
+    fn the_advertised_address_keeps_its_name_and_is_never_a_wildcard() {
         for (own, listen, listener, expected) in [
             (Some("db1:7"), None, "127.0.0.1:7", "db1:7"),
             (Some("[::1]:0"), None, "[::1]:9", "[::1]:9"),

@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_command_is_given_up_and_one_on_its_way_is_not() {
+    fn a_failed_command_is_eventually_abandoned_but_an_in_flight_command_is_not() {
         let mut sent = Sent { last: 2, ..Sent::default() };
         assert_eq!([sent.on_sent(1), sent.on_sent(2)], [1, 1]);
         sent.on_answer(1, &Err(Error::new(ErrorKind::OutcomeUnknown, "")));

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_minority_differs_and_in_a_tie_all_do() {
+    fn minority_digests_are_reported_as_differing_and_in_a_tie_all_are() {
         let found = |digests: &[Option<u128>]| {
             let digests: Vec<_> = (1..).zip(digests.iter().copied()).collect();
             let found = Verification::decode(&Verification::compare(7, &digests).encode());

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_group_that_comes_later_does_not_overtake() {
+    fn waiting_groups_start_in_fifo_order() {
         let mut turns = Turns::default();
         let begun: Vec<bool> = (1..=10).map(|id| turns.begin(GroupId(id))).collect();
         assert_eq!(begun.iter().filter(|has_begun| **has_begun).count(), Turns::LIMIT);

@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_copy_from_before_an_earlier_recovery_leaves_and_blocks_nothing() {
+    fn a_refused_copy_from_before_an_earlier_recovery_is_dropped_and_does_not_block_recovery() {
         let mut surveys = [survey(1, 8, 90, true), survey(2, 9, 50, false)];
         assert!(
             decide(&surveys).is_err(),
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn voters_are_no_quorum_if_a_change_in_their_log_would_end_that() {
+    fn survivors_are_not_a_quorum_if_an_uncommitted_change_would_break_it() {
         let mut surveys = [survey(1, 9, 50, false), survey(2, 9, 51, false)];
         assert_eq!(decide(&surveys).unwrap()[0].outcome, Outcome::Kept);
         surveys[1].groups.get_mut(&1).unwrap().next_voters = Some(vec![1, 3]);

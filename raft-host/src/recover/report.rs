@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn reports_are_read_back_whatever_happens_to_their_spaces() {
+    fn reports_round_trip_despite_whitespace_changes() {
         for seed in 0..100 {
             let text = write(&survey(seed));
             let from_windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn every_cut_and_every_changed_character_is_refused() {
+    fn every_truncated_or_modified_report_is_rejected() {
         for seed in 0..8 {
             let text = write(&survey(seed));
             let text = text.trim();
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_words_under_a_right_checksum_are_refused_or_can_be_written_again() {
+    fn mutated_reports_with_a_valid_checksum_are_rejected_or_round_trip() {
         let odd = [NONE, END, MAGIC, "group", "0", "-1", "1,,2", "99999999999999999999999", "ä"];
         for seed in 0..2000 {
             let text = write(&survey(seed));

@@ -194,14 +194,14 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_counts_against_one_suspect_only() {
+    fn a_crash_is_blamed_on_only_one_suspect_command() {
         let both =
             |replay: &ReplayFile| [1, 2].into_iter().for_each(|it| replay.enter(it, COMMAND));
         assert_eq!(crashes_after("trial", &[both, both, both]), [(1, 1), (2, 3)]);
     }
 
     #[test]
-    fn a_suspect_stays_until_it_has_returned() {
+    fn a_command_stays_suspect_until_it_has_returned() {
         let dies = |replay: &ReplayFile| replay.enter(1, COMMAND);
         let returns = |replay: &ReplayFile| {
             replay.enter(1, COMMAND);

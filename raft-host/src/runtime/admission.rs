@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_displaces_its_own_oldest_connection() {
+    fn a_connection_flood_evicts_its_own_oldest_connection() {
         for (early, flood) in [
             ((Stage::Talking, 1), (Stage::Silent, 1)),
             ((Stage::Silent, 1), (Stage::Talking, 1)),
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_give_descriptors_back_when_few_are_left() {
+    fn unidentified_clients_are_closed_when_descriptors_are_scarce() {
         let clients = [(Stage::Silent, 1); 12];
         assert_eq!(closed(&clients, 191), []);
         assert_eq!(closed(&clients, 192), [0, 1]);

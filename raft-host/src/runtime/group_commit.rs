@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn the_wait_ends_when_all_callers_are_back() {
+    fn the_wait_ends_when_all_callers_have_written_again() {
         let calls = Calls::default();
         answer_writes(&calls, MIN_WRITES);
         std::thread::scope(|scope| {
@@ -80,14 +80,14 @@ mod tests {
     }
 
     #[test]
-    fn a_few_answers_cause_no_wait() {
+    fn a_few_completed_writes_cause_no_wait() {
         let calls = Calls::default();
         answer_writes(&calls, MIN_WRITES - 1);
         assert_eq!(calls.wait_for_writes(MIN_WRITES, MAX_WAIT), None);
     }
 
     #[test]
-    fn callers_that_never_come_back_are_rarely_waited_for() {
+    fn waits_back_off_when_callers_do_not_write_again() {
         let (calls, mut group_commit, mut waits) = (Calls::default(), GroupCommit::default(), 0);
         for _ in 0..1000 {
             answer_writes(&calls, MIN_WRITES);

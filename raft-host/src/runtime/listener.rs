@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_cure_fits_the_error_of_the_system() {
+    fn the_advice_for_a_bind_error_matches_the_os_error() {
         use libc::{EADDRNOTAVAIL, EMFILE, ENFILE};
         for (code, word) in [(EMFILE, "ulimit"), (ENFILE, "ulimit"), (EADDRNOTAVAIL, "`listen`")] {
             assert!(cure_for(&io::Error::from_raw_os_error(code)).contains(word), "{code}");

@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quick_name_is_resolved_again_for_each_dial() {
+    fn a_name_with_fast_lookups_is_resolved_again_for_each_dial() {
         let mut names = Names::new(Duration::from_secs(1));
         for round in 1..=2 {
             assert_eq!(ask(&mut names, 1, 0), Asked { address: None, must_start_lookup: true });
@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_comes_too_late_serves_the_next_dials() {
+    fn a_late_lookup_result_is_cached_for_the_next_dials() {
         let mut names = Names::new(Duration::from_secs(1));
         ask(&mut names, 1, 0);
         names.cancel(1);
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_take_turns_until_one_connects() {
+    fn resolved_addresses_are_tried_in_rotation_until_one_connects() {
         let mut names = Names::new(Duration::from_secs(1));
         let dial = |names: &mut Names| {
             ask(names, 1, 0);

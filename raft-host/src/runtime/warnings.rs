@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_topic_is_repeated_only_after_a_while_and_topics_are_limited() {
+    fn warnings_are_rate_limited_per_topic_and_topics_are_bounded() {
         let (mut warnings, start) = (Warnings::default(), Duration::ZERO);
         assert!(warnings.is_due("a", start) && !warnings.is_due("a", REPEAT_AFTER / 2));
         let others = (0..1000).filter(|topic| warnings.is_due(&topic.to_string(), start));

@@ -29,7 +29,7 @@ fn assert_explains(error: &Error, words: &[&str]) {
 }
 
 #[test]
-fn a_wrong_address_in_members_is_explained_and_no_folder_is_made() {
+fn an_invalid_address_in_members_is_explained_and_no_folder_is_created() {
     let cluster = Cluster::new(&[1]);
     let duplicate = (cluster.addresses[&1].as_str(), "host 1 has it too");
     for (address, cause) in WRONG.into_iter().chain([duplicate]) {
@@ -88,7 +88,7 @@ fn add_member_refuses_the_address_of_a_founder_in_a_new_group() {
 }
 
 #[test]
-fn an_id_that_is_not_among_the_members_is_named() {
+fn an_id_missing_from_members_is_named_in_the_error() {
     let cluster = Cluster::new(&[1]);
     for id in [0, 11] {
         let mut options = cluster.options(1);
@@ -164,7 +164,7 @@ fn spaces_around_addresses_are_ignored() {
 }
 
 #[test]
-fn a_closed_port_is_reported_with_the_cure() {
+fn a_closed_port_is_reported_with_advice() {
     let mut cluster = Cluster::new(&[1, 2]);
     // Windows takes two seconds to detect a closed port.
     cluster.change = |options| options.election_timeout *= 10;

@@ -88,7 +88,7 @@ fn recover_copy(engines: &mut Engines, copy: SimDisk, survivors: &[u64]) {
 }
 
 #[test]
-fn a_copy_that_is_older_than_a_group_gets_no_seat_if_the_recovery_did_not_see_that_group() {
+fn a_copy_that_is_older_than_a_group_is_not_admitted_if_the_recovery_missed_that_group() {
     let mut engines = Engines::founded(5);
     let copy = engines.disks[&3].copy();
     [1, 3].into_iter().for_each(|host| open_second(&mut engines, host, &[1, 3]));
@@ -138,7 +138,7 @@ fn a_copy_that_is_older_than_a_group_does_not_found_it_again_after_a_recovery() 
 }
 
 #[test]
-fn an_invitation_outlasts_a_restart() {
+fn an_accepted_invitation_survives_a_restart() {
     let mut engines = Engines::founded(3);
     engines.start(4);
     // The leader has the response to its invitation, but no majority to bind the folder.
@@ -268,7 +268,7 @@ fn a_late_notice_of_removal_does_not_cancel_the_next_invitation() {
 }
 
 #[test]
-fn a_host_that_was_only_removed_while_it_was_down_learns_that() {
+fn a_host_that_was_removed_while_it_was_down_learns_of_its_removal() {
     let mut engines = Engines::founded(3);
     engines.stop(3);
     remove(&mut engines, 3);
@@ -277,7 +277,7 @@ fn a_host_that_was_only_removed_while_it_was_down_learns_that() {
 }
 
 #[test]
-fn a_host_keeps_its_database_through_two_new_numbers() {
+fn a_host_keeps_its_database_through_two_changes_of_its_member_number() {
     let mut engines = Engines::founded(3);
     engines.write(3, "a");
     let snapshot = engines.operate(3, OperationKind::Snapshot);

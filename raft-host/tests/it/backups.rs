@@ -45,7 +45,7 @@ fn held(written: &Arc<Mutex<Vec<u8>>>) -> (Box<dyn Write + Send>, Receiver<()>, 
 }
 
 #[test]
-fn every_member_backs_up_all_that_was_acknowledged() {
+fn a_backup_on_any_member_contains_all_acknowledged_commands() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     for host in 1..=3 {
         cluster.write(host % 3 + 1, "b");
@@ -64,7 +64,7 @@ fn without_a_quorum_only_a_local_handle_backs_up() {
 }
 
 #[test]
-fn a_slow_copy_outlasts_writes_newer_snapshots_and_the_close_of_its_group() {
+fn a_slow_backup_survives_writes_newer_snapshots_and_the_close_of_its_group() {
     let cluster = Cluster::founded(&[1]);
     // Make the snapshot larger than one read buffer.
     cluster.write(1, &"x".repeat(3 << 19));
@@ -84,7 +84,7 @@ fn a_slow_copy_outlasts_writes_newer_snapshots_and_the_close_of_its_group() {
 }
 
 #[test]
-fn closing_the_host_ends_a_copy_and_waits_for_its_callback() {
+fn closing_the_host_aborts_a_backup_and_waits_for_its_callback() {
     let mut cluster = Cluster::founded(&[1]);
     let (host, group) = cluster.hosts.remove(&1).unwrap();
     let (written, (answers, answer)) = (Arc::default(), channel());
@@ -163,7 +163,7 @@ fn a_backup_waits_for_save_beyond_its_timeout_and_reports_its_failure() {
 }
 
 #[test]
-fn a_stopped_host_gives_its_last_snapshot() {
+fn the_backup_of_a_stopped_host_is_its_last_snapshot() {
     let mut cluster = Cluster::founded(&[1]);
     let stored = |cluster: &Cluster, group| {
         let mut backup = Vec::new();

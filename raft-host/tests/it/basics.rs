@@ -31,14 +31,14 @@ fn a_call_with_the_longest_timeout_is_answered() {
 }
 
 #[test]
-fn a_founder_with_an_impossible_id_is_refused() {
+fn a_founder_with_an_invalid_id_is_rejected() {
     let cluster = Cluster::new(&[0, 1]);
     let error = Host::open(cluster.path(1), &cluster.options(1)).unwrap_err();
     assert_eq!(error.kind, ErrorKind::Misuse, "{error}");
 }
 
 #[test]
-fn a_call_that_times_out_names_a_very_long_election_timeout() {
+fn a_timeout_error_mentions_a_very_long_election_timeout() {
     let mut cluster = Cluster::new(&[1, 2]);
     cluster.change = |options| options.election_timeout = Duration::from_secs(1000);
     cluster.start(1);
@@ -58,7 +58,7 @@ fn the_longest_election_timeout_is_refused() {
 }
 
 #[test]
-fn a_group_goes_on_where_it_was_after_all_members_were_stopped() {
+fn a_group_keeps_its_state_after_all_members_restart() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     for round in 0..3 {
         let answer = cluster.group(1 + round).propose("x");
@@ -70,7 +70,7 @@ fn a_group_goes_on_where_it_was_after_all_members_were_stopped() {
 }
 
 #[test]
-fn a_group_goes_on_without_its_leader() {
+fn a_group_keeps_working_after_its_leader_stops() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
     let leader = cluster.leader();
@@ -82,7 +82,7 @@ fn a_group_goes_on_without_its_leader() {
 }
 
 #[test]
-fn without_a_quorum_a_call_ends_in_time_and_names_who_is_silent() {
+fn without_a_quorum_a_call_times_out_and_lists_the_silent_hosts() {
     let mut cluster = watched(|| Cluster::founded_with(&[1, 2, 3], without_timeout));
     // The status may lag behind the call's result.
     cluster.leader();
@@ -96,7 +96,7 @@ fn without_a_quorum_a_call_ends_in_time_and_names_who_is_silent() {
 }
 
 #[test]
-fn a_rejection_travels_to_the_caller_and_a_failure_stops_the_member() {
+fn a_rejection_reaches_the_caller_and_a_failure_stops_the_member() {
     let cluster = Cluster::started(&[1]);
     let group = cluster.group(1);
     let error = group.propose("reject").unwrap_err();
@@ -124,7 +124,7 @@ fn a_call_that_would_wait_inside_a_callback_fails_at_once() {
 }
 
 #[test]
-fn what_waits_when_a_host_is_closed_is_answered() {
+fn closing_a_host_fails_its_pending_calls() {
     let mut cluster = watched(|| Cluster::founded_with(&[1, 2, 3], without_timeout));
     let pending: Vec<_> = (0..100).map(|_| cluster.group(1).propose_async("b")).collect();
     let (host, group) = cluster.hosts.remove(&1).unwrap();
@@ -134,7 +134,7 @@ fn what_waits_when_a_host_is_closed_is_answered() {
 }
 
 #[test]
-fn without_encryption_a_host_stays_on_its_own_machine() {
+fn without_tls_a_host_uses_only_loopback_addresses() {
     let cluster = Cluster::new(&[1]);
     let mut options = cluster.options(1);
     options.listen = Some("0.0.0.0:0".to_owned());
@@ -144,7 +144,7 @@ fn without_encryption_a_host_stays_on_its_own_machine() {
 }
 
 #[test]
-fn a_host_serves_several_groups_and_counts() {
+fn a_host_serves_several_groups_and_reports_metrics() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     let open = |host| {
         let opened: &Host = &cluster.hosts[&host].0;
@@ -187,7 +187,7 @@ fn when_a_state_machine_hangs_callers_are_answered_and_another_host_leads() {
 }
 
 #[test]
-fn each_reason_why_a_member_is_gone_is_reported_once() {
+fn each_connection_error_of_a_member_is_reported_once() {
     let mut engines = Engines::founded(3);
     engines.sides.values_mut().for_each(|side| side.outside.events.clear());
     let before = engines.refused_dials;
@@ -236,7 +236,7 @@ fn after_a_fork_calls_fail_and_say_why() {
 }
 
 #[test]
-fn nonsense_on_a_connection_harms_nobody() {
+fn garbage_on_a_connection_does_not_affect_the_group() {
     let cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
     let mut random = fastrand::Rng::with_seed(1);
@@ -256,7 +256,7 @@ fn nonsense_on_a_connection_harms_nobody() {
 }
 
 #[test]
-fn the_end_of_a_connection_is_noticed_when_it_arrives_with_the_last_bytes() {
+fn eof_is_noticed_when_it_arrives_with_the_last_bytes() {
     let mut cluster = Cluster::new(&[1]);
     // The host must not close the connection only because it is silent.
     cluster.change = |options| options.election_timeout = TIMEOUT;

@@ -45,7 +45,7 @@ fn a_dropped_write_is_applied_and_a_dropped_linearizable_function_runs() {
 }
 
 #[test]
-fn cancelled_reads_and_waits_end_with_the_next_tick_and_other_calls_go_on() {
+fn cancelled_reads_and_waits_fail_at_the_next_tick_and_other_calls_continue() {
     let mut engines = Engines::founded(3);
     [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
     let term = engines.status(1).term;

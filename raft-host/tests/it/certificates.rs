@@ -59,7 +59,7 @@ impl Site {
 }
 
 #[test]
-fn pem_works_in_the_forms_of_editors_and_shells() {
+fn pem_files_reformatted_by_editors_and_shells_are_accepted() {
     let forms: [fn(&str) -> Vec<u8>; 5] = [
         |text| format!("\u{feff}{text}").into(),
         |text| text.lines().flat_map(|line| ["  \t", line, " \r\n"]).collect::<String>().into(),
@@ -78,7 +78,7 @@ fn pem_works_in_the_forms_of_editors_and_shells() {
 }
 
 #[test]
-fn der_works() {
+fn der_files_are_accepted() {
     let site = Site::new();
     fs::write(&site.tls.authority, site.authority.certificate.der()).unwrap();
     fs::write(&site.tls.certificate, site.issued.0.der()).unwrap();
@@ -127,7 +127,7 @@ fn expire(params: &mut CertificateParams) {
 }
 
 #[test]
-fn a_certificate_that_peers_would_refuse_stops_a_new_folder_and_warns_in_an_old_one() {
+fn a_certificate_that_peers_would_refuse_fails_a_first_start_and_warns_on_later_starts() {
     type Change = fn(&mut CertificateParams);
     let flaws: [(&str, Change, &str); 7] = [
         (IP, expire, "expired on 2021-03-04"),
@@ -189,7 +189,7 @@ fn the_days_until_expiry_follow_the_files_in_use() {
 }
 
 #[test]
-fn an_expired_certificate_has_less_than_no_time_left() {
+fn an_expired_certificate_has_negative_days_left() {
     let site = Site::new();
     drop(site.open().unwrap());
     site.authority.write(1, &site.authority.issue(IP, expire));

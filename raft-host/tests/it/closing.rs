@@ -138,7 +138,7 @@ fn a_slow_receiver_gets_no_event_after_close() {
 }
 
 #[test]
-fn close_inside_a_callback_is_refused_and_the_host_goes_on() {
+fn close_inside_a_callback_is_rejected_and_the_host_stays_open() {
     let cluster = Cluster::new(&[1]);
     let host = Arc::new(open(&cluster));
     let group = host.group(1, Box::new(List::default())).unwrap();

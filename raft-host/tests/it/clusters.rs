@@ -51,7 +51,7 @@ fn a_new_host_joins_the_cluster_in_its_members_and_not_one_that_had_its_address(
 }
 
 #[test]
-fn a_named_host_joins_only_the_cluster_of_its_name() {
+fn a_host_with_a_cluster_name_joins_only_that_cluster() {
     let other = Cluster::founded_with(&[1], |options| options.cluster = Some("red".to_owned()));
     let mut own = Cluster::founded_with(&[1], |options| options.cluster = Some("blue".to_owned()));
     own.write(1, "blue");
@@ -68,7 +68,7 @@ fn a_named_host_joins_only_the_cluster_of_its_name() {
 }
 
 #[test]
-fn a_cluster_gets_a_name_host_by_host() {
+fn a_cluster_name_can_be_set_in_a_rolling_restart() {
     let mut cluster = Cluster::founded(&[1, 2]);
     cluster.change = |options| options.cluster = Some("blue".to_owned());
     for host in [1, 2] {

@@ -71,20 +71,20 @@ fn is_accepted(side: &mut Side, host: u64) -> bool {
 }
 
 #[test]
-fn a_hello_with_an_impossible_id_is_refused() {
+fn a_hello_with_an_invalid_id_is_refused() {
     let mut side = Side::new::<List>(1);
     assert_eq!([0, 1 << 63, 3].map(|host| is_accepted(&mut side, host)), [false, false, true]);
 }
 
 #[test]
-fn after_many_strangers_only_members_are_accepted() {
+fn after_many_unknown_hosts_only_members_are_accepted() {
     let mut side = Side::new::<List>(1);
     assert_eq!((3..1100).filter(|host| is_accepted(&mut side, *host)).count(), 1024);
     assert!(is_accepted(&mut side, 2));
 }
 
 #[test]
-fn a_proposal_of_the_core_does_not_reach_the_log() {
+fn a_raw_raft_proposal_from_a_peer_does_not_reach_the_log() {
     let [mut pair, ..] = pairs();
     run(&mut pair, 30);
     let place = usize::from(pair[0].outside.metrics.groups[0].leader.unwrap() == 2);
@@ -116,7 +116,7 @@ fn calls_that_wait_for_a_slow_peer_take_limited_memory() {
 }
 
 #[test]
-fn a_snapshot_that_takes_the_place_of_another_closes_its_connection() {
+fn a_replaced_snapshot_transfer_has_its_connection_closed() {
     let [mut pair, ..] = pairs();
     run(&mut pair, 30);
     let [side, _] = &mut pair;

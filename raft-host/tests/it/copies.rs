@@ -31,7 +31,7 @@ fn assert_does_not_open(cluster: &Cluster, host: u64) {
 }
 
 #[test]
-fn an_old_copy_is_refused_after_an_empty_start_and_an_empty_folder_is_the_cure() {
+fn an_old_copy_is_refused_after_an_empty_start_and_the_host_rejoins_on_an_empty_folder() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
     cluster.stop(1);
     cluster.wipe(2);
@@ -115,7 +115,7 @@ fn a_refused_copy_whose_group_a_recovery_has_deleted_is_shown_as_lost_and_added_
 }
 
 #[test]
-fn the_report_of_a_refused_copy_makes_no_quorum_and_its_host_can_be_added_again() {
+fn a_refused_copy_does_not_count_towards_a_quorum_and_its_host_can_be_added_again() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
     cluster.wipe(2);
     copy(&backup, &cluster.path(2));
@@ -130,7 +130,7 @@ fn the_report_of_a_refused_copy_makes_no_quorum_and_its_host_can_be_added_again(
 }
 
 #[test]
-fn a_clone_beside_the_running_original_stops_and_the_group_goes_on() {
+fn a_clone_of_a_running_host_stops_and_the_group_keeps_working() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
     let mut options = cluster.options(2);
     options.listen = Some(free_address());

@@ -85,7 +85,7 @@ impl Write for SnapshotCorruptor {
 }
 
 #[test]
-fn damage_that_the_copy_of_a_backup_finds_is_reported_and_repaired() {
+fn snapshot_corruption_found_during_a_backup_is_reported_and_repaired() {
     let cluster = Cluster::started(&[1]);
     cluster.write(1, &"a".repeat(3_000_000));
     let error = cluster.group(1).backup(&mut SnapshotCorruptor(Some(cluster.path(1)))).unwrap_err();

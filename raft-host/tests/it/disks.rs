@@ -79,7 +79,7 @@ fn open(disk: &SimDisk, world: &mut Alone) -> Engine {
 }
 
 #[test]
-fn a_sync_that_fails_ends_the_part_of_the_host_in_all_groups() {
+fn a_failed_sync_stops_the_host_in_all_groups() {
     let (disk, mut world) = (SimDisk::new(1), Alone::default());
     let mut engine = open(&disk, &mut world);
     // Nothing else is written at this time, so the failing sync is the command's.

@@ -169,7 +169,7 @@ fn the_database_of_another_member_or_of_a_lost_folder_is_refused() {
 }
 
 #[test]
-fn the_log_is_compacted_when_no_single_start_reaches_the_limit() {
+fn the_log_is_compacted_even_if_no_single_run_reaches_the_snapshot_limit() {
     let changes: [fn(&mut Options); 2] =
         [|options| options.snapshot_entries = 30, |options| options.snapshot_bytes = 30_000];
     for_each_case(changes, |change| {

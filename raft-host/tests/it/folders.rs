@@ -9,7 +9,7 @@ use crate::operator::copy;
 use crate::support::{Cluster, List, wait_for};
 
 #[test]
-fn the_first_start_waits_for_all_founders_and_says_so() {
+fn the_first_start_waits_for_all_founders_and_reports_the_missing_ones() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     cluster.start(1);
     cluster.start(2);
@@ -75,7 +75,7 @@ fn an_older_copy_is_refused_without_a_start_in_between() {
 }
 
 #[test]
-fn a_folder_is_open_once() {
+fn a_folder_cannot_be_opened_twice() {
     let cluster = Cluster::started(&[1]);
     let error = Host::open(cluster.path(1), &cluster.options(1)).unwrap_err();
     assert_eq!(error.kind, ErrorKind::CannotContinue);
@@ -96,7 +96,7 @@ fn a_folder_is_refused_under_another_id() {
 }
 
 #[test]
-fn a_host_that_is_told_to_join_founds_nothing() {
+fn a_host_with_first_start_join_founds_no_group() {
     let mut cluster = Cluster::new(&[1]);
     cluster.change = |options| options.first_start = FirstStart::Join;
     cluster.start(1);
@@ -118,7 +118,7 @@ fn hosts_with_different_cluster_names_refuse_each_other() {
 }
 
 #[test]
-fn a_folder_with_other_files_is_refused_with_the_cure() {
+fn a_folder_with_unrelated_files_is_rejected_with_advice() {
     let cluster = Cluster::new(&[1]);
     fs::create_dir_all(cluster.path(1)).unwrap();
     fs::write(cluster.path(1).join("x.txt"), "").unwrap();

@@ -89,7 +89,7 @@ fn the_group_of_a_dropped_future_is_closed() {
 }
 
 #[test]
-fn the_future_of_a_leader_is_dropped_when_its_term_ends() {
+fn an_async_leader_task_is_dropped_when_its_term_ends() {
     let mut cluster = Cluster::founded_with(&[1, 2], steady);
     let (running, group) = (Arc::new(()), cluster.group(1).clone());
     let is_running = || Arc::strong_count(&running) > 1;

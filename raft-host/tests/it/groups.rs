@@ -56,7 +56,7 @@ fn many_groups_open_with_shared_syncs_and_keep_their_own_commands() {
 }
 
 #[test]
-fn one_wrong_group_in_a_list_opens_none() {
+fn one_invalid_group_in_a_list_fails_the_opening_of_all() {
     let cluster = Cluster::founded(&[1]);
     let malformed = new_group(3).with_members([(1, "no port")]);
     // Group 1 is open, and 2 is in the list already.
@@ -69,7 +69,7 @@ fn one_wrong_group_in_a_list_opens_none() {
 }
 
 #[test]
-fn groups_with_their_own_first_members_live_on_those_hosts_only() {
+fn groups_with_their_own_initial_members_run_only_on_those_hosts() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     // The option `members` does not name this host.
     cluster.start_new(4);
@@ -86,7 +86,7 @@ fn groups_with_their_own_first_members_live_on_those_hosts_only() {
 }
 
 #[test]
-fn own_first_members_find_each_other_after_a_restart_before_the_first_election() {
+fn per_group_initial_members_reconnect_after_a_restart_before_the_first_election() {
     let cluster = Cluster::new(&[1, 2]);
     let start = |election_timeout| {
         [1, 2].map(|id| {
@@ -144,7 +144,7 @@ fn an_old_handle_does_not_reach_a_group_that_is_opening_again() {
 }
 
 #[test]
-fn closing_a_group_ends_the_calls_that_wait() {
+fn closing_a_group_fails_its_pending_calls() {
     let cluster = Cluster::founded(&[1]);
     let group = cluster.group(1).with_timeout(Duration::from_secs(3600));
     let term = group.watch_leadership(0).unwrap();
@@ -173,7 +173,7 @@ fn a_deleted_group_stays_deleted_after_a_restart_and_others_keep_their_data() {
 }
 
 #[test]
-fn a_removal_that_is_heard_during_the_restore_fails_no_opening() {
+fn a_removal_notice_during_the_restore_does_not_fail_the_opening() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     let groups = [1, 2, 3].map(|host| open(cluster.host(host), 2..=3));
     for group in &groups[2] {
@@ -228,7 +228,7 @@ fn closing_a_host_moves_all_its_leaders_first() {
 }
 
 #[test]
-fn snapshots_of_many_groups_take_turns() {
+fn concurrent_snapshots_of_many_groups_are_limited() {
     let (cluster, controls) = (Cluster::founded(&[1]), Arc::<Controls>::default());
     let groups = (2..=101).map(|id| NewGroup::new(id, Probe::boxed(&controls)));
     let groups = cluster.host(1).groups(groups).unwrap();

@@ -25,7 +25,7 @@ pub(crate) fn fill_disks(engines: &mut Engines, hosts: &[u64]) {
 }
 
 #[test]
-fn the_leader_shows_how_each_member_is() {
+fn the_leader_reports_the_health_of_each_member() {
     let mut engines = Engines::founded(7);
     assert_eq!(health(&engines, 1), [Healthy; 7]);
     assert_eq!(engines.status(2).members[0].health, None);
@@ -52,7 +52,7 @@ fn the_leader_shows_how_each_member_is() {
 }
 
 #[test]
-fn a_leader_with_a_full_disk_hands_over_and_its_commands_wait_for_that() {
+fn a_leader_with_a_full_disk_hands_over_and_its_commands_wait_for_the_successor() {
     let mut engines = Engines::founded(3);
     engines.write(1, "timer:1000");
     fill_disks(&mut engines, &[1]);
@@ -76,7 +76,7 @@ fn a_full_leader_hands_over_to_a_member_that_may_reach_more_voters() {
 }
 
 #[test]
-fn a_leader_that_needs_a_full_member_hands_over_to_one_that_reaches_more_voters() {
+fn a_leader_blocked_by_a_full_disk_hands_over_to_a_better_connected_voter() {
     let mut engines = Engines::founded(5);
     fill_disks(&mut engines, &[2]);
     [4, 5].into_iter().for_each(|host| engines.part([1, host]));
@@ -87,7 +87,7 @@ fn a_leader_that_needs_a_full_member_hands_over_to_one_that_reaches_more_voters(
 }
 
 #[test]
-fn a_leader_that_needs_a_full_member_stays_if_nobody_reaches_more_voters() {
+fn a_leader_blocked_by_a_full_disk_stays_if_no_voter_is_better_connected() {
     let mut engines = Engines::founded(5);
     fill_disks(&mut engines, &[2]);
     let term = engines.status(1).term;
@@ -98,7 +98,7 @@ fn a_leader_that_needs_a_full_member_stays_if_nobody_reaches_more_voters() {
 }
 
 #[test]
-fn commands_are_refused_while_a_majority_has_no_room_and_nobody_hands_over() {
+fn with_a_majority_of_full_disks_commands_are_refused_and_the_leader_stays() {
     for full in [&[1, 2, 3][..], &[1, 2], &[2, 3]] {
         let mut engines = Engines::founded(3);
         engines.write(1, "timer:5000");
@@ -146,7 +146,7 @@ fn no_hand_over_chooses_a_member_with_a_backlog() {
 }
 
 #[test]
-fn the_balance_gives_no_group_to_a_full_disk() {
+fn leader_balancing_skips_a_host_with_a_full_disk() {
     let mut engines = Engines::founded_with(3, 6, |options| options.balance_leaders = true);
     let led = |engines: &Engines| {
         let groups = engines.sides[&3].outside.metrics.groups.iter();
@@ -200,7 +200,7 @@ fn stopping_is_not_safe_while_another_voter_has_a_full_disk() {
 }
 
 #[test]
-fn a_member_that_is_cut_off_is_not_ready_when_it_has_applied_what_it_has() {
+fn a_partitioned_member_is_not_ready_even_with_its_whole_log_applied() {
     let mut engines = Engines::founded(3);
     engines.hang(3, true);
     // Until the member has applied this change it cannot campaign, so it keeps reporting its
@@ -232,7 +232,7 @@ fn a_member_that_waits_for_a_snapshot_is_never_ready() {
 }
 
 #[test]
-fn a_snapshot_does_not_make_a_member_ready_that_has_heard_nothing_else_for_a_while() {
+fn a_snapshot_alone_does_not_make_a_member_ready() {
     let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_entries = 5);
     engines.stop(3);
     (0..20).for_each(|_| engines.write(1, "x"));
@@ -293,7 +293,7 @@ fn after_an_outage_no_member_is_ready_before_the_first_entry_of_its_leader() {
 }
 
 #[test]
-fn a_stuck_leader_hands_over_to_a_voter_that_is_to_leave_if_it_reaches_no_other() {
+fn a_stuck_leader_hands_over_to_a_leaving_voter_if_it_reaches_no_other() {
     let mut engines = Engines::founded(3);
     engines.part([1, 2]);
     engines.ask(3, Ask::Propose(CommandKind::RemoveMember, 3u64.to_le_bytes().into()));

@@ -92,7 +92,7 @@ fn fail_task(engines: &mut Engines, leader: u64) -> u64 {
 }
 
 #[test]
-fn a_task_that_keeps_failing_is_tried_on_every_voter_and_ever_more_slowly() {
+fn a_task_that_keeps_failing_is_tried_on_every_voter_with_backoff() {
     let (mut engines, mut leader, mut rounds) = (Engines::founded(3), 1, Vec::new());
     for _ in 0..6 {
         let began = engines.now;
@@ -134,7 +134,7 @@ fn the_only_voter_begins_a_new_term_while_its_backlog_is_on_the_disk() {
 }
 
 #[test]
-fn a_leader_whose_task_has_failed_passes_over_voters_that_cannot_work() {
+fn a_leader_whose_task_has_failed_skips_unhealthy_voters() {
     for (hanging, successor) in [(&[2][..], 3), (&[2, 3], 1)] {
         let mut engines = Engines::founded(3);
         hanging.iter().for_each(|host| engines.hang(*host, true));

@@ -35,7 +35,7 @@ fn an_unfinished_write_is_a_warning() {
 }
 
 #[test]
-fn a_receiver_in_the_options_of_the_log_gets_its_lines_instead() {
+fn a_custom_log_callback_gets_the_log_messages_instead_of_on_event() {
     let mut cluster = with_an_unfinished_write();
     let (mut options, lines) = (cluster.options(1), Arc::new(Mutex::new(String::new())));
     let kept = Arc::clone(&lines);

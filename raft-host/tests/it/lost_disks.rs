@@ -53,7 +53,7 @@ fn a_lone_founder_that_lost_its_disk_serves_no_second_history() {
 }
 
 #[test]
-fn a_lone_founder_that_is_told_to_join_needs_no_member_to_warn_it() {
+fn a_wiped_sole_founder_with_first_start_join_founds_no_second_group() {
     let mut cluster = grown();
     cluster.hosts.clear();
     cluster.wipe(1);
@@ -83,7 +83,7 @@ fn a_later_member_that_lost_its_disk_is_shown_as_lost_until_it_is_added_again() 
 }
 
 #[test]
-fn a_leader_that_lost_its_disk_makes_no_majority_with_a_member_that_is_behind() {
+fn a_leader_that_lost_its_disk_forms_no_majority_with_a_lagging_member() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     cluster.group(1).transfer_leadership(1).unwrap();
     cluster.stop(3);
@@ -124,7 +124,7 @@ fn adding_a_member_that_has_kept_its_disk_changes_nothing() {
 }
 
 #[test]
-fn errors_name_the_cure_for_one_lost_disk_and_for_too_many() {
+fn errors_give_advice_for_one_lost_disk_and_for_a_lost_majority() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     let impatient = cluster.group(1).with_timeout(Duration::from_millis(100));
     cluster.wipe(2);

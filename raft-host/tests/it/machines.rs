@@ -56,7 +56,7 @@ fn a_panic_in_a_read_stops_only_its_group() {
 }
 
 #[test]
-fn snapshots_go_on_after_a_panic_in_a_frozen_state() {
+fn snapshots_continue_after_a_panic_in_a_frozen_copy() {
     let cluster = with_small_snapshots();
     let broken = cluster.hosts[&1].0.group(2, Box::new(Broken)).unwrap();
     for _ in 0..10 {
@@ -97,7 +97,7 @@ fn a_snapshot_that_was_reported_before_closing_is_kept() {
 }
 
 #[test]
-fn events_go_on_after_a_panic_in_their_callback() {
+fn events_continue_after_a_panic_in_their_callback() {
     static HAS_PANICKED: AtomicBool = AtomicBool::new(false);
     let mut cluster = Cluster::new(&[1]);
     let mut options = cluster.options(1);
@@ -135,7 +135,7 @@ impl StateMachine for Miscounting {
 }
 
 #[test]
-fn a_batch_with_a_wrong_number_of_results_answers_no_caller_with_one() {
+fn a_batch_with_a_wrong_number_of_results_delivers_none_of_them() {
     let cluster = Cluster::new(&[1]);
     let host = Host::open(cluster.path(1), &cluster.options(1)).unwrap();
     let error = host.group(1, Box::new(Miscounting)).unwrap().propose("a").unwrap_err();

@@ -70,7 +70,7 @@ fn a_leader_can_be_removed_and_comes_back_under_a_new_number() {
 }
 
 #[test]
-fn leadership_goes_where_it_is_asked_to() {
+fn leadership_is_transferred_to_the_requested_host() {
     let cluster = Cluster::founded_with(&[1, 2, 3], steady);
     for host in [3, 1, 2] {
         cluster.group(1).transfer_leadership(host).unwrap();
@@ -108,7 +108,7 @@ fn a_slow_receiver_of_events_gets_the_latest() {
 }
 
 #[test]
-fn a_leader_knows_how_far_its_members_are() {
+fn a_leader_reports_the_lag_of_its_members() {
     let mut engines = Engines::founded(3);
     engines.stop(3);
     engines.write(1, "a");
@@ -151,7 +151,7 @@ fn a_leader_that_is_closed_hands_over_first() {
 }
 
 #[test]
-fn a_group_whose_members_have_all_moved_finds_itself_again() {
+fn a_group_reconnects_after_all_members_have_changed_address() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
     for host in [1, 2, 3] {

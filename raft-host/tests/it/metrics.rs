@@ -28,7 +28,7 @@ impl StateMachine for Slow {
 }
 
 #[test]
-fn a_slow_command_is_in_the_times_of_commit_and_apply() {
+fn a_slow_command_shows_in_the_commit_and_apply_histograms() {
     let cluster = Cluster::new(&[1]);
     let host = Host::open(cluster.path(1), &cluster.options(1)).unwrap();
     host.group(1, Box::new(Slow)).unwrap().propose("a").unwrap();

@@ -31,7 +31,7 @@ fn outcomes(engines: &Engines, calls: &[Call]) -> [usize; 3] {
 }
 
 #[test]
-fn the_excess_of_an_overload_is_refused_at_once_and_reads_go_on() {
+fn excess_commands_in_an_overload_are_refused_at_once_and_reads_continue() {
     for caller in [1, 2] {
         let mut engines = slow_group();
         let (term, mut calls) = (engines.status(1).term, Vec::new());
@@ -207,7 +207,7 @@ fn a_burst_succeeds_if_the_time_of_a_batch_does_not_depend_on_its_size() {
 }
 
 #[test]
-fn commands_whose_refusal_was_lost_give_their_place_back_in_a_busy_group() {
+fn commands_whose_refusal_was_lost_free_their_window_slots_in_a_busy_group() {
     let mut engines = Engines::founded(3);
     let term = engines.status(1).term;
     fill_disks(&mut engines, &[1, 3]);

@@ -46,7 +46,7 @@ fn commands_are_applied_while_a_transfer_to_a_dead_or_silent_host_waits() {
 /// Two rules prevent a duplicate, and either is enough: a leader closes the connections of an
 /// earlier incarnation, and a host ignores a refusal for one.
 #[test]
-fn a_refusal_for_an_earlier_start_does_not_apply_a_command_twice() {
+fn a_refusal_for_an_earlier_incarnation_does_not_apply_a_command_twice() {
     let mut engines = Engines::founded(3);
     let restart = |engines: &mut Engines| {
         engines.stop(2);

@@ -135,7 +135,7 @@ fn any_majority_of_the_shown_voters_elects_a_leader_after_a_removal() {
 }
 
 #[test]
-fn a_removed_member_makes_no_majority_with_a_leader_that_has_missed_the_removal() {
+fn a_removed_member_forms_no_majority_with_a_leader_that_has_missed_the_removal() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3, 4]);
     // Host 2 must still lead when host 3 has connected again.

@@ -10,7 +10,7 @@ use crate::probe::{assert_times_out, assert_waits, commands, index_of};
 use crate::support::{Cluster, wait_for};
 
 #[test]
-fn a_function_and_a_barrier_wait_for_what_another_member_has_acknowledged() {
+fn read_fn_and_barrier_wait_for_writes_acknowledged_by_another_member() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let probes = cluster.probes();
     let (late, held) = (&probes[&3], probes[&3].controls.apply.hold());
@@ -59,7 +59,7 @@ fn a_local_read_and_a_watch_wait_for_their_index() {
 }
 
 #[test]
-fn the_index_is_never_below_that_of_an_answer() {
+fn the_index_is_never_below_that_of_a_completed_command() {
     let cluster = Cluster::founded(&[1, 2]);
     let probes = cluster.probes();
     for probe in probes.values().cycle().take(50) {
@@ -81,7 +81,7 @@ fn watches_above_the_limit_are_refused_and_the_others_answered() {
 }
 
 #[test]
-fn a_panic_of_a_function_fails_only_its_call() {
+fn a_panic_in_a_read_function_fails_only_its_call() {
     let cluster = Cluster::founded(&[1]);
     let error = cluster.group(1).read_fn::<()>(|| panic!("on purpose")).unwrap_err();
     assert!(error.kind == ErrorKind::Misuse && error.reason.contains("on purpose"), "{error}");
@@ -89,7 +89,7 @@ fn a_panic_of_a_function_fails_only_its_call() {
 }
 
 #[test]
-fn a_function_that_times_out_is_dropped() {
+fn a_read_function_that_times_out_is_dropped() {
     let cluster = Cluster::founded(&[1]);
     let captured = Arc::new(());
     let own = Arc::clone(&captured);

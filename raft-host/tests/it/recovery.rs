@@ -6,7 +6,7 @@ use raftcore_log::{Folder, Options, inspect};
 use crate::support::{Cluster, votes, wait_for};
 
 #[test]
-fn a_group_that_lost_its_quorum_goes_on_with_the_newest_survivor() {
+fn a_group_that_lost_its_quorum_continues_from_the_newest_survivor() {
     let mut cluster = Cluster::started(&[1, 2, 3, 4, 5]);
     cluster.group(1).propose("a").unwrap();
     cluster.stop(2);
@@ -47,7 +47,7 @@ fn stopped_with_equal_logs() -> Cluster {
 }
 
 #[test]
-fn a_forgotten_survivor_is_not_recovered_beside_the_one_that_was() {
+fn an_omitted_survivor_cannot_be_recovered_together_with_an_already_recovered_one() {
     let cluster = stopped_with_equal_logs();
     let (first, forgotten) = (cluster.path(1), cluster.path(2));
     assert_eq!(recover_lost_quorum(&[&first]).unwrap().len(), 1);

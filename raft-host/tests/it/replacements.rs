@@ -61,7 +61,7 @@ fn a_replacement_keeps_the_old_member_until_the_new_one_votes_and_can_be_repeate
 }
 
 #[test]
-fn a_wrong_replacement_changes_nothing() {
+fn an_invalid_replacement_changes_nothing() {
     let mut cluster = Cluster::founded(&[1]);
     cluster.add_address(2);
     cluster.wait_for_voters(1, &[1]);

@@ -23,7 +23,7 @@ fn a_repeated_request_returns_the_first_answer_on_any_member() {
 }
 
 #[test]
-fn only_an_id_with_another_command_has_the_detail_on_any_member() {
+fn only_an_id_reused_for_another_command_gets_request_id_reused_on_any_member() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let probes = cluster.probes();
     probes[&1].group.propose_once("id", "x").unwrap();

@@ -59,7 +59,7 @@ fn a_group_rests_while_a_host_is_down_and_wakes_when_it_returns() {
 }
 
 #[test]
-fn a_member_that_opens_its_group_late_hears_from_a_leader_that_it_does_not_know() {
+fn a_member_that_opens_its_group_late_gets_heartbeats_from_an_unknown_leader() {
     let mut engines = Engines::founded(3);
     engines.stop(3);
     engines.start(4);
@@ -130,7 +130,7 @@ fn resting_followers_elect_a_new_leader_without_a_call() {
 }
 
 #[test]
-fn a_leader_that_restarts_at_once_is_not_taken_for_the_leader() {
+fn a_quickly_restarted_leader_is_not_mistaken_for_the_current_leader() {
     let mut engines = Engines::founded(3);
     let term = engines.status(2).term;
     engines.stop(1);

@@ -137,7 +137,7 @@ fn names_in(path: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_flawed_backup_is_refused_and_leaves_no_folder() {
+fn an_invalid_backup_is_rejected_and_leaves_no_folder() {
     let whole = long_backup();
     let mut damaged = whole.clone();
     damaged[150_000] ^= 1;
@@ -161,7 +161,7 @@ fn a_flawed_backup_is_refused_and_leaves_no_folder() {
 }
 
 #[test]
-fn a_folder_that_cannot_take_the_backup_is_refused_and_keeps_what_it_has() {
+fn a_restore_into_an_unsuitable_folder_is_rejected_and_changes_nothing() {
     let mut cluster = Cluster::founded(&[1]);
     let own = backup_of(cluster.group(1));
     let group = cluster.hosts[&1].0.group(2, Box::new(List::default())).unwrap();
@@ -282,7 +282,7 @@ fn a_power_loss_at_any_write_leaves_a_whole_group_or_one_that_can_be_restored() 
 }
 
 #[test]
-fn a_set_with_a_flawed_backup_restores_no_group_and_one_that_crashed_opens_none() {
+fn a_set_with_an_invalid_backup_restores_no_group_and_a_crashed_restore_opens_none() {
     let old = Cluster::founded(&[1]);
     let others = [2, 3].map(|id| old.hosts[&1].0.group(id, Box::new(List::default())).unwrap());
     let (first, [second, third]) = (backup_of(old.group(1)), others.each_ref().map(backup_of));
@@ -304,7 +304,7 @@ fn a_set_with_a_flawed_backup_restores_no_group_and_one_that_crashed_opens_none(
 }
 
 #[test]
-fn changed_contents_under_right_checksums_are_refused_or_restored() {
+fn mutated_backups_with_valid_checksums_are_rejected_or_restored() {
     let cluster = Cluster::founded(&[1]);
     cluster.group(1).propose_once("id", "b").unwrap();
     let whole = backup_of(cluster.group(1));

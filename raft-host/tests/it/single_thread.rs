@@ -127,7 +127,7 @@ fn every_method_and_callback_of_all_groups_runs_on_one_thread() {
 }
 
 #[test]
-fn what_the_host_refuses_is_dropped_on_that_thread() {
+fn values_of_refused_calls_are_dropped_on_the_single_thread() {
     let (cluster, seen) = (cluster(&[1]), Seen::default());
     let group = cluster.host(1).group(2, seen.machine()).unwrap();
     assert_eq!(kind(cluster.host(1).group(2, seen.machine())), ErrorKind::Misuse);
@@ -169,7 +169,7 @@ fn a_hanging_state_machine_delays_other_groups_but_not_the_engine() {
 }
 
 #[test]
-fn the_status_has_the_own_address_after_the_first_command() {
+fn the_status_has_the_local_address_after_the_first_command() {
     let cluster = cluster(&[1]);
     let group = cluster.probe(1).group;
     group.propose("a").unwrap();

@@ -221,7 +221,7 @@ fn a_host_that_has_deleted_a_group_with_a_skip_is_added_again() {
 }
 
 #[test]
-fn a_skip_does_not_wait_for_a_joiner_that_never_got_its_seat() {
+fn a_skip_does_not_wait_for_a_joiner_that_was_never_admitted() {
     let mut engines = Engines::founded(1);
     engines.start(2);
     engines.add_member(1, 2);

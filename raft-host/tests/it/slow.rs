@@ -151,7 +151,7 @@ fn a_hanging_callback_delays_only_the_later_callbacks_of_its_group() {
 }
 
 #[test]
-fn a_call_ends_at_its_timeout_while_its_own_function_runs_and_nothing_runs_beside_that() {
+fn a_call_times_out_while_its_read_function_runs_and_nothing_runs_concurrently() {
     let (cluster, gate) = (Cluster::founded(&[1]), Arc::<Gate>::default());
     let (probe, held) = (cluster.probe(1), gate.hold());
     probe.group.barrier().unwrap();

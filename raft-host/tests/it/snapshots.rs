@@ -48,7 +48,7 @@ fn a_member_that_is_far_behind_receives_a_snapshot() {
 }
 
 #[test]
-fn a_large_snapshot_goes_on_where_its_connection_broke() {
+fn a_large_snapshot_transfer_resumes_after_its_connection_broke() {
     // Use a single voter: another leader would have a different file, and restart the transfer.
     let mut cluster = with_small_snapshots(&[1]);
     let large = "x".repeat(300_000);
@@ -74,7 +74,7 @@ fn a_large_snapshot_goes_on_where_its_connection_broke() {
 }
 
 #[test]
-fn a_host_that_is_closed_while_it_saves_lets_go_of_its_folder() {
+fn a_host_that_is_closed_while_it_saves_releases_its_folder() {
     let mut cluster = with_small_snapshots(&[1]);
     let large = "x".repeat(300_000);
     for _ in 0..5 {
@@ -87,7 +87,7 @@ fn a_host_that_is_closed_while_it_saves_lets_go_of_its_folder() {
 }
 
 #[test]
-fn a_member_needs_one_snapshot_however_long_it_takes() {
+fn a_member_needs_only_one_snapshot_however_slow_the_transfer() {
     let mut cluster = with_small_snapshots(&[1]);
     let large = "x".repeat(300_000);
     for number in 0..80 {

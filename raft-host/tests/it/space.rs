@@ -302,7 +302,7 @@ fn a_member_that_stalls_after_its_snapshot_does_not_keep_the_log_of_the_leader()
 }
 
 #[test]
-fn a_snapshot_that_is_overtaken_by_that_of_the_leader_is_removed() {
+fn a_local_snapshot_superseded_by_the_leaders_snapshot_is_deleted() {
     let mut load = Load::new(3, 1, frequent_snapshots);
     load.engines.hang(3, true);
     load.write(1);
@@ -317,7 +317,7 @@ fn a_snapshot_that_is_overtaken_by_that_of_the_leader_is_removed() {
 }
 
 #[test]
-fn a_snapshot_that_is_given_up_during_its_last_chunk_is_removed() {
+fn a_snapshot_transfer_aborted_during_its_last_chunk_leaves_no_file() {
     let mut load = loading_member();
     let last_chunk = load.take_job(3, "WriteChunk");
     (1..=2).for_each(|host| load.engines.stop(host));
@@ -403,7 +403,7 @@ fn a_restart_on_a_full_disk_drops_the_log_that_its_snapshot_covers() {
 }
 
 #[test]
-fn a_disk_that_stays_full_says_so_once_and_blames_no_timer() {
+fn a_disk_that_stays_full_is_reported_once_and_causes_no_timer_warning() {
     let mut load = Load::new(1, 1, frequent_snapshots);
     load.engines.write(1, "timer:3000");
     load.fill_from_outside();
@@ -455,7 +455,7 @@ fn a_command_that_is_longer_than_the_reserve_shows_that_the_disk_is_full() {
 }
 
 #[test]
-fn the_log_of_many_groups_follows_their_states() {
+fn the_log_size_of_many_groups_is_bounded_by_their_state_size() {
     let mut load = Load::new(1, 50, |options| {
         small_files(options);
         options.snapshot_bytes = STATE;
@@ -496,7 +496,7 @@ fn state_machines_that_hang_with_all_memory_do_not_stop_another_group() {
 }
 
 #[test]
-fn reads_without_a_gap_do_not_keep_a_group_from_its_turn_for_memory() {
+fn continuous_reads_do_not_keep_a_group_from_loading_committed_entries() {
     let mut engines = Engines::founded_with(1, 2, |options| options.log.memory_bytes = 16 * KIB);
     let large = || Ask::Propose(CommandKind::Plain, vec![b'x'; 20_000]);
     engines.hang(1, true);
@@ -605,7 +605,7 @@ fn a_follower_deletes_its_spare_files_to_receive_a_snapshot() {
 }
 
 #[test]
-fn an_idle_follower_knows_the_space_that_its_spare_files_have_left() {
+fn an_idle_follower_notices_the_space_freed_by_deleting_spare_files() {
     let mut load = follower_that_needs_the_space_of_its_spare_files();
     load.engines.run(11 * ELECTION_TIMEOUT);
     reconnect_and_restore(&mut load);

@@ -214,7 +214,7 @@ fn a_backup_needs_a_group_that_a_recovery_has_taken_from_the_folder_until_it_is_
 }
 
 #[test]
-fn a_founder_without_a_seat_is_left_out_by_name_and_the_other_group_continues() {
+fn a_group_with_an_unfinished_founding_is_reported_as_left_out_and_the_other_continues() {
     let mut engines = Engines::founded(2);
     engines.write(1, "a");
     engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Controls::durable())));
@@ -227,7 +227,7 @@ fn a_founder_without_a_seat_is_left_out_by_name_and_the_other_group_continues() 
 }
 
 #[test]
-fn a_refused_copy_continues_its_group_and_forgets_a_founding_without_a_seat() {
+fn a_refused_copy_continues_its_group_and_drops_an_unfinished_founding() {
     const FOUNDERS: u64 = 2;
     let mut engines = Engines::founded(2);
     let open = engines.ask_in(2, 2, Ask::Open(Probe::boxed(&Controls::durable())));
@@ -326,7 +326,7 @@ fn recover_after_each_step(host: u64, begin: fn() -> Engines) -> Vec<RecoveryAct
 }
 
 #[test]
-fn a_joiner_works_alone_or_is_left_out_after_every_step_of_its_addition() {
+fn a_joiner_is_recovered_or_left_out_after_every_step_of_its_addition() {
     let seen = recover_after_each_step(7, || {
         let mut engines = Engines::founded(1);
         engines.write(1, "a");
@@ -341,7 +341,7 @@ fn a_joiner_works_alone_or_is_left_out_after_every_step_of_its_addition() {
 }
 
 #[test]
-fn a_leader_works_alone_after_every_step_of_an_addition() {
+fn a_leader_can_be_recovered_alone_after_every_step_of_an_addition() {
     let seen = recover_after_each_step(1, || {
         let mut engines = Engines::founded(1);
         engines.write(1, "a");
@@ -354,7 +354,7 @@ fn a_leader_works_alone_after_every_step_of_an_addition() {
 }
 
 #[test]
-fn a_member_works_alone_after_every_step_of_its_removal() {
+fn a_member_can_be_recovered_alone_after_every_step_of_its_removal() {
     let seen = recover_after_each_step(7, || {
         let mut engines = Engines::founded(2);
         engines.write(1, "a");
@@ -369,7 +369,7 @@ fn a_member_works_alone_after_every_step_of_its_removal() {
 }
 
 #[test]
-fn a_learner_becomes_a_voter() {
+fn a_recovered_learner_becomes_a_voter() {
     let mut engines = Engines::founded(1);
     engines.write(1, "a");
     engines.start(7);
@@ -391,7 +391,7 @@ fn starts(engines: &Engines, host: u64) -> bool {
 }
 
 #[test]
-fn an_interrupted_recovery_starts_no_host_on_half_of_it_and_its_repetition_completes_it() {
+fn no_host_starts_on_a_half_finished_recovery_and_a_retry_completes_it() {
     let (mut engines, snapshot) = two_of_four();
     engines.disks[&2].flip_bit(&snapshot, 9, 1);
     let (disks, before) = (engines.disks.clone(), [1, 2].map(|host| engines.report(host)));
@@ -523,7 +523,7 @@ fn the_old_report_of_a_folder_whose_snapshot_was_replaced_or_moved_asks_for_new_
 }
 
 #[test]
-fn a_removed_host_that_was_invited_again_is_left_out_by_name() {
+fn a_removed_host_that_was_invited_again_is_reported_as_left_out() {
     let mut engines = Engines::founded(3);
     let call = engines.ask(1, Ask::Propose(CommandKind::RemoveMember, 3u64.to_le_bytes().into()));
     engines.wait(call).unwrap();

@@ -89,7 +89,7 @@ fn of_any_two_survivors_exactly_one_continues_and_three_of_four_are_a_quorum() {
 }
 
 #[test]
-fn reports_that_are_cut_changed_outdated_or_of_another_cluster_are_refused() {
+fn truncated_modified_outdated_or_foreign_reports_are_rejected() {
     let (mut cluster, mut other) = (Cluster::founded(&[1, 2]), Cluster::founded(&[2]));
     let in_use = inspect_survivor(&cluster.path(1)).unwrap_err();
     assert!(in_use.kind == ErrorKind::CannotContinue && in_use.reason.contains("stop its host"));

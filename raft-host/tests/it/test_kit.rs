@@ -120,7 +120,7 @@ fn a_correct_state_machine_passes() -> Result<(), Box<dyn std::error::Error>> {
 }
 
 #[test]
-fn every_size_passes() {
+fn a_correct_state_machine_passes_with_every_cluster_size() {
     for members in [1, 2, 5] {
         let mut setup = Setup::new(members);
         setup.members = members;
@@ -170,7 +170,7 @@ fn report_after_read(hides: bool, read: impl FnOnce(&Group, Arc<Mutex<u8>>)) -> 
 }
 
 #[test]
-fn a_read_that_changes_the_state_is_named() {
+fn a_read_that_changes_the_state_is_reported() {
     let by_query = report_after_read(false, |group, _| drop(group.read("take")));
     let by_function = report_after_read(false, |group, count| {
         group.read_fn(move || *count.lock().unwrap() += 1).unwrap();
@@ -182,7 +182,7 @@ fn a_read_that_changes_the_state_is_named() {
 }
 
 #[test]
-fn a_read_that_changes_an_unsaved_field_is_a_suspect() {
+fn a_read_that_changes_an_unsaved_field_is_reported_as_a_possible_cause() {
     let report = report_after_read(true, |group, _| drop(group.read("take")));
     assert!(report.contains("Member 2 has answered reads"), "{report}");
 }
@@ -199,7 +199,7 @@ fn reading_the_clock_is_found_at_the_first_command() {
 }
 
 #[test]
-fn the_order_of_a_set_is_found() {
+fn dependence_on_hash_set_order_is_detected() {
     let failure = failure_of(Mistake::TakesFromASet);
     assert!(failure.reason.contains("command: \\x00\n  result on member"), "{failure}");
 }
@@ -211,7 +211,7 @@ fn a_field_that_restore_forgets_is_found_at_the_restore() {
 }
 
 #[test]
-fn a_field_that_neither_snapshot_nor_digest_has_is_found_by_a_result() {
+fn a_field_missing_from_snapshot_and_digest_is_detected_through_a_result() {
     let failure = failure_of(Mistake::SnapshotLacksAField);
     assert!(failure.reason.contains("result on member"), "{failure}");
     assert!(failure.reason.contains("has restored the snapshot of command"), "{failure}");
@@ -295,7 +295,7 @@ fn a_member_that_is_cut_off_cannot_write_until_it_is_healed() -> Result<(), raft
 }
 
 #[test]
-fn a_handle_ends_with_the_life_of_its_member() {
+fn a_handle_stops_working_when_its_member_crashes() {
     let mut simulation = simulate(1, Mistake::None);
     let old = simulation.group(1).unwrap().clone();
     simulation.restart(1).unwrap();

@@ -4,7 +4,7 @@ use crate::probe::{commands, index_of};
 use crate::support::{Cluster, wait_for};
 
 #[test]
-fn a_deadline_comes_once_at_the_same_index_on_all_members() {
+fn a_deadline_fires_once_at_the_same_index_on_all_members() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let probes = cluster.probes();
     index_of(&probes[&2].group, "timer:50");
@@ -33,7 +33,7 @@ fn a_new_leader_keeps_the_deadline() {
 }
 
 #[test]
-fn a_deadline_in_a_snapshot_comes_after_a_restart() {
+fn a_deadline_in_a_snapshot_fires_after_a_restart() {
     let mut cluster = Cluster::founded(&[1]);
     let group = cluster.probe(1).group;
     index_of(&group, "timer:500");

@@ -73,7 +73,7 @@ fn added_members_reach_each_other_by_their_names() {
 }
 
 #[test]
-fn a_wrong_certificate_is_reported_of_a_host_that_was_down_before() {
+fn a_wrong_certificate_is_reported_even_if_its_host_was_down_before() {
     let mut cluster = cluster();
     let authority = Authority::new(&cluster.folder);
     let reports = |cluster: &Cluster, text: &str| {

@@ -279,7 +279,7 @@ impl StateMachine for Counter {
 }
 
 #[test]
-fn a_result_that_cannot_be_encoded_stops_nobody_and_a_durable_state_persists() {
+fn a_result_that_cannot_be_encoded_stops_no_member_and_a_durable_state_persists() {
     let (cluster, database) = (Cluster::founded(&[1]), Database::default());
     let open = || cluster.host(1).typed_group(2, Counter(0, Arc::clone(&database))).unwrap();
     let counter = open();

@@ -174,7 +174,7 @@ fn verify_names_the_member_whose_state_differs() {
 }
 
 #[test]
-fn verify_hashes_a_committed_database_while_commands_go_on() {
+fn verify_hashes_a_committed_database_while_commands_continue() {
     let durable = |_| Versioned { database: Some(Database::default()), ..program(1) };
     let cluster = founded([1, 2, 3].map(durable));
     cluster.group(1).snapshot().unwrap();
@@ -192,14 +192,14 @@ fn verify_hashes_a_committed_database_while_commands_go_on() {
 }
 
 #[test]
-fn a_digest_hides_what_equal_states_save_differently() {
+fn a_custom_digest_matches_equal_states_that_save_different_bytes() {
     let noisy = |noise: &str| Versioned { noise: noise.to_owned(), has_digest: true, ..program(1) };
     let found = founded(["x", "y", "z"].map(noisy)).group(1).verify().unwrap();
     assert_eq!((found.differing, found.silent), (vec![], vec![]));
 }
 
 #[test]
-fn members_that_are_down_or_cannot_make_a_digest_are_silent() {
+fn members_that_are_down_or_have_no_digest_are_listed_as_silent() {
     let failing = Versioned { noise: "fail".to_owned(), ..program(1) };
     let mut cluster = founded([program(1), failing, program(1)]);
     cluster.stop(3);

@@ -62,7 +62,7 @@ fn patient_cluster(members: &[u64]) -> Cluster {
 }
 
 #[test]
-fn strangers_leave_the_log_its_descriptors_when_the_program_has_most() {
+fn unidentified_clients_leave_descriptors_for_the_log_when_few_are_free() {
     in_own_process(|| {
         let mut sockets = sockets_beyond_the_limit();
         let mut cluster = patient_cluster(&[1]);
@@ -83,7 +83,7 @@ fn strangers_leave_the_log_its_descriptors_when_the_program_has_most() {
 }
 
 #[test]
-fn strangers_keep_no_member_out() {
+fn a_flood_of_unidentified_clients_does_not_lock_out_a_member() {
     in_own_process(|| {
         let mut sockets = sockets_beyond_the_limit();
         let mut cluster = patient_cluster(&[1, 2]);

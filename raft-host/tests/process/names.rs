@@ -80,7 +80,7 @@ fn a_name_that_hangs_delays_neither_another_name_nor_closing() {
 }
 
 #[test]
-fn an_unknown_name_is_reported_with_the_cure() {
+fn an_unresolvable_name_is_reported_with_advice() {
     let mut cluster = Cluster::new(&[1, 2]);
     start(&mut cluster, 1, &["quick.test", "mistyped.test"]);
     cluster.wait_for_event("check the name");

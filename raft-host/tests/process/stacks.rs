@@ -85,7 +85,7 @@ fn set_stack_limit(bytes: libc::rlim_t) {
 }
 
 #[test]
-fn every_thread_has_8_mib_whatever_the_limit() {
+fn every_thread_has_8_mib_of_stack_even_with_a_lower_limit() {
     in_own_process(|| {
         set_stack_limit(MIB as libc::rlim_t);
         use_stack_everywhere(7 * MIB, |_| {});
@@ -94,7 +94,7 @@ fn every_thread_has_8_mib_whatever_the_limit() {
 }
 
 #[test]
-fn every_thread_follows_a_higher_limit() {
+fn every_thread_follows_a_higher_stack_limit() {
     in_own_process(|| {
         set_stack_limit(20 * MIB as libc::rlim_t);
         use_stack_everywhere(19 * MIB, |_| {});
@@ -102,7 +102,7 @@ fn every_thread_follows_a_higher_limit() {
 }
 
 #[test]
-fn every_thread_has_64_mib_without_a_limit() {
+fn every_thread_has_64_mib_of_stack_without_a_stack_limit() {
     in_own_process(|| {
         set_stack_limit(libc::RLIM_INFINITY);
         use_stack_everywhere(60 * MIB, |_| {});

@@ -37,7 +37,7 @@ fn a_pipe_gets_warnings_and_raises_no_sigpipe_without_its_reader() {
 }
 
 #[test]
-fn a_file_that_took_the_place_of_a_closed_standard_error_gets_no_warning() {
+fn a_file_that_reuses_the_closed_stderr_descriptor_gets_no_warning() {
     in_own_process(|| {
         let cluster = Cluster::new(&[1]);
         fs::create_dir_all(&cluster.folder).unwrap();

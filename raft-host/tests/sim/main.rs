@@ -96,7 +96,7 @@ fn describe(seed: u64, failure: &Failure) -> String {
 }
 
 #[test]
-fn hosts_keep_their_word_under_faults() {
+fn hosts_keep_their_guarantees_under_faults() {
     let selection = selection();
     if let Some(seed) = number("HOST_SIM_SEED") {
         match run(seed, &selection) {

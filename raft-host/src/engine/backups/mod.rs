@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_raised_term_passes_the_known_one_and_the_clock_and_fits_a_double() {
+    fn a_raised_term_exceeds_the_known_term_and_the_clock_and_fits_a_double() {
         let (now, second) = (1_800_000_000_000_000, 1_000_000);
         let first = raised_term(Term(7), now);
         assert_eq!(first, Term(now));

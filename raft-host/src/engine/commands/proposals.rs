@@ -545,7 +545,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_later_term_has_seen_is_proposed_again() {
+    fn commands_lost_in_a_term_change_are_proposed_again() {
         let mut proposals = with_calls(1..4);
         let batch = proposals.next_batch(0).unwrap();
         proposals.on_appended(batch, 5, Duration::ZERO);
@@ -558,7 +558,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_about_members_does_not_overtake_one_that_is_lost() {
+    fn a_membership_request_does_not_overtake_a_lost_earlier_request() {
         let mut proposals = Proposals::new(Origin(7));
         proposals.push(Proposal { kind: Kind::RemoveMember, ..proposal(1) });
         proposals.next_to_forward(5, Duration::ZERO).unwrap();
@@ -571,7 +571,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_that_the_leader_has_not_taken_keep_their_order() {
+    fn commands_refused_by_the_leader_keep_their_order() {
         let mut proposals = Proposals::new(Origin(7));
         for call in 1..=3 {
             proposals.push(proposal(call));
@@ -586,7 +586,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_for_an_earlier_run_is_ignored() {
+    fn a_refusal_for_an_earlier_incarnation_is_ignored() {
         let mut proposals = with_calls(1..2);
         proposals.next_to_forward(5, Duration::ZERO).unwrap();
         proposals.on_not_proposed(Origin(6), 1, None, &mut Outbox::default());
@@ -596,7 +596,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_that_is_forwarded_twice_is_proposed_once() {
+    fn a_batch_that_is_forwarded_twice_is_proposed_once() {
         let (mut follower, mut leader) = (with_calls(1..4), Proposals::new(Origin(8)));
         let part = follower.next_to_forward(5, Duration::ZERO).unwrap();
         leader.on_forward(SENDER, 5, part);
@@ -609,7 +609,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_command_that_a_snapshot_overtook_is_never_called_not_accepted() {
+    fn a_session_command_that_a_snapshot_may_contain_never_fails_as_not_accepted() {
         type End = fn(&mut Proposals, &mut Outbox);
         let ends: [End; 4] = [
             |all, out| all.expire(Duration::MAX, out, |kind| Error::new(kind, "")),
@@ -634,7 +634,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_of_members_that_a_snapshot_overtook_is_not_repeated() {
+    fn a_membership_change_that_a_snapshot_may_contain_is_not_retried() {
         for kind in [Kind::AddMember, Kind::RemoveMember] {
             let (mut proposals, mut out) = (Proposals::new(Origin(7)), Outbox::default());
             proposals.push(Proposal { kind, ..proposal(1) });

@@ -285,14 +285,14 @@ mod tests {
     }
 
     #[test]
-    fn snapshots_around_the_size_of_a_block_are_read_back() {
+    fn snapshots_around_the_block_size_round_trip() {
         for bytes in [0, 1, BLOCK_BYTES - 1, BLOCK_BYTES, BLOCK_BYTES + 1, 2 * BLOCK_BYTES] {
             assert_eq!(read(&backup(&noise(bytes))), Ok((header(bytes), noise(bytes))));
         }
     }
 
     #[test]
-    fn every_cut_every_flipped_bit_and_every_addition_is_refused() {
+    fn every_truncation_bit_flip_and_trailing_byte_is_rejected() {
         let whole = backup(&noise(40));
         for bytes in 0..whole.len() {
             assert_eq!(read(&whole[..bytes]), Err(Defect::Cut { bytes: bytes as u64 }));
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn exchanged_blocks_are_refused() {
+    fn swapped_blocks_are_rejected() {
         let mut whole = backup(&noise(2 * BLOCK_BYTES));
         let (start, block) = (MAGIC.len() + HEADER_BYTES + 12, BLOCK_BYTES + 4);
         whole[start..start + 2 * block].rotate_left(block);
@@ -320,14 +320,14 @@ mod tests {
     }
 
     #[test]
-    fn a_later_format_is_told_from_damage() {
+    fn a_newer_format_is_distinguished_from_corruption() {
         let mut start = [&MAGIC[..], &2u32.to_le_bytes()].concat();
         start.put_u32(crc32c::crc32c(&start));
         assert_eq!(read(&start), Err(Defect::LaterFormat(2)));
     }
 
     #[test]
-    fn impossible_headers_are_refused() {
+    fn invalid_backup_headers_are_rejected() {
         let at = |index| Position { term: Term(2), index: Index(index) };
         for wrong in [
             Header { group: GroupId(0), ..header(0) },

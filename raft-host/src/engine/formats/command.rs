@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_has_the_parts_of_several_hosts() {
+    fn an_entry_holds_the_command_batches_of_several_hosts() {
         let mut entry = begin_entry(5, 0);
         entry.put_raw(&part(&[b"a", b""]));
         entry.put_raw(&part(&[b"bcd"]));
@@ -401,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_that_was_cut_or_has_an_unknown_kind_is_refused() {
+    fn a_batch_that_is_truncated_or_has_an_unknown_kind_is_rejected() {
         let whole = part(&[b"abc", b"de"]);
         assert!(Part::check(&whole).is_some());
         assert!((0..whole.len()).all(|len| Part::check(&whole[..len]).is_none()));
@@ -411,7 +411,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_that_counts_more_commands_than_fit_is_not_read() {
+    fn a_batch_whose_command_count_exceeds_its_size_is_rejected() {
         let mut bytes = part(&[b""]);
         assert!(Part::take(&mut Take(&bytes)).is_some());
         bytes[16] = 2;
@@ -419,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_with_a_command_that_no_member_could_apply_is_refused() {
+    fn a_batch_with_a_command_that_no_member_could_apply_is_rejected() {
         use Kind::{AddMember, InSession, Register, RemoveMember};
         for kind in [InSession, AddMember, RemoveMember, Register] {
             let mut part = PartWriter::after(Vec::new(), Origin(7), 100);

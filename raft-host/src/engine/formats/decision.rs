@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_decision_is_read_back_and_a_cut_one_is_not() {
+    fn a_decision_round_trips_and_a_truncated_one_is_rejected() {
         let member = MemberId(7);
         for decision in [
             Decision::RaiseVersion(Version::TWO),
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_version_of_a_later_release_is_not_read() {
+    fn a_format_version_of_a_later_release_is_rejected() {
         let later = Decision::RaiseVersion(Version(Version::LATEST_REPLICATED.0 + 1));
         assert_eq!(Decision::decode(&later.encode()), None);
     }

@@ -509,7 +509,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_arrive_in_pieces_of_any_size() {
+    fn frames_are_decoded_from_chunks_of_any_size() {
         let mut bytes = BytesMut::new();
         all().iter().for_each(|frame| frame.put(&mut bytes));
         for size in [1, 7, bytes.len()] {
@@ -550,7 +550,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_of_a_later_version_are_passed_over() {
+    fn frames_of_a_newer_version_are_skipped() {
         let mut bytes = BytesMut::new();
         put_frame(&mut bytes, 200, |out| out.put_raw(b"?"));
         Frame::Welcome.put(&mut bytes);

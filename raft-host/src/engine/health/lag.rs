@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_is_always_a_little_behind_keeps_up() {
+    fn a_member_with_a_small_constant_lag_counts_as_keeping_up() {
         assert_eq!(verdicts([(90, 100), (190, 200), (290, 300)]), [false, true, true]);
     }
 
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_does_not_catch_up_while_the_commit_index_is_in_doubt() {
+    fn a_member_does_not_count_as_caught_up_while_the_commit_index_is_uncertain() {
         let (mut lag, tick) = (Lag::default(), Duration::from_secs(1));
         lag.update_in_doubt(Index(1), Index(2), tick, 3 * tick);
         lag.update_in_doubt(Index(2), Index(2), 2 * tick, 3 * tick);

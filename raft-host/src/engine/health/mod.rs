@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_just_within_a_limit_is_not_better_than_a_leader_just_beyond_it() {
+    fn a_member_that_is_only_marginally_healthier_is_not_preferred_to_the_leader() {
         assert!(!member(300, 0).is_better_than(&member(400, 0), TIMEOUT));
         assert!(member(100, 0).is_better_than(&member(400, 0), TIMEOUT));
         assert!(!member(0, 900).is_better_than(&member(0, 1100), TIMEOUT));
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quicker_disk_is_better_also_while_the_leader_is_behind() {
+    fn a_member_with_a_faster_disk_is_preferred_even_while_the_leader_is_behind() {
         let (mut follower, leader) = (member(0, 0), member(400, 1100));
         follower.health_report.applied = leader.health_report.applied;
         assert!(follower.is_better_than(&leader, TIMEOUT));

@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_invitation_neither_displaces_a_claim_nor_gives_an_old_seat_back() {
+    fn a_stale_invitation_neither_replaces_a_claim_nor_revives_an_old_member_number() {
         let mut records =
             GroupRecords { tombstones: vec![member_identity(3, 1)], ..GroupRecords::default() };
         let invitations = [

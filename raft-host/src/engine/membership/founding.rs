@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_founder_may_change_its_folder_before_all_have_met() {
+    fn a_founder_may_change_its_folder_before_all_folders_are_known() {
         let [mut one, mut two, mut three] =
             [1, 2, 3].map(|host| founder(host, host.into(), &[1, 2, 3]));
         talk(&mut [&mut one, &mut founder(2, 99, &[1, 2, 3])]);
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn a_founder_that_changes_its_folder_after_all_have_met_is_refused() {
+    fn a_founder_that_changes_its_folder_after_all_folders_are_known_is_refused() {
         let (mut one, mut wiped) = (founder(1, 1, &[1, 2]), founder(2, 99, &[1, 2]));
         talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
         talk(&mut [&mut one, &mut wiped]);
@@ -359,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn a_founder_waits_while_a_host_that_it_does_not_name_counts_on_it() {
+    fn a_founder_waits_while_an_unlisted_host_lists_it_as_a_founder() {
         let mut one = founder(1, 1, &[1]);
         talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
         assert_eq!(one.1.member_identity(), None);

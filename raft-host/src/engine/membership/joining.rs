@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_invitation_is_refused_only_if_the_named_hosts_belong_elsewhere() {
+    fn an_invitation_is_refused_only_if_the_listed_hosts_belong_to_another_cluster() {
         let (inviter, other) = (GroupIdentity(1), GroupIdentity(2));
         for (said, expected) in [
             ([Silent, Silent], Reply::Accept),

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn neighbouring_versions_talk_to_each_other() {
+    fn adjacent_protocol_versions_are_compatible() {
         let is_accepted = |version, oldest| {
             let (version, oldest_version) = (Version(version), Version(oldest));
             let hello = Hello { version, oldest_version, ..Hello::example() };

@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_that_lacks_a_promise_is_old_after_any_number_of_starts() {
+    fn a_copy_with_a_lower_epoch_is_detected_after_any_number_of_restarts() {
         let known = run(1, 5, 50, 100);
         for (seen, is_old) in [
             (run(1, 5, 50, 99), false),
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_folders_do_not_displace_the_one_that_had_the_data() {
+    fn empty_folders_do_not_evict_the_record_of_the_folder_with_data() {
         let mut known = Known::new(BTreeMap::new());
         known.update(HOST, run(1, 1, 1, 100));
         (2..100).for_each(|folder| known.update(HOST, run(folder, 1, 1, 0)));

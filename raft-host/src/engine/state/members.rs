@@ -389,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_that_comes_back_gets_a_new_number() {
+    fn a_re_added_host_gets_a_new_member_number() {
         let mut members = Members::founded(3);
         assert_eq!(members.add(TWO, HostId(2), None), MemberId(2));
         assert_eq!(members.remove(TWO, HostId(2)), Ok(MemberId(2)));
@@ -433,7 +433,7 @@ mod tests {
     }
 
     #[test]
-    fn during_a_change_a_majority_of_the_shown_voters_is_one_of_both_configurations() {
+    fn during_a_change_a_majority_of_the_shown_voters_is_a_quorum_in_both_configurations() {
         for (old, new) in (1..6).flat_map(|size| [(size, size + 1), (size + 1, size)]) {
             let mut members = Members::founded(old.max(new));
             members.settle(&voters(1..=old));

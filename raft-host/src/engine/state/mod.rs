@@ -79,7 +79,7 @@ mod tests {
     use crate::engine::ids::{FolderId, HostId, MemberId};
 
     #[test]
-    fn the_state_is_read_back_and_damage_is_not() {
+    fn the_state_round_trips_and_corrupt_input_is_rejected() {
         for version in [Version::ONE, Version::TWO] {
             let mut state = State { version, members: Members::founded(3), ..State::default() };
             state.members.register(MemberId(1), FolderId(5), Some("here".to_owned()));

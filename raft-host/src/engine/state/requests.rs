@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_digest_is_that_of_fips_180() {
+    fn the_digest_matches_the_sha_256_test_vector() {
         assert_eq!(digest(b"abc").swap_bytes(), 0xba7816bf_8f01cfea_414140de_5dae2223);
     }
 

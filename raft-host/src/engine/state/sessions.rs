@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn an_idle_session_expires_by_the_log() {
+    fn an_idle_session_expires_after_enough_log_entries() {
         let mut sessions = Sessions::default();
         let (old, new) = (sessions.open(1), sessions.open(100));
         let at = 2 + MAX_IDLE_ENTRIES;

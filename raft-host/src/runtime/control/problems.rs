@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn troubles_are_bounded_and_an_error_ends_with_a_new_connection() {
+    fn stored_problems_are_bounded_and_reconnecting_clears_a_connection_error() {
         let (mut problems, at) = (Problems::default(), Duration::from_secs);
         for id in 1..=100 {
             problems.note(&Event::Warning { group: id, reason: "é".repeat(5000) }, at(id));

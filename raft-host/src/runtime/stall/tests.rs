@@ -61,7 +61,7 @@ fn wait_for_event(events: &Receiver<String>, text: &str) {
 }
 
 #[test]
-fn a_host_whose_disk_hangs_is_no_ready_leader_until_it_works_again() {
+fn a_host_whose_disk_hangs_is_neither_ready_nor_leader_until_it_recovers() {
     let disk = SimDisk::new(1);
     let (host, group, events) = only_voter(&disk);
     let term = group.watch_leadership(0).unwrap();

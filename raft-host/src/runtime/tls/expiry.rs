@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_or_damaged_certificate_does_not_panic() {
+    fn a_truncated_or_corrupt_certificate_does_not_panic() {
         let mut params = rcgen::CertificateParams::new(["a".to_owned()]).unwrap();
         params.not_after = rcgen::date_time_ymd(2100, 3, 1);
         let der = params.self_signed(&rcgen::KeyPair::generate().unwrap()).unwrap().der().to_vec();

@@ -53,7 +53,7 @@ fn restore(backups: &[Vec<u8>], disks: &Disks, founders: u64) -> Result<(), Erro
 }
 
 #[test]
-fn a_restore_of_several_groups() {
+fn an_interrupted_restore_of_several_groups_can_be_retried() {
     let backups = backups();
     for founders in [1, 2] {
         let disks = (1..=founders).map(|host| (host, SimDisk::new(host))).collect();
@@ -65,7 +65,7 @@ fn a_restore_of_several_groups() {
 }
 
 #[test]
-fn a_restore_of_a_deleted_group_beside_others() {
+fn an_interrupted_restore_of_a_deleted_group_beside_others_can_be_retried() {
     let (backups, disks) = (backups(), written(1).stop());
     delete(&disks, 1, 2).unwrap();
     let operation = |disks: &Disks| restore(&backups[1..2], disks, 1);
@@ -117,7 +117,7 @@ fn assert_recovered(before: &Disks, mut hosts: Hosts) {
 }
 
 #[test]
-fn a_recovery_of_several_folders() {
+fn an_interrupted_recovery_of_several_folders_can_be_retried() {
     let operation = |disks: &Disks| {
         let folders = disks.values().map(open).collect::<Result<Vec<Folder>, _>>()?;
         let paths: Vec<PathBuf> = disks.keys().map(|host| host.to_string().into()).collect();
@@ -129,7 +129,7 @@ fn a_recovery_of_several_folders() {
 }
 
 #[test]
-fn a_recovery_on_each_machine() {
+fn an_interrupted_recovery_on_each_machine_can_be_retried() {
     let disks = survivors();
     let inspect = |disk: &SimDisk| inspect_survivor_on(&open(&disk.copy()).unwrap()).unwrap();
     let reports: Vec<String> = disks.values().map(inspect).collect();
@@ -143,7 +143,7 @@ fn a_recovery_on_each_machine() {
 }
 
 #[test]
-fn a_skip_in_a_stopped_host() {
+fn an_interrupted_skip_on_a_stopped_host_can_be_retried() {
     let mut hosts = written(2);
     let stopped = hosts.fail(2);
     let operation = |disks: &Disks| repair::skip_command(&open(&disks[&stopped])?, 2, 3);
@@ -153,7 +153,7 @@ fn a_skip_in_a_stopped_host() {
 }
 
 #[test]
-fn a_snapshot_in_the_place_of_an_earlier_one() {
+fn an_interrupted_snapshot_replacement_can_be_retried() {
     let operation = |disks: &Disks| {
         let mut lone = Lone::start(1, 2, &disks[&1])?;
         GROUPS.into_iter().try_for_each(|group| lone.open(group))?;
@@ -178,7 +178,7 @@ fn delete(disks: &Disks, founders: u64, group: u64) -> Result<(), Error> {
 }
 
 #[test]
-fn a_deletion_of_a_group() {
+fn an_interrupted_group_deletion_can_be_retried() {
     let operation = |disks: &Disks| delete(disks, 2, 2);
     sweep(2, &written(2).stop(), operation, |mut hosts| {
         hosts.assert_serves(1, &["a", "b"]);
