@@ -71,7 +71,7 @@ fn a_full_leader_hands_over_to_a_member_that_may_reach_more_voters() {
     engines.stop(2);
     engines.run(4 * ELECTION_TIMEOUT);
     assert_eq!(engines.status(1).leader, Some(3));
-    // Host 3 reaches no more voters than the leader. Reads still succeed.
+    // The new leader reaches no more voters either, but reads still succeed.
     engines.commands(3);
 }
 

@@ -14,7 +14,7 @@ pub(crate) struct Report {
     pub(crate) nonce: u64,
     /// The newest version that the member's state machine supports.
     pub(crate) machine_version: u32,
-    /// The member's applied index. It computes no digest for this inquiry at or before this entry.
+    /// The member's applied index, minus one while it is computing the digest for this inquiry.
     pub(crate) applied: u64,
     pub(crate) is_stopped: bool,
     /// The digest that the member has computed for this inquiry.

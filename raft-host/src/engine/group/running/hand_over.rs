@@ -198,7 +198,8 @@ impl Running {
             Some((rank, voter.id))
         });
         let Some(((_, Reverse(health), true, ..), successor)) = ranked.max() else { return };
-        // A new leader has no health reports yet, so there may be no successor.
+        // A new leader has no health reports yet, so it waits an election timeout before it chooses
+        // a successor that is not ready.
         if let Some(successor) = successor.node()
             && (health.is_ready() || leadership.clock >= timeout)
         {
