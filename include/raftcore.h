@@ -144,7 +144,7 @@ extern "C" {
 /// Minor version; raised for compatible additions.
 #define RAFTCORE_VERSION_MINOR 1
 /// Patch version; raised for other compatible releases.
-#define RAFTCORE_VERSION_PATCH 0
+#define RAFTCORE_VERSION_PATCH 3
 
 /// Returns the version of the linked library as a static string, "major.minor.patch".
 const char *raftcore_version(void);
@@ -1601,7 +1601,7 @@ raftcore_status raftcore_node_bootstrap(raftcore_node *node,
 /// persisted completely, call it again; on a node that is the only member already, it does nothing.
 ///
 /// Raft's guarantees end here: acknowledged entries that this node does not have are lost, and the
-/// removed members must never run again. The page "When the quorum is lost for good" of the guide
+/// removed members must never run again. The page "Recovering a lost quorum" of the guide
 /// says how to choose the node.
 ///
 /// Fails with RAFTCORE_ERR_NOT_NEW when the node was used already, RAFTCORE_ERR_NO_GROUP when the

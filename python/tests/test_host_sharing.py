@@ -29,9 +29,9 @@ class FrozenJobs(Jobs):
     """Saves a copy of itself in the background, through `freeze`."""
 
     def freeze(self):
-        picture = Jobs()
-        picture.restore(copy.deepcopy(self.save()))
-        return picture.save_to
+        frozen = Jobs()
+        frozen.restore(copy.deepcopy(self.save()))
+        return frozen.save_to
 
 
 @pytest.mark.parametrize("kind", [Jobs, FrozenJobs])

@@ -162,7 +162,7 @@ def test_reserved_member_ids_are_refused(leader, number):
         raft.Config(id=number)
     for call in (leader.node.transfer_leader, leader.node.report_unreachable):
         unchanged(leader.node, lambda call=call: call(number), ValueError)
-    with pytest.raises(ValueError, match="can have the id"):
+    with pytest.raises(ValueError, match="invalid node id"):
         raft.RawNode(raft.Config(id=1), raft.MemoryStorage()).bootstrap([raft.Peer(number)])
 
 

@@ -208,5 +208,5 @@ value! {
 
 /// Converts a number to a `NodeId`. Raises ValueError for a reserved value.
 pub(crate) fn node_id(id: u64) -> PyResult<NodeId> {
-    NodeId::new(id).ok_or_else(|| PyValueError::new_err(format!("no member can have the id {id}")))
+    NodeId::new(id).ok_or_else(|| PyValueError::new_err(format!("invalid node id {id}")))
 }

@@ -308,7 +308,7 @@ pub(crate) const fn text(status: raftcore_status) -> Option<&'static CStr> {
         RAFTCORE_ERR_NEWER_FORMAT => c"the folder has a newer format",
         RAFTCORE_ERR_READ_ONLY => c"the folder cannot be written",
         RAFTCORE_ERR_UNKNOWN_GROUP => c"unknown group",
-        RAFTCORE_ERR_GROUP_EXISTS => c"the group exists already",
+        RAFTCORE_ERR_GROUP_EXISTS => c"the group already exists",
         RAFTCORE_ERR_UNKNOWN_SNAPSHOT => c"unknown snapshot",
         RAFTCORE_ERR_FORKED => c"the folder was opened before a fork",
         RAFTCORE_ERR_FAULTED => c"the node is faulted",

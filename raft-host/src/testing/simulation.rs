@@ -269,7 +269,7 @@ impl<G> Simulation<G> {
         if (1..=size as u64).contains(&member) {
             return Ok(member as usize - 1);
         }
-        Err(Error::misuse(format!("there is not a member {member}: the members are 1 to {size}")))
+        Err(Error::misuse(format!("there is no member {member}: the members are 1 to {size}")))
     }
 
     fn snapshot(&self, member: u64) {

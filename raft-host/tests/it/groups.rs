@@ -100,7 +100,7 @@ fn per_group_initial_members_reconnect_after_a_restart_before_the_first_election
     };
     // Ticks are so slow that the hosts stop before they have replicated their addresses.
     let first = start(Duration::from_secs(3));
-    wait_for("the seats", || first.iter().all(|(group, _)| group.status().member != 0));
+    wait_for("member ids", || first.iter().all(|(group, _)| group.status().member != 0));
     drop(first);
     let second = start(Duration::from_millis(300));
     assert_eq!(index_of(&second[0].0, "x"), 1);
