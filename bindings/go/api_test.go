@@ -20,8 +20,8 @@ const (
 	upstreamPath = "go.etcd.io/raft/v3"
 )
 
-// TestAPIDiffersAsTheGuideSays compares what is exported here with what upstream exports, symbol by
-// symbol, and the differences with the list in the guide.
+// TestAPIDiffersAsTheGuideSays compares this package's exported symbols with upstream's, and checks
+// that the guide lists exactly the differences.
 func TestAPIDiffersAsTheGuideSays(t *testing.T) {
 	ours, theirs := load(t)
 	found := differences(ours, theirs)
@@ -41,7 +41,7 @@ func TestAPIDiffersAsTheGuideSays(t *testing.T) {
 	}
 	for _, d := range listed {
 		if !slices.Contains(found, d) {
-			t.Errorf("the guide explains what is no difference: %s", d)
+			t.Errorf("the guide lists a difference that does not exist: %s", d)
 		}
 	}
 	if scope := theirs.Scope().Names(); len(scope) < 50 || theirs.Scope().Lookup("Node") == nil {
@@ -49,7 +49,7 @@ func TestAPIDiffersAsTheGuideSays(t *testing.T) {
 	}
 }
 
-// load reads the two packages from what the compiler exports.
+// load reads both packages from the compiler's export data.
 func load(t *testing.T) (ours, theirs *types.Package) {
 	t.Helper()
 	list := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}",
@@ -73,7 +73,8 @@ func load(t *testing.T) (ours, theirs *types.Package) {
 	return ours, theirs
 }
 
-// differences lists what is more (+), less (-) and other (~) than upstream's.
+// differences lists the symbols that are added (+), missing (-) and changed (~) relative to
+// upstream.
 func differences(ours, theirs *types.Package) []string {
 	mine, upstream := symbols(ours), symbols(theirs)
 	var all []string
@@ -87,7 +88,7 @@ func differences(ours, theirs *types.Package) []string {
 		}
 	}
 	for name := range mine {
-		// What a new type has is not listed again.
+		// The fields and methods of an added type are not listed separately.
 		owner, _, isPart := strings.Cut(name, ".")
 		if upstream[name] == "" && !(isPart && upstream[owner] == "") {
 			all = append(all, "+ "+name)
@@ -97,7 +98,7 @@ func differences(ours, theirs *types.Package) []string {
 	return all
 }
 
-// symbols maps every exported name, field and method to its form.
+// symbols maps every exported name, field and method to its type, as a string.
 func symbols(p *types.Package) map[string]string {
 	all := map[string]string{}
 	for _, name := range p.Scope().Names() {
@@ -143,7 +144,7 @@ func addType(all map[string]string, name string, t types.Type) {
 	}
 }
 
-// form is a type as text, the same for a type of ours as for upstream's of that name.
+// form formats a type. Our types and upstream's types of the same name give the same string.
 func form(t types.Type) string {
 	signature, ok := t.(*types.Signature)
 	if !ok {

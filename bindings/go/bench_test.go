@@ -17,7 +17,7 @@ import (
 //
 //	go test -run '^$' -bench . -benchmem
 
-// rawNode is what both libraries' RawNodes have.
+// rawNode has the methods that the RawNodes of both libraries share.
 type rawNode interface {
 	Tick()
 	Campaign() error
@@ -30,7 +30,7 @@ type rawNode interface {
 	Bootstrap([]Peer) error
 }
 
-// library makes nodes.
+// library creates the nodes of one Raft implementation.
 type library struct {
 	name    string
 	storage func() memory
@@ -74,20 +74,20 @@ func libraries() []library {
 	}
 }
 
-// crowd is a group driven by hand.
-type crowd struct {
+// testGroup is a group of RawNodes that the benchmark drives directly.
+type testGroup struct {
 	nodes    []rawNode
 	storages []memory
 	inboxes  [][]any
 	applied  []int
-	// Whether messages are encoded on the way.
+	// Whether messages are encoded and decoded in transit.
 	encode bool
-	// Where they are recorded, if anywhere.
+	// If not nil, sent messages are recorded here.
 	sent *[]*pb.Message
 }
 
-func newCrowd(b testing.TB, lib library, size int, encode bool) *crowd {
-	c := &crowd{inboxes: make([][]any, size), applied: make([]int, size), encode: encode}
+func newCrowd(b testing.TB, lib library, size int, encode bool) *testGroup {
+	c := &testGroup{inboxes: make([][]any, size), applied: make([]int, size), encode: encode}
 	var peers []Peer
 	for id := 1; id <= size; id++ {
 		peers = append(peers, Peer{ID: uint64(id)})
@@ -106,7 +106,7 @@ func newCrowd(b testing.TB, lib library, size int, encode bool) *crowd {
 	return c
 }
 
-func (c *crowd) settle(b testing.TB) {
+func (c *testGroup) settle(b testing.TB) {
 	for progress := true; progress; {
 		progress = false
 		for i, node := range c.nodes {
@@ -124,7 +124,7 @@ func (c *crowd) settle(b testing.TB) {
 	}
 }
 
-func (c *crowd) step(b testing.TB, node rawNode, message any) {
+func (c *testGroup) step(b testing.TB, node rawNode, message any) {
 	m, isPlain := message.(*pb.Message)
 	if !isPlain {
 		m = new(pb.Message)
@@ -133,7 +133,7 @@ func (c *crowd) step(b testing.TB, node rawNode, message any) {
 	check(b, node.Step(m))
 }
 
-func (c *crowd) handle(b testing.TB, i int) {
+func (c *testGroup) handle(b testing.TB, i int) {
 	node := c.nodes[i]
 	rd := node.Ready()
 	check(b, c.storages[i].Append(rd.Entries))
@@ -179,9 +179,9 @@ func benchmarkRaw(b *testing.B, members int, encode bool) {
 	}
 }
 
-// commit proposes entries and has everyone apply them, a batch at a time: by as many proposals, or
-// by one message that carries all.
-func (c *crowd) commit(b *testing.B, batch, size int, together bool) {
+// commit proposes entries in batches and has every member apply them. A batch is one proposal for
+// each entry or, if together is set, one message with all entries.
+func (c *testGroup) commit(b *testing.B, batch, size int, together bool) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	before := cpuTime(b)
@@ -202,7 +202,7 @@ func (c *crowd) commit(b *testing.B, batch, size int, together bool) {
 			must(b, c.nodes[0].Step(message))
 		}
 		c.settle(b)
-		// Keep the log short: what is measured is not the log's growth.
+		// Compact regularly, so that the benchmark does not measure the log's growth.
 		if done/100_000 != (done-count)/100_000 {
 			c.compact(b)
 		}
@@ -216,22 +216,22 @@ func (c *crowd) commit(b *testing.B, batch, size int, together bool) {
 	}
 }
 
-// cpuTime is what all threads of this process have used: it does not count who else is running.
+// cpuTime returns the CPU time of all threads of this process. Other processes do not affect it.
 func cpuTime(b testing.TB) time.Duration {
 	var usage syscall.Rusage
 	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// check is must without the price of Helper.
+// check is like must, but avoids the cost of calling Helper.
 func check(b testing.TB, err error) {
 	if err != nil {
 		b.Fatal(err)
 	}
 }
 
-// compact cuts the logs.
-func (c *crowd) compact(b *testing.B) {
+// compact compacts the log of every member.
+func (c *testGroup) compact(b *testing.B) {
 	for _, storage := range c.storages {
 		last, err := storage.LastIndex()
 		must(b, err)
@@ -241,15 +241,14 @@ func (c *crowd) compact(b *testing.B) {
 
 func BenchmarkRawNodeAlone(b *testing.B) { benchmarkRaw(b, 1, false) }
 
-// BenchmarkRawNodes is W1 of benches/README.md.
+// BenchmarkRawNodes is workload W1 of benches/README.md.
 func BenchmarkRawNodes(b *testing.B) { benchmarkRaw(b, 3, false) }
 
-// BenchmarkRawNodesEncoded is W2.
+// BenchmarkRawNodesEncoded is workload W2 of benches/README.md.
 func BenchmarkRawNodesEncoded(b *testing.B) { benchmarkRaw(b, 3, true) }
 
-// BenchmarkEncoding is what BenchmarkRawNodesEncoded does without any library: payloads are made,
-// and the messages of a batch go through proto.Marshal and proto.Unmarshal. No library can be
-// faster.
+// BenchmarkEncoding is the lower bound for BenchmarkRawNodesEncoded. It only allocates the payloads
+// and passes the messages of a batch through proto.Marshal and proto.Unmarshal.
 func BenchmarkEncoding(b *testing.B) {
 	for _, batch := range []int{1, 16, 256} {
 		for _, size := range []int{128, 4096} {
@@ -281,10 +280,10 @@ func benchmarkEncoding(b *testing.B, batch, size int) {
 	b.ReportMetric(float64(cpuTime(b)-before)/float64(b.N), "cpu-ns/op")
 }
 
-// sink keeps what is made from being left out.
+// sink keeps the compiler from optimizing the allocations away.
 var sink []byte
 
-// recorded are the messages that a batch takes.
+// recorded returns the messages that a group sends to commit one batch.
 func recorded(b *testing.B, batch, size int) []*pb.Message {
 	c := newCrowd(b, libraries()[0], 3, false)
 	message := &pb.Message{Type: pb.MsgProp.Enum()}
@@ -297,7 +296,7 @@ func recorded(b *testing.B, batch, size int) []*pb.Message {
 	return *c.sent
 }
 
-// BenchmarkNode has clients propose to a running Node of a group of one.
+// BenchmarkNode has clients propose to the running Node of a single-member group.
 func BenchmarkNode(b *testing.B) {
 	for _, clients := range []int{1, 16, 256} {
 		for _, size := range []int{128, 4096} {
@@ -317,7 +316,7 @@ func benchmarkNode(b *testing.B, lib library, clients, size int) {
 	defer cancel()
 	applied := make(chan int, 1024)
 	go serve(ctx, n, storage, applied)
-	// It does not campaign before its membership is applied.
+	// The node does not campaign before its membership is applied.
 	for n.Status().RaftState != StateLeader {
 		must(b, n.Campaign(ctx))
 		time.Sleep(time.Millisecond)
@@ -345,7 +344,7 @@ func benchmarkNode(b *testing.B, lib library, clients, size int) {
 	b.ReportMetric(float64(cpuTime(b)-before)/float64(b.N), "cpu-ns/op")
 }
 
-// serve is a node's loop without ticks.
+// serve runs a node's Ready loop, without ticks.
 func serve(ctx context.Context, n Node, storage memory, applied chan<- int) {
 	for {
 		select {

@@ -53,35 +53,35 @@ type Config struct {
 	// TraceLogger is not used.
 	TraceLogger TraceLogger
 
-	// Seed is the seed of the random election timeouts. Zero: a random one. With the same seed a
+	// Seed is the seed of the random election timeouts. Zero: a random seed. With the same seed a
 	// simulation repeats the same run.
 	Seed uint64
-	// MembershipIndex is the index up to which the stored membership counts: that of the last entry
-	// whose membership change it contains, or that the application rejected. Store it together with
-	// the membership. Later changes up to Applied are taken from the log. Nil: the index of the
-	// MemoryStorage's snapshot, or the one that a DurableStorage has stored. Without one, the node
-	// refuses to start from a membership that is not the result of the changes up to Applied or a
-	// later committed entry.
+	// MembershipIndex is the index as of which the stored membership is valid: the last entry whose
+	// membership change it contains, or whose change the application rejected. Store it together
+	// with the membership. The node replays later changes up to Applied from the log. Nil: the
+	// index of the MemoryStorage's snapshot, or the index that a DurableStorage has stored. If
+	// there is no such index, the node starts only if the membership is the result of the changes
+	// up to Applied or up to a later committed entry.
 	MembershipIndex *uint64
 	// VotesWaitForSync makes a candidate request votes only after its log is synced. Without it,
 	// as in upstream, a candidate that crashes before that can count votes for entries that it has
 	// lost.
 	VotesWaitForSync bool
 	// CoalesceAppends makes a leader send one append per member and Ready, with everything that was
-	// proposed and committed since the last one. Without it, as in upstream, each proposal and each
-	// commit makes a message.
+	// proposed and committed since the last append. Without it, as in upstream, each proposal and
+	// each commit causes a message.
 	CoalesceAppends bool
-	// AnswerStaleRequests makes a node answer each request of an earlier term with the present one.
-	// Without it, as in upstream, a leader without CheckQuorum and PreVote can wait forever for
-	// a member that is in a later term.
+	// AnswerStaleRequests makes a node respond with its current term to each request from an
+	// earlier term. Without it, as in upstream, a leader without CheckQuorum and PreVote can wait
+	// forever for a member that is in a later term.
 	AnswerStaleRequests bool
 	// SnapshotTimeoutTick is the number of ticks after which a leader sends a snapshot again if
 	// ReportSnapshot was not called for it. Each repetition doubles it. Choose it longer than a
 	// transfer takes. Zero, as in upstream: the leader waits forever.
 	SnapshotTimeoutTick int
-	// VerifiedLease makes reads by ReadOnlyLeaseBased linearizable as long as no two members'
-	// ticks differ by more than a tenth in length. Without it, as in upstream, such reads can be
-	// stale under any clocks.
+	// VerifiedLease makes ReadOnlyLeaseBased reads linearizable as long as the tick intervals of
+	// any two members differ by at most 10%. Without it, as in upstream, such reads can be stale
+	// even with perfect clocks.
 	VerifiedLease bool
 	// MaxPendingReads is the maximum number of waiting reads on a leader. Zero: no limit.
 	MaxPendingReads int

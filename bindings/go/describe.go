@@ -5,7 +5,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// These functions are upstream's own: they use only upstream's types.
+// These functions call upstream's implementations, because they use only upstream's types.
 
 // DescribeHardState describes a hard state in one line.
 func DescribeHardState(hs *pb.HardState) string { return upstream.DescribeHardState(hs) }
@@ -32,7 +32,7 @@ func DescribeSnapshot(snap *pb.Snapshot) string {
 	return upstream.DescribeSnapshot(snap)
 }
 
-// DescribeReady describes a Ready, a line for each thing to do.
+// DescribeReady describes a Ready, with one line for each item in it.
 func DescribeReady(rd Ready, f EntryFormatter) string { return upstream.DescribeReady(rd, f) }
 
 // DescribeMessage describes a message in one line, and one more for each entry.
@@ -54,7 +54,7 @@ func DescribeConfChange(cc pb.ConfChangeI) string { return upstream.DescribeConf
 // IsEmptyHardState reports whether a hard state is nil or zero.
 func IsEmptyHardState(st *pb.HardState) bool { return upstream.IsEmptyHardState(st) }
 
-// IsEmptySnap reports whether a snapshot is nil or of index zero.
+// IsEmptySnap reports whether a snapshot is nil or has index zero.
 func IsEmptySnap(sp *pb.Snapshot) bool { return upstream.IsEmptySnap(sp) }
 
 // MustSync reports whether a write must be synced before messages that depend on it are sent.
@@ -68,7 +68,7 @@ func IsLocalMsg(msgt pb.MessageType) bool { return msgt >= 0 && upstream.IsLocal
 // IsResponseMsg reports whether messages of this type are responses.
 func IsResponseMsg(msgt pb.MessageType) bool { return msgt >= 0 && upstream.IsResponseMsg(msgt) }
 
-// IsLocalMsgTarget reports whether an id is that of a storage thread.
+// IsLocalMsgTarget reports whether an id belongs to a storage thread.
 func IsLocalMsgTarget(id uint64) bool { return upstream.IsLocalMsgTarget(id) }
 
 func ref[T any](value T) *T { return &value }

@@ -11,18 +11,18 @@ import (
 // DurableStorage is a [Storage] on disk, in a [Folder]. It is implemented in the library, so that a
 // node reads it without calling Go.
 //
-// It has the methods of a [MemoryStorage]. What Append, SetHardState and ApplySnapshot store is
-// durable when they return, except a hard state in which only the commit index is new. Persist
-// stores a whole Ready with one write and one sync.
+// It has the methods of a [MemoryStorage]. Append, SetHardState and ApplySnapshot sync before they
+// return, except for a hard state in which only the commit index changed. Persist stores a whole
+// Ready with one write and one sync.
 //
 // One node at a time can use a group. Close the node first (Stop, or [RawNode.Close]), then the
 // storage. The methods may be called from any goroutine.
 type DurableStorage struct {
-	// It exists because that of a MemoryStorage does. Only the application uses it.
+	// The mutex exists for compatibility with MemoryStorage. Only the application uses it.
 	sync.Mutex
 
 	storage *capi.Storage
-	// The node that uses the storage. It has the contents of its Readies, so they are not copied.
+	// The node that uses the storage. Readies are stored from the node's own data, without a copy.
 	node atomic.Pointer[capi.Node]
 }
 
@@ -32,9 +32,9 @@ var _ Storage = (*DurableStorage)(nil)
 // folder is created if it does not exist. Nil options are the defaults. The errors are those of
 // [OpenFolder].
 //
-// After a restart, restore the application from Snapshot, set [Config].Applied to its index, and
-// make the node: it returns the entries that follow. If the application's own state is durable,
-// Applied is the index of its last entry: see WriteMembership.
+// After a restart, restore the application from Snapshot, set [Config].Applied to the snapshot's
+// index, and create the node, which returns the entries that follow. If the application's own state
+// is durable, Applied is the index of its last applied entry: see WriteMembership.
 func OpenStorage(path string, options *FolderOptions) (*DurableStorage, error) {
 	return durable(capi.OpenStorage(path, options.toLibrary()))
 }
@@ -46,8 +46,8 @@ func durable(storage *capi.Storage, err error) (*DurableStorage, error) {
 	return &DurableStorage{storage: storage}, nil
 }
 
-// Close closes the storage. The folder is synced and closed with the last of its handles, storages
-// and nodes. Without Close the garbage collector does it.
+// Close closes the storage. The folder is synced and closed when the last of its handles, storages
+// and nodes is closed. Without Close, the garbage collector closes the storage.
 func (ds *DurableStorage) Close() error { return translateStored(ds.storage.Close()) }
 
 // Folder returns the folder of the storage, for its Status and Sync. The caller closes it.
@@ -59,15 +59,16 @@ func (ds *DurableStorage) Folder() (*Folder, error) {
 	return &Folder{folder}, nil
 }
 
-// Persist stores snapshot, entries and hard state of a Ready of the node that uses this storage.
-// They are durable when it returns, if MustSync says that they must be. The node is not blocked
-// meanwhile. Call it before you send the Ready's messages.
+// Persist stores the snapshot, entries and hard state of a Ready from the node that uses this
+// storage. If MustSync is set, they are durable when it returns. The node is not blocked meanwhile.
+// Call it before you send the Ready's messages.
 //
 // With [Config].AsyncStorageWrites the append thread calls it with the Ready, and then sends the
 // responses.
 //
-// After ErrDiskFull nothing is lost: free some space and call it again. After ErrStorageStopped the
-// Ready is not durable: send nothing of it, close node and storage, and open them again.
+// After ErrDiskFull nothing is lost: free some space and call Persist again. After
+// ErrStorageStopped the Ready is not durable: send none of its messages, close the node and the
+// storage, and reopen them.
 func (ds *DurableStorage) Persist(rd Ready) error {
 	if !hasWork(&rd) {
 		return nil
@@ -80,16 +81,17 @@ func (ds *DurableStorage) Persist(rd Ready) error {
 	return persisted(found, err)
 }
 
-// Record is a small record of the application's. Records stay in memory: keep them small.
+// Record is a key-value pair of the application. Records stay in memory, so keep them small.
 type Record struct {
-	// Key is what it is stored under.
+	// Key identifies the record.
 	Key uint64
-	// Value replaces the record with the same key. An empty one removes it.
+	// Value replaces the value stored under Key. An empty value deletes the record.
 	Value []byte
 }
 
-// Write is like Persist, but durable only after the next [Folder.Sync], which other groups can
-// share. It stores the records together with the Ready: both are there after a crash, or neither.
+// Write is like Persist, but the Ready is durable only after the next [Folder.Sync], which other
+// groups can share. It stores the records atomically with the Ready: both survive a crash, or
+// neither.
 func (ds *DurableStorage) Write(rd Ready, records ...Record) error {
 	if !hasWork(&rd) {
 		return ds.WriteRecords(records...)
@@ -103,7 +105,7 @@ func (ds *DurableStorage) Write(rd Ready, records ...Record) error {
 	return persisted(found, err)
 }
 
-// WriteRecords writes records in one piece. They are durable after the next sync.
+// WriteRecords writes records atomically. They are durable after the next sync.
 func (ds *DurableStorage) WriteRecords(records ...Record) error {
 	if len(records) == 0 {
 		return nil
@@ -118,9 +120,10 @@ func (ds *DurableStorage) Record(key uint64) ([]byte, error) {
 	return value, translateStored(err)
 }
 
-// WriteMembership writes the membership after the entry at index, with which a restarted node
-// begins. It is for an application whose own state is durable and that sets [Config].Applied: call
-// it when a membership change is applied or rejected. It is durable after the next sync.
+// WriteMembership writes the membership as of the entry at index. A restarted node begins with that
+// membership. It is for an application whose own state is durable and that sets [Config].Applied:
+// call it when a membership change is applied or rejected. The write is durable after the next
+// sync.
 func (ds *DurableStorage) WriteMembership(index uint64, members *pb.ConfState) error {
 	return translateStored(ds.storage.WriteMembership(index, members))
 }
@@ -155,7 +158,7 @@ func (ds *DurableStorage) user() (*capi.Node, error) {
 	return nil, ErrStaleReady
 }
 
-// persistPart stores a part of an outstanding Ready. It returns false if this is none.
+// persistPart stores a part of an outstanding Ready. It returns false if w is not such a part.
 func (ds *DurableStorage) persistPart(w capi.Work, part uint32) (bool, error) {
 	node := ds.node.Load()
 	if node == nil {
@@ -252,18 +255,19 @@ func (ds *DurableStorage) ApplySnapshot(snap *pb.Snapshot) error {
 	return ds.sync()
 }
 
-// CreateSnapshot makes a snapshot of the application's state after index i. A nil cs is the
-// stored membership with the later changes in the log. An index beyond the log is ErrUnavailable.
-// It is durable after the next sync. For a state that does not fit into memory, see WriteSnapshot.
+// CreateSnapshot creates a snapshot of the application's state as of index i. If cs is nil, it uses
+// the stored membership plus the later changes in the log. An index beyond the log is
+// ErrUnavailable. The snapshot is durable after the next sync. For a state that does not fit into
+// memory, see WriteSnapshot.
 func (ds *DurableStorage) CreateSnapshot(i uint64, cs *pb.ConfState, data []byte) (*pb.Snapshot,
 	error) {
 	snap, err := ds.storage.CreateSnapshot(i, cs, data)
 	return snap, translateStored(err)
 }
 
-// Compact removes the entries up to compactIndex, with the next sync. An index beyond the log is
-// ErrUnavailable. It fails when neither the stored snapshot nor the membership of WriteMembership
-// reaches up to compactIndex: a restart would miss what was removed.
+// Compact removes the entries up to compactIndex at the next sync. An index beyond the log is
+// ErrUnavailable. It fails unless the stored snapshot or the membership of WriteMembership covers
+// compactIndex, because a restart would need the removed entries.
 func (ds *DurableStorage) Compact(compactIndex uint64) error {
 	return translateStored(ds.storage.Compact(compactIndex))
 }

@@ -32,14 +32,14 @@ func openFolder(t testing.TB, path string) *Folder {
 	return folder
 }
 
-// loner is the only member of its group.
-type loner struct {
+// soleMember is the node of a single-member group, with its storage.
+type soleMember struct {
 	*RawNode
 	storage *DurableStorage
 	applied []string
 }
 
-func newLoner(t testing.TB, storage *DurableStorage) *loner {
+func newLoner(t testing.TB, storage *DurableStorage) *soleMember {
 	t.Helper()
 	if _, conf, err := storage.InitialState(); err != nil {
 		t.Fatal(err)
@@ -49,13 +49,13 @@ func newLoner(t testing.TB, storage *DurableStorage) *loner {
 	node, err := NewRawNode(testConfig(1, storage))
 	must(t, err)
 	t.Cleanup(node.Close)
-	l := &loner{RawNode: node, storage: storage}
+	l := &soleMember{RawNode: node, storage: storage}
 	must(t, node.Campaign())
 	l.settle(t)
 	return l
 }
 
-func (l *loner) settle(t testing.TB) {
+func (l *soleMember) settle(t testing.TB) {
 	t.Helper()
 	for l.HasReady() {
 		rd := l.Ready()
@@ -66,7 +66,7 @@ func (l *loner) settle(t testing.TB) {
 	}
 }
 
-func (l *loner) apply(entries []*pb.Entry) {
+func (l *soleMember) apply(entries []*pb.Entry) {
 	for _, e := range entries {
 		if e.GetType() != pb.EntryNormal {
 			l.ApplyConfChange(decoded(e))
@@ -76,7 +76,7 @@ func (l *loner) apply(entries []*pb.Entry) {
 	}
 }
 
-func (l *loner) propose(t testing.TB, payloads ...string) {
+func (l *soleMember) propose(t testing.TB, payloads ...string) {
 	t.Helper()
 	for _, payload := range payloads {
 		must(t, l.Propose([]byte(payload)))
@@ -85,13 +85,13 @@ func (l *loner) propose(t testing.TB, payloads ...string) {
 }
 
 // close closes node and storage.
-func (l *loner) close(t testing.TB) {
+func (l *soleMember) close(t testing.TB) {
 	t.Helper()
 	l.Close()
 	must(t, l.storage.Close())
 }
 
-func wantApplied(t testing.TB, l *loner, want ...string) {
+func wantApplied(t testing.TB, l *soleMember, want ...string) {
 	t.Helper()
 	if !slices.Equal(l.applied, want) {
 		t.Errorf("applied %q, expected %q", l.applied, want)
@@ -109,7 +109,7 @@ func TestDurableStorageHasEveryMethodOfAMemoryStorage(t *testing.T) {
 	}
 }
 
-func TestRestartFindsWhatWasPersisted(t *testing.T) {
+func TestPersistedReadiesSurviveARestart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a", "b")
 	l := newLoner(t, openStorage(t, path))
 	if l.storage.storage.Kept() {
@@ -127,7 +127,7 @@ func TestRestartFindsWhatWasPersisted(t *testing.T) {
 	}
 }
 
-// A program that kept its state in memory stores the parts of a Ready one after the other.
+// A program written for MemoryStorage stores the parts of a Ready with separate calls.
 func TestPartsOfAReadyAreDurableOneByOne(t *testing.T) {
 	path := t.TempDir()
 	l := newLoner(t, openStorage(t, path))
@@ -200,7 +200,7 @@ func TestPersistSyncsOnce(t *testing.T) {
 	}
 }
 
-func TestPersistRefusesAReadyOfThePast(t *testing.T) {
+func TestPersistRejectsAStaleReady(t *testing.T) {
 	storage := openStorage(t, t.TempDir())
 	entries := []*pb.Entry{{Index: ref(uint64(1)), Term: ref(uint64(1))}}
 	if err := storage.Persist(Ready{Entries: entries}); !errors.Is(err, ErrStaleReady) {
@@ -269,7 +269,7 @@ func TestCompactionAndReadsOfAllKinds(t *testing.T) {
 	node, err := NewRawNode(c)
 	must(t, err)
 	defer node.Close()
-	l = &loner{RawNode: node, storage: s}
+	l = &soleMember{RawNode: node, storage: s}
 	must(t, node.Campaign())
 	l.settle(t)
 	wantApplied(t, l, "after")
@@ -319,7 +319,7 @@ func TestOneNodeAtATimeUsesAStorage(t *testing.T) {
 	wantApplied(t, l, "one")
 }
 
-func TestNodesGoOnWhenTheirStorageIsClosed(t *testing.T) {
+func TestNodeKeepsRunningAfterItsStorageHandleIsClosed(t *testing.T) {
 	path := t.TempDir()
 	l := newLoner(t, openStorage(t, path))
 	must(t, l.storage.Close())
@@ -340,7 +340,7 @@ func TestNodesGoOnWhenTheirStorageIsClosed(t *testing.T) {
 	wantApplied(t, newLoner(t, openStorage(t, path)), "one")
 }
 
-// A Node persists in the goroutine of the application while its own goes on.
+// The application's goroutine persists while the Node's goroutine keeps running.
 func TestNodeOnADurableStorage(t *testing.T) {
 	path := t.TempDir()
 	for run := range 2 {
@@ -398,7 +398,7 @@ func TestAsyncStorageWritesOnADurableStorage(t *testing.T) {
 			node, err := NewRawNode(c)
 			must(t, err)
 			defer node.Close()
-			l := &loner{RawNode: node, storage: storage}
+			l := &soleMember{RawNode: node, storage: storage}
 			must(t, node.Campaign())
 			for i := range 10 {
 				l.settleAsync(t, store)
@@ -416,8 +416,8 @@ func TestAsyncStorageWritesOnADurableStorage(t *testing.T) {
 	}
 }
 
-// settleAsync takes all Readies first, and does the work of the storage threads then.
-func (l *loner) settleAsync(t *testing.T, store func(*DurableStorage, Ready, *pb.Message) error) {
+// settleAsync collects all Readies first, and then does the work of the storage threads.
+func (l *soleMember) settleAsync(t *testing.T, store func(*DurableStorage, Ready, *pb.Message) error) {
 	t.Helper()
 	for l.HasReady() {
 		var readies []Ready

@@ -8,7 +8,7 @@ import (
 	upstream "go.etcd.io/raft/v3"
 )
 
-// Upstream's errors. Compare with [errors.Is]: what is returned may say more.
+// Upstream's errors. Compare with [errors.Is], because a returned error may wrap one of these.
 var (
 	ErrStopped                        = upstream.ErrStopped
 	ErrProposalDropped                = upstream.ErrProposalDropped
@@ -20,21 +20,21 @@ var (
 	ErrSnapshotTemporarilyUnavailable = upstream.ErrSnapshotTemporarilyUnavailable
 )
 
-// Errors that upstream does not have: it panics, or ignores them.
+// Errors that upstream does not have: in these cases it panics or ignores the problem.
 var (
 	// ErrNilMessage is returned for a message that is nil.
-	ErrNilMessage = errors.New("raft: a nil message")
-	// ErrReentry is returned by a call on a node that its own Storage or Logger made.
+	ErrNilMessage = errors.New("raft: the message is nil")
+	// ErrReentry is returned when a node is called from inside its own Storage or Logger.
 	ErrReentry = errors.New("raft: a node was called from inside its own storage or logger")
 	// ErrFaulted is returned by a node that has stopped permanently, because its storage failed
-	// during a step. The stored data is intact: make a new node from it.
+	// during a step. The stored data is intact: create a new node from it.
 	ErrFaulted = errors.New("raft: the node is faulted")
 )
 
 // DropReason is the reason why a proposal was dropped.
 type DropReason int32
 
-// The reasons.
+// The reasons why a proposal is dropped.
 const (
 	DropOther DropReason = iota
 	// DropNoLeader: this node knows no leader.
@@ -88,16 +88,16 @@ type CodeError struct {
 	Code int32
 	// Text is a message for a log.
 	Text string
-	// The value of this error, or nil.
+	// The sentinel error that this error wraps, or nil.
 	is error
 }
 
 func (e *CodeError) Error() string { return "raft: " + e.Text }
 
-// Unwrap returns the value of this error that [errors.Is] finds, or nil.
+// Unwrap returns the sentinel error that [errors.Is] matches, or nil.
 func (e *CodeError) Unwrap() error { return e.is }
 
-// translate returns the error of this package for an error of the library.
+// translate converts an error of the C library to an error of this package.
 func translate(err error) error {
 	if err == nil {
 		return nil

@@ -15,7 +15,7 @@ import (
 
 var quiet = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 
-// server is what an application has around a node.
+// server is the application's state around a node.
 type server struct {
 	node    raft.Node
 	storage *raft.DurableStorage

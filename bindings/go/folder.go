@@ -5,14 +5,13 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// FolderOptions says how a folder is used. A size of zero is the default.
+// FolderOptions configures a folder. A size of zero selects the default.
 type FolderOptions struct {
-	// SegmentBytes is the size of a log file. Old entries leave the disk file by file. Default:
-	// 16 MiB.
+	// SegmentBytes is the size of a log file. Old entries are deleted a whole file at a time.
+	// Default: 16 MiB.
 	SegmentBytes uint64
-	// ReserveBytes is how much space is kept ready on the disk for what was accepted before the
-	// disk was full: at least as much as all groups can have proposed and not yet written. Default:
-	// 16 MiB.
+	// ReserveBytes is the disk space reserved for writes that were accepted before the disk filled
+	// up. It must cover all that the groups can have proposed and not yet written. Default: 16 MiB.
 	ReserveBytes uint64
 	// MemoryBytes is how much memory recent entries may take. Older ones are read from the disk.
 	// Default: 64 MiB.
@@ -42,12 +41,12 @@ func (o *FolderOptions) toLibrary() capi.FolderOptions {
 //
 //  1. call [DurableStorage.Write] for the Ready of each group;
 //  2. call Sync;
-//  3. send the messages of the Readies, and go on with each as always.
+//  3. send the messages of the Readies, and handle the rest of each Ready as usual.
 //
 // The methods may be called from any goroutine.
 type Folder struct{ folder *capi.Folder }
 
-// FolderStatus is what a folder has done since it was opened, and its present state.
+// FolderStatus has a folder's current state, and its counters since it was opened.
 type FolderStatus struct {
 	// Groups is the number of groups.
 	Groups uint64
@@ -60,16 +59,17 @@ type FolderStatus struct {
 	Segments uint64
 	// BytesInMemory is the size of the recent entries in memory.
 	BytesInMemory uint64
-	// IsSpaceShort is true when only the reserve is left of the disk. Accept no new proposals; take
-	// a snapshot and compact the log, or free space elsewhere. Each sync looks again.
+	// IsSpaceShort is true when the disk is full except for the reserve. Accept no new proposals;
+	// take a snapshot and compact the log, or free space elsewhere. Each sync checks the free space
+	// again.
 	IsSpaceShort bool
 }
 
-// OpenFolder opens the folder at path. It is created if it does not exist, and so are those above
-// it. Nil options are the defaults.
+// OpenFolder opens the folder at path, and creates it and its parents if they do not exist. Nil
+// options select the defaults.
 //
 // The errors to expect are ErrLocked, ErrForeignFolder, ErrNewerFormat, ErrMissingFile, ErrDamaged,
-// ErrReadOnly and ErrDiskFull; others are of the operating system.
+// ErrReadOnly and ErrDiskFull. Any other error comes from the operating system.
 func OpenFolder(path string, options *FolderOptions) (*Folder, error) {
 	folder, err := capi.OpenFolder(path, options.toLibrary())
 	if err != nil {
@@ -78,8 +78,9 @@ func OpenFolder(path string, options *FolderOptions) (*Folder, error) {
 	return &Folder{folder}, nil
 }
 
-// Close closes this handle. Storages of the folder stay usable: the folder is synced and closed
-// with the last of its handles, storages and nodes. Without Close the garbage collector does it.
+// Close closes this handle. The folder's storages stay usable: the folder is synced and closed when
+// the last of its handles, storages and nodes is closed. Without Close, the garbage collector
+// closes the handle.
 func (f *Folder) Close() error { return translateStored(f.folder.Close()) }
 
 // CreateGroup creates a group and returns its storage. members is nil for a new member of a group,
@@ -93,7 +94,7 @@ func (f *Folder) OpenGroup(group uint64) (*DurableStorage, error) {
 	return durable(f.folder.OpenGroup(group))
 }
 
-// DeleteGroup deletes a group that no node uses. It is gone for good after the next sync.
+// DeleteGroup deletes a group that no node uses. The deletion is durable after the next sync.
 func (f *Folder) DeleteGroup(group uint64) error {
 	return translateStored(f.folder.DeleteGroup(group))
 }
@@ -104,8 +105,8 @@ func (f *Folder) Groups() ([]uint64, error) {
 	return groups, translateStored(err)
 }
 
-// Sync makes everything durable that was written, in one write for all groups. Several goroutines
-// may call it: those that wait for the sync of another share the next.
+// Sync makes all earlier writes durable, in one write for all groups. Several goroutines may call
+// it: callers that arrive during a running sync share the next one.
 //
 // After ErrDiskFull nothing is lost: free some space and call it again. After ErrStorageStopped the
 // folder must be closed and opened again.

@@ -15,7 +15,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-func TestGroupsOfAFolder(t *testing.T) {
+func TestFolderCreatesListsAndDeletesGroups(t *testing.T) {
 	path := t.TempDir()
 	folder := openFolder(t, path)
 	for _, id := range []uint64{7, 3, 5} {
@@ -63,7 +63,7 @@ func TestOneSyncMakesTheReadiesOfManyGroupsDurable(t *testing.T) {
 	const count = 50
 	path := t.TempDir()
 	folder := openFolder(t, path)
-	var groups []*loner
+	var groups []*soleMember
 	for id := range uint64(count) {
 		storage, err := folder.CreateGroup(id, &pb.ConfState{Voters: []uint64{1}})
 		must(t, err)
@@ -104,7 +104,7 @@ func TestOneSyncMakesTheReadiesOfManyGroupsDurable(t *testing.T) {
 	}
 }
 
-func TestEachBadFolderHasItsError(t *testing.T) {
+func TestEachKindOfInvalidFolderHasADistinctError(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil func(t *testing.T, path string)
 		want  error
@@ -152,7 +152,7 @@ func TestEachBadFolderHasItsError(t *testing.T) {
 	}
 }
 
-// lines is a logger that keeps warnings.
+// lines is a logger that records warnings.
 type lines struct {
 	Logger
 	mu  sync.Mutex
@@ -176,7 +176,7 @@ func TestAnUnfinishedWriteIsReported(t *testing.T) {
 	l.close(t)
 	after, err := os.ReadFile(log)
 	must(t, err)
-	// The last write that has more than one sector loses its first one, as in a power loss.
+	// Destroy the first sector of the last multi-sector write, as a power loss could.
 	sector := 0
 	for i := 0; i < len(after); i += 512 {
 		if string(after[i:i+512]) != string(before[i:i+512]) {

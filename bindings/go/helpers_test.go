@@ -10,7 +10,7 @@ import (
 
 var discard = &DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 
-// decoded is the membership change in an entry.
+// decoded returns the membership change in an entry.
 func decoded(e *pb.Entry) pb.ConfChangeI {
 	if e.GetType() == pb.EntryConfChange {
 		var cc pb.ConfChange

@@ -26,7 +26,7 @@ func addVoter(id uint64) *pb.ConfChange {
 	return &pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: ref(id)}
 }
 
-// add lets member 1 lead, and adds these voters.
+// add makes member 1 the leader, and adds these voters.
 func (g *group) add(ids ...uint64) {
 	must(g.t, g.members[1].Campaign())
 	g.settle()
@@ -45,7 +45,7 @@ func (g *group) wantLeaderAfterTransfer(to, want uint64) {
 	}
 }
 
-func TestJoinerThatCannotKnowTheFoundersLogsTheCureAndDoesNotLead(t *testing.T) {
+func TestJoinerWithUnknownFoundersLogsTheFixAndDoesNotLead(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	logged := g.join(NewMemoryStorage())
 	g.add(4)
@@ -104,7 +104,7 @@ func TestProposedChangeKeepsItsBytes(t *testing.T) {
 	}
 }
 
-func TestSnapshotOfAJoinerThatCannotKnowTheFoundersNamesNobody(t *testing.T) {
+func TestSnapshotOfAJoinerWithUnknownFoundersHasNoVoters(t *testing.T) {
 	storage := openStorage(t, t.TempDir())
 	node, err := NewRawNode(testConfig(4, storage))
 	must(t, err)

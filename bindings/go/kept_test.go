@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// What a payload is made of does not travel through the library: it is the very same that comes out
-// everywhere, from the storage too.
-func TestPayloadsStayWhatTheyAre(t *testing.T) {
+// Payloads are not copied through the library: every Ready and the storage return the same slice
+// that was proposed.
+func TestPayloadsAreNotCopied(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	must(t, g.members[1].Campaign())
 	g.settle()
@@ -29,7 +29,7 @@ func TestPayloadsStayWhatTheyAre(t *testing.T) {
 			must(t, err)
 			for i, e := range entries {
 				if want := [][]byte{data, data, nil, data}[i]; !bytes.Equal(e.Data, want) {
-					t.Fatalf("%d bytes, node %d, entry %d is another one", size, id, i)
+					t.Fatalf("%d bytes, node %d, entry %d differs", size, id, i)
 				}
 				if size < 1<<20 && len(e.Data) > 0 && &e.Data[0] != &data[0] {
 					t.Fatalf("%d bytes, node %d, entry %d is a copy", size, id, i)
@@ -39,7 +39,7 @@ func TestPayloadsStayWhatTheyAre(t *testing.T) {
 	}
 }
 
-// A node that comes back to the storage of the last one finds everything in it.
+// A new node on the previous node's storage finds all payloads.
 func TestPayloadsOutliveTheirNode(t *testing.T) {
 	storage := NewMemoryStorage()
 	must(t, storage.ApplySnapshot(membership(1)))
@@ -64,7 +64,7 @@ func TestPayloadsOutliveTheirNode(t *testing.T) {
 	}
 }
 
-// appended is an append from node 2 of entries from an index on, all of one term.
+// appended returns a MsgApp from node 2 with entries after prev, all of one term.
 func appended(term, prevTerm, prev uint64, texts ...string) *pb.Message {
 	to, from, commit, kind := uint64(1), uint64(2), uint64(0), pb.MsgApp
 	m := &pb.Message{Type: &kind, To: &to, From: &from, Term: &term, LogTerm: &prevTerm,
@@ -75,7 +75,7 @@ func appended(term, prevTerm, prev uint64, texts ...string) *pb.Message {
 	return m
 }
 
-// texts are the payloads in a storage.
+// texts returns the payloads in a storage.
 func texts(t *testing.T, storage *MemoryStorage) []string {
 	first, err := storage.FirstIndex()
 	must(t, err)
@@ -93,7 +93,7 @@ func texts(t *testing.T, storage *MemoryStorage) []string {
 	return all
 }
 
-func TestEntriesThatAreOverwritten(t *testing.T) {
+func TestOverwrittenEntriesHaveTheNewPayloads(t *testing.T) {
 	g := newGroup(t, 2, nil)
 	node, storage := g.members[1], g.members[1].storage
 	persist := func(want ...string) {
@@ -124,7 +124,7 @@ func TestEntriesThatAreOverwritten(t *testing.T) {
 }
 
 // An application may store a copy of the list, or copies of the entries.
-func TestEntriesThatAreStoredAsCopies(t *testing.T) {
+func TestEntriesMayBeStoredAsCopies(t *testing.T) {
 	g := newGroup(t, 1, nil)
 	node := g.members[1]
 	must(t, node.Campaign())
@@ -145,8 +145,8 @@ func TestEntriesThatAreStoredAsCopies(t *testing.T) {
 	}
 }
 
-// The storage has the hard state that was set last, whether it is the Ready's, a copy or another.
-func TestHardStatesThatAreStoredAsCopies(t *testing.T) {
+// The storage keeps the last hard state that was set: the Ready's own, a copy, or a different one.
+func TestHardStatesMayBeStoredAsCopies(t *testing.T) {
 	for _, order := range [][]string{
 		{"copy"}, {"copy", "other"}, {"other", "copy"}, {"own", "other", "own"},
 		{"copy", "other", "copy"},
@@ -171,9 +171,9 @@ func TestHardStatesThatAreStoredAsCopies(t *testing.T) {
 	}
 }
 
-// A log may be compacted at any time, from any goroutine: also between the moment at which a
-// message is made and the Ready that shows it.
-func TestCompactionMeanwhile(t *testing.T) {
+// A log may be compacted at any time, from any goroutine, even after a message is created and
+// before a Ready returns it.
+func TestConcurrentCompactionIsSafe(t *testing.T) {
 	g := newGroup(t, 3, func(c *Config) { c.MaxSizePerMsg = 1; c.MaxInflightMsgs = 2 })
 	leader := g.members[1]
 	must(t, leader.Campaign())
@@ -186,7 +186,7 @@ func TestCompactionMeanwhile(t *testing.T) {
 		}
 		compacting.Go(func() {
 			for _, m := range g.members {
-				// Either may find that another was faster.
+				// Either call may fail because another goroutine got further first.
 				applied := m.BasicStatus().Applied
 				conf := membership(1, 2, 3).Metadata.ConfState
 				_, _ = m.storage.CreateSnapshot(applied, conf, nil)

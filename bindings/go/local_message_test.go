@@ -15,7 +15,7 @@ import (
 
 var silent = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 
-// rawNode is what both libraries' RawNodes have.
+// rawNode has the methods that the RawNodes of both libraries share.
 type rawNode interface {
 	Campaign() error
 	Propose([]byte) error
@@ -27,7 +27,7 @@ type rawNode interface {
 	Advance(raft.Ready)
 }
 
-// nodeOf makes node 1 of a group, in the library of its storage.
+// nodeOf creates node 1 of a group, with the library that its storage belongs to.
 func nodeOf(t *testing.T, s memory, voters ...uint64) rawNode {
 	t.Helper()
 	withVoters(t, s, voters...)
@@ -44,7 +44,7 @@ func nodeOf(t *testing.T, s memory, voters ...uint64) rawNode {
 	return n
 }
 
-// Fabric's tests elect a node by a message that has nothing but its type.
+// Hyperledger Fabric's tests elect a node with a message in which only the type is set.
 func TestMessageWithoutTermAndSenderIsActedOn(t *testing.T) {
 	for name, s := range storages() {
 		n := nodeOf(t, s, 1, 2, 3)
@@ -55,8 +55,8 @@ func TestMessageWithoutTermAndSenderIsActedOn(t *testing.T) {
 	}
 }
 
-// A message without a term is one of the node's present term.
-func TestMessageWithoutTermIsOfThePresentOne(t *testing.T) {
+// A message without a term counts as a message of the node's current term.
+func TestMessageWithoutTermUsesTheCurrentTerm(t *testing.T) {
 	type message = pb.Message
 	from, index, zero := ref(uint64(2)), ref(uint64(1)), ref(uint64(0))
 	entry := &pb.Entry{Index: index, Term: ref(uint64(1)), Data: []byte("x")}
@@ -68,7 +68,7 @@ func TestMessageWithoutTermIsOfThePresentOne(t *testing.T) {
 		said := map[string]string{}
 		for name, s := range storages() {
 			n := nodeOf(t, s, 1, 2, 3)
-			// It follows node 2 in term 1.
+			// Make the node follow node 2 in term 1.
 			must(t, n.Step(&message{Type: pb.MsgHeartbeat.Enum(), From: from,
 				Term: ref(uint64(1))}))
 			n.Advance(n.Ready())
@@ -100,6 +100,6 @@ func TestNodeActsOnAMessageWithoutTermAndSender(t *testing.T) {
 			t.Errorf("after MsgTimeoutNow: %s", raft.DescribeReady(rd, nil))
 		}
 	case <-ctx.Done():
-		t.Error("nothing came of MsgTimeoutNow")
+		t.Error("MsgTimeoutNow had no effect")
 	}
 }

@@ -37,7 +37,7 @@ func storages() map[string]memory {
 	return map[string]memory{"upstream": raft.NewMemoryStorage(), "ours": ours.NewMemoryStorage()}
 }
 
-// The membership that a MemoryStorage was given before the first entry, as etcd does at a restart.
+// etcd sets a MemoryStorage's membership before the first entry when it restarts.
 func TestMembershipGivenBeforeTheFirstEntryIsKept(t *testing.T) {
 	for name, s := range storages() {
 		withVoters(t, s, 1)

@@ -14,7 +14,7 @@ import (
 //	node := raft.StartNode(config, peers)
 //	if err := node.(raft.Diagnostics).Err(); err != nil { … }
 type Diagnostics interface {
-	// Err returns the error that stopped the node: it was made from bad input, or its storage
+	// Err returns the error that stopped the node: it was created from bad input, or its storage
 	// failed during a step. Upstream panics instead. Err returns nil while the node runs and after
 	// Stop.
 	Err() error
@@ -22,9 +22,9 @@ type Diagnostics interface {
 	ProposeConfChangeOutcome(ctx context.Context, cc pb.ConfChangeI) (ConfChangeOutcome, error)
 }
 
-// StartNode makes a node that starts a group with these members. On a [DurableStorage] that has a
-// group already it is like RestartNode. A node made from bad input is stopped: its Err (see
-// [Diagnostics]) returns the error.
+// StartNode creates a node that bootstraps a group with these members. On a [DurableStorage] that
+// has a group already it is like RestartNode. A node created from bad input is stopped: its Err
+// (see [Diagnostics]) returns the error.
 func StartNode(c *Config, peers []Peer) Node {
 	if len(peers) == 0 {
 		return stoppedNode(cannotStart(errors.New("no peers given; use RestartNode instead")))
@@ -36,15 +36,15 @@ func StartNode(c *Config, peers []Peer) Node {
 	err = rn.Bootstrap(peers)
 	if code, ok := err.(*CodeError); ok && code.Code == capi.StatusBootstrapped &&
 		rn.durable != nil {
-		rn.logger.Info("raft.node: the group was started before, and goes on")
+		rn.logger.Info("raft.node: the group is already bootstrapped, restarting it")
 	} else if err != nil {
 		rn.logger.Warningf("error occurred during starting a new node: %v", err)
 	}
 	return run(rn)
 }
 
-// RestartNode makes a node from what is in its storage. A node made from bad input is stopped: its
-// Err (see [Diagnostics]) returns the error.
+// RestartNode creates a node from the contents of its storage. A node created from bad input is
+// stopped: its Err (see [Diagnostics]) returns the error.
 func RestartNode(c *Config) Node {
 	rn, err := NewRawNode(c)
 	if err != nil {
@@ -98,7 +98,7 @@ type node struct {
 	err error
 }
 
-// The number of ticks that wait while the node is busy.
+// The maximum number of ticks that are buffered while the node is busy.
 const waitingTicks = 128
 
 func newNode(rn *RawNode) *node {
@@ -158,7 +158,7 @@ func (n *node) run() {
 			l.watchLeader(&state)
 		}
 		if l.readies == nil && l.advances == nil && n.raw.HasReady() {
-			// A Ready does not change after it was taken. So process pending input first.
+			// A Ready does not change after it was taken, so process pending input first.
 			if stopped, took := l.poll(); stopped {
 				return
 			} else if took {
@@ -172,7 +172,7 @@ func (n *node) run() {
 	}
 }
 
-// fail keeps the error that stops the node.
+// fail records the error that stops the node.
 func (n *node) fail(err error) {
 	if err == nil {
 		if _, err = n.raw.node.Ready(new(capi.Ready)); err == nil {
@@ -253,7 +253,7 @@ func (l *loop) propose(p proposal) {
 		e := p.message.GetEntries()[0]
 		*p.outcome, err = l.raw.proposeConfChange(e.GetType(), e.GetData())
 	case to == None || to == l.raw.id:
-		// As in upstream, a peer's proposal is forwarded in this node's name.
+		// As in upstream, a peer's proposal is forwarded with this node as its sender.
 		err = l.raw.proposeEntries(p.message.GetEntries())
 	default:
 		err = l.raw.step(p.message)
@@ -263,7 +263,7 @@ func (l *loop) propose(p proposal) {
 	}
 }
 
-// applyConfChange accepts no more proposals after a change that removes this node.
+// applyConfChange applies a change. If it removes this node, proposals are no longer accepted.
 func (l *loop) applyConfChange(cc pb.ConfChangeI) *pb.ConfState {
 	before, _, _ := l.raw.node.Details()
 	after := l.raw.ApplyConfChange(cc)

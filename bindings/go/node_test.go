@@ -42,7 +42,7 @@ func drive(ctx context.Context, n Node, storage *MemoryStorage, applied chan<- s
 	}
 }
 
-// single is a running group of one.
+// single starts the node of a single-member group.
 func single(t *testing.T) (Node, *MemoryStorage, chan string) {
 	t.Helper()
 	storage := NewMemoryStorage()
@@ -59,7 +59,7 @@ func single(t *testing.T) (Node, *MemoryStorage, chan string) {
 	return n, storage, applied
 }
 
-func TestNodeCommitsWhatManyPropose(t *testing.T) {
+func TestNodeCommitsConcurrentProposals(t *testing.T) {
 	n, _, applied := single(t)
 	var clients sync.WaitGroup
 	for client := range 8 {
@@ -128,7 +128,7 @@ func TestNodeReads(t *testing.T) {
 	t.Fatal("the read is not answered")
 }
 
-func TestNodeTellsWhyAChangeIsReplaced(t *testing.T) {
+func TestNodeReportsWhyAConfChangeWasReplaced(t *testing.T) {
 	n, _, applied := single(t)
 	must(t, n.Propose(t.Context(), []byte("there is a leader")))
 	<-applied
@@ -196,14 +196,14 @@ func TestNodeWithACancelledContext(t *testing.T) {
 		if err := n.Propose(ctx, []byte("x")); !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
-		// Both ways are open: the call may also go through.
+		// Both cases of the select are ready, so the call may also succeed.
 		if err := n.Campaign(ctx); err != nil && !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
 	}
 }
 
-func TestNodeWhoseReadiesNobodyReads(t *testing.T) {
+func TestNodeRespondsWhileItsReadiesAreNotConsumed(t *testing.T) {
 	n := StartNode(testConfig(1, NewMemoryStorage()), []Peer{{ID: 1}})
 	must(t, n.Campaign(t.Context()))
 	for range 1000 {
@@ -215,7 +215,7 @@ func TestNodeWhoseReadiesNobodyReads(t *testing.T) {
 	n.Stop()
 }
 
-func TestNodeIgnoresWhatNoMemberSends(t *testing.T) {
+func TestNodeIgnoresInvalidMessages(t *testing.T) {
 	n := RestartNode(testConfig(1, NewMemoryStorage()))
 	defer n.Stop()
 	if err := n.Step(t.Context(), nil); !errors.Is(err, ErrNilMessage) {
@@ -253,7 +253,7 @@ func TestNodeWhoseStorageBreaksStops(t *testing.T) {
 	short, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer stop()
 	_ = n.Propose(short, []byte("x"))
-	// Whether it needed the storage or not: it answers.
+	// Status must return, whether or not the node has used the broken storage.
 	_ = n.Status()
 }
 
@@ -281,7 +281,7 @@ func TestNothingLeaks(t *testing.T) {
 		cancel()
 		<-done
 		n.Stop()
-		// Nobody closes these.
+		// These objects are never closed: the garbage collector must free them.
 		raw, err := NewRawNode(testConfig(1, &wrapped{MemoryStorage: NewMemoryStorage()}))
 		must(t, err)
 		must(t, raw.Bootstrap([]Peer{{ID: 1}}))

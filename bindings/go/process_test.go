@@ -15,13 +15,13 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Programs that tests run in a process of their own: this test program, with these variables.
+// Environment variables that make this test binary run a helper program as a child process.
 const (
 	programVariable = "RAFTCORE_TEST_PROGRAM"
 	folderVariable  = "RAFTCORE_TEST_FOLDER"
 )
 
-// TestProgram is what runs there.
+// TestProgram is the entry point of the child process.
 func TestProgram(t *testing.T) {
 	programs := map[string]func(t *testing.T, path string){
 		"count": countForever, "fill": fillTheDisk, "fail": surviveAFailedWrite,
@@ -34,7 +34,7 @@ func TestProgram(t *testing.T) {
 	run(t, os.Getenv(folderVariable))
 }
 
-// program returns a command that runs a program, with what stands before its own command line.
+// program returns the command that runs a helper program. before is a prefix, such as strace.
 func program(name, path string, before ...string) *exec.Cmd {
 	args := append(before, os.Args[0], "-test.run=^TestProgram$", "-test.timeout=60s")
 	command := exec.Command(args[0], args[1:]...)
@@ -96,7 +96,7 @@ func TestKilledProcessLosesNothingThatItConfirmed(t *testing.T) {
 	}
 }
 
-// fillTheDisk proposes until the disk is full, frees some space, and goes on.
+// fillTheDisk proposes until the disk is full, frees some space, and continues.
 func fillTheDisk(t *testing.T, path string) {
 	ballast := filepath.Join(path, "ballast")
 	must(t, os.WriteFile(ballast, make([]byte, 100_000), 0o600))
@@ -152,7 +152,7 @@ func TestFullDiskLosesNothing(t *testing.T) {
 		`mount -t tmpfs -o size=400k none "$1" && shift && exec "$@"`, "sh", path))
 }
 
-// surviveAFailedWrite proposes until a write fails, and goes on with the folder opened again.
+// surviveAFailedWrite proposes until a write fails, reopens the folder, and continues.
 func surviveAFailedWrite(t *testing.T, path string) {
 	// strace counts the writes of each thread: on a second thread, a second write would fail.
 	runtime.LockOSThread()
@@ -175,7 +175,7 @@ func surviveAFailedWrite(t *testing.T, path string) {
 		}
 	}
 	if err := l.storage.SetHardState(&pb.HardState{}); !errors.Is(err, ErrStorageStopped) {
-		t.Errorf("it goes on after a failed write: %v", err)
+		t.Errorf("the storage still works after a failed write: %v", err)
 	}
 	l.close(t)
 	l = newLoner(t, openStorage(t, path))
@@ -216,7 +216,7 @@ func tickDuringAWrite(t *testing.T, path string) {
 	}
 }
 
-func TestNodeGoesOnWhileTheDiskIsBusy(t *testing.T) {
+func TestNodeKeepsTickingWhileTheDiskIsBusy(t *testing.T) {
 	if _, err := exec.LookPath("strace"); err != nil {
 		skipVisibly(t, "it needs strace")
 	}

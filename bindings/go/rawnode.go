@@ -14,7 +14,7 @@ import (
 
 // RawNode is a member of a group without goroutines. Use it like upstream's:
 //
-//  1. call Tick, Step and Propose when there is something to report;
+//  1. call Tick, Step and Propose as time passes and messages and proposals arrive;
 //  2. while HasReady, take a Ready: save its snapshot, entries and hard state, send its messages,
 //     apply its committed entries;
 //  3. call Advance.
@@ -27,7 +27,7 @@ type RawNode struct {
 	logger Logger
 	async  bool
 	limits limits
-	// The storage, if it is of this type, or nil.
+	// The node's storage if it has the field's type, and otherwise nil.
 	memory  *MemoryStorage
 	durable *DurableStorage
 
@@ -35,7 +35,7 @@ type RawNode struct {
 	err error
 	// With asynchronous storage writes: the numbers of the responses that the node waits for.
 	awaited map[*pb.Message]uint64
-	// In a replacement, after Bootstrap: the first entries of the log.
+	// The entries that Bootstrap wrote. Set only when this package replaces upstream's module.
 	first atomic.Pointer[firstEntries]
 }
 
@@ -45,8 +45,8 @@ type limits struct {
 	bytes    uint64
 }
 
-// NewRawNode makes a node from what is in its storage. It returns an error for a bad configuration,
-// where upstream panics.
+// NewRawNode creates a node from the contents of its storage. It returns an error for a bad
+// configuration, where upstream panics.
 func NewRawNode(config *Config) (*RawNode, error) {
 	if err := config.validate(); err != nil {
 		return nil, cannotStart(err)
@@ -193,7 +193,7 @@ func (rn *RawNode) ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState {
 	}
 	state, err := rn.node.ApplyConfChange(pb.EntryConfChangeV2, data)
 	if rn.note(err) != nil || state == nil {
-		// A snapshot contains the change already, or it is impossible.
+		// A snapshot contains the change already, or the change is invalid.
 		state, _, _ = rn.node.Details()
 	}
 	return state
@@ -231,8 +231,8 @@ func (rn *RawNode) await(responses map[*pb.Message]uint64) {
 	maps.Copy(rn.awaited, responses)
 }
 
-// takeResponse returns the number of a storage thread's response, or zero if the message is none.
-// The message may be a copy of the one in the Ready.
+// takeResponse returns the number of a storage thread's response, or zero for any other message.
+// The message may be a copy of the response in the Ready.
 func (rn *RawNode) takeResponse(m *pb.Message) uint64 {
 	if !rn.async {
 		return 0
@@ -357,8 +357,8 @@ func (rn *RawNode) isOwn(m *pb.Message) bool {
 	return m.GetFrom() == None || m.GetFrom() == rn.id
 }
 
-// anotherID returns a sender for a message whose sender makes no difference. The library requires
-// one that is not this node.
+// anotherID returns a placeholder sender for a message whose sender does not matter. The library
+// requires a sender other than this node.
 func (rn *RawNode) anotherID() *uint64 {
 	if rn.id == 1 {
 		return ref(uint64(2))
@@ -380,8 +380,8 @@ func lacksTerm(m *pb.Message) bool {
 	return false
 }
 
-// withTerm returns a copy of a message with this node's present term. Upstream takes a message
-// without a term as one of that term; the library refuses it.
+// withTerm returns a copy of a message with this node's current term. Upstream treats a message
+// without a term that way, but the library rejects it.
 func (rn *RawNode) withTerm(m *pb.Message) *pb.Message {
 	state, err := rn.node.State()
 	if err != nil {
@@ -411,8 +411,8 @@ func (rn *RawNode) proposeEntries(entries []*pb.Entry) error {
 	return rn.ProposeMany(payloads)
 }
 
-// proposeMixed proposes several entries among which is a membership change. The library takes them
-// together only from a peer, and a follower would forward them in that peer's name.
+// proposeMixed proposes several entries that include a membership change. The library accepts such
+// a batch only from a peer, and a follower would forward it with that peer as its sender.
 func (rn *RawNode) proposeMixed(entries []*pb.Entry) error {
 	if rn.BasicStatus().RaftState == StateLeader {
 		return rn.translate(rn.node.Step(&pb.Message{
@@ -430,8 +430,8 @@ func (rn *RawNode) proposeMixed(entries []*pb.Entry) error {
 // HasReady reports whether there is a Ready. It makes no C call.
 func (rn *RawNode) HasReady() bool { return rn.node.HasReady() }
 
-// Ready returns what the application has to do. It is empty if there is nothing to do, and before
-// Advance was called for the last one.
+// Ready returns the application's next work. It is empty if there is nothing to do, or if Advance
+// was not yet called for the previous Ready.
 func (rn *RawNode) Ready() Ready {
 	var rd capi.Ready
 	if _, err := rn.node.Ready(&rd); err != nil {
@@ -497,7 +497,7 @@ func (rn *RawNode) Status() Status {
 }
 
 // WithProgress calls visitor for each member, by ascending id. Only a leader knows the progress of
-// other members: on any other node they are probed and match nothing.
+// other members: on any other node they are in StateProbe with a Match of zero.
 func (rn *RawNode) WithProgress(visitor func(id uint64, typ ProgressType, pr tracker.Progress)) {
 	conf, all, err := rn.node.Details()
 	if err != nil {
@@ -530,7 +530,7 @@ func (rn *RawNode) ReportSnapshot(id uint64, status SnapshotStatus) {
 // TransferLeader asks the leader to transfer its leadership.
 func (rn *RawNode) TransferLeader(transferee uint64) { _ = rn.node.TransferLeader(transferee) }
 
-// ForgetLeader makes a follower forget who leads.
+// ForgetLeader makes a follower forget its current leader.
 func (rn *RawNode) ForgetLeader() error { return rn.translate(rn.node.ForgetLeader()) }
 
 // ReadIndex requests an index at which a read is linearizable. A Ready's ReadStates returns it

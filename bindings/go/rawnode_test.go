@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// group is members in one process, driven by hand, without a clock.
+// group is a set of members in one process, which the test drives directly, without a clock.
 type group struct {
 	t       testing.TB
 	members map[uint64]*member
@@ -42,7 +42,7 @@ func newGroup(t testing.TB, size int, change func(*Config)) *group {
 	return g
 }
 
-// membership is a snapshot of nothing but a membership.
+// membership returns a snapshot that contains only a membership.
 func membership(voters ...uint64) *pb.Snapshot {
 	conf := &pb.ConfState{Voters: voters}
 	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{ConfState: conf}}
@@ -55,7 +55,7 @@ func testConfig(id uint64, storage Storage) *Config {
 	}
 }
 
-// settle delivers and handles until nothing is left to do.
+// settle delivers messages and handles Readies until none is left.
 func (g *group) settle() {
 	g.t.Helper()
 	for busy := true; busy; {
@@ -133,7 +133,7 @@ func TestGroupCommitsInOrder(t *testing.T) {
 	}
 }
 
-// HasReady takes no lock: it may be asked at any time, also while the node is closed and after.
+// HasReady takes no lock, so it may be called at any time, even during and after Close.
 func TestHasReadyIsFalseAfterClose(t *testing.T) {
 	g := newGroup(t, 1, nil)
 	node := g.members[1].RawNode
@@ -154,8 +154,8 @@ func TestHasReadyIsFalseAfterClose(t *testing.T) {
 	}
 }
 
-// Messages of one Ready share the numbers that are the same. Who changes a message puts a number of
-// its own there, as always.
+// The messages of one Ready share pointers to equal numbers. To change a field, assign a new
+// pointer, as with upstream.
 func TestMessagesHaveTheirOwnReceivers(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	leader := g.members[1]

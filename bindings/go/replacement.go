@@ -1,8 +1,8 @@
 package raft
 
-// What is different when this package replaces upstream's module. Its callers then were written
-// for upstream and cannot be edited: they compare errors with ==, know nothing of RawNode.Err and
-// Diagnostics, and rely on a panic to end a member that cannot continue.
+// This file has the behaviour that differs when this package replaces upstream's module. Its
+// callers were then written for upstream and cannot be edited: they compare errors with ==, do not
+// call RawNode.Err or Diagnostics, and rely on a panic to stop a member that cannot continue.
 
 import (
 	"errors"
@@ -15,7 +15,8 @@ import (
 
 const isReplacement = replaces != ""
 
-// cannotStart returns the error of a node that cannot be made. A replacement panics.
+// cannotStart returns the error of a node that cannot be created. As a replacement for upstream's
+// module, it panics instead.
 func cannotStart(err error) error {
 	if isReplacement {
 		panic(err)
@@ -23,7 +24,8 @@ func cannotStart(err error) error {
 	return err
 }
 
-// cannotContinue ends the program in a replacement, so that its supervisor notices.
+// cannotContinue panics on a fatal error when this package replaces upstream's module, so that the
+// program's supervisor notices.
 func (rn *RawNode) cannotContinue(err error) {
 	if isReplacement && err != nil && err != ErrStopped {
 		rn.logger.Panicf("member %x cannot continue: %v", rn.id, err)
@@ -41,8 +43,8 @@ func (rn *RawNode) translate(err error) error {
 		rn.logger.Infof("member %x dropped a proposal: %v", rn.id, e.Reason)
 		return ErrProposalDropped
 	case *RefusedError:
-		// The member has lost entries that it acknowledged, or has committed other entries than
-		// its leader.
+		// The member has lost entries that it acknowledged, or its committed entries conflict with
+		// its leader's.
 		if e.Code == capi.RefusalCommitBeyondLog || e.Code == capi.RefusalConflict {
 			rn.cannotContinue(err)
 		}
@@ -53,9 +55,9 @@ func (rn *RawNode) translate(err error) error {
 	return err
 }
 
-// membershipIndex returns up to which index the stored membership counts, or nil if the library
-// must find out. Upstream's callers store the membership of the applied index, which lacks the
-// changes that they have vetoed.
+// membershipIndex returns the index as of which the stored membership is valid, or nil if the
+// library must determine it. Upstream's callers store the membership as of the applied index,
+// without the changes that they have vetoed.
 func (c *Config) membershipIndex() *uint64 {
 	_, knowsIndex := c.Storage.(*DurableStorage)
 	if isReplacement && c.MembershipIndex == nil && c.Applied != 0 && !knowsIndex {
@@ -89,8 +91,8 @@ func newFirstEntries(peers []Peer) (firstEntries, error) {
 	return entries, nil
 }
 
-// putInto exchanges the library's first entries in a Ready. Once they are stored, the node reads
-// them from the storage.
+// putInto replaces the library's bootstrap entries in a Ready by these. Once they are stored, the
+// node reads them from the storage.
 func (f firstEntries) putInto(rd *Ready) {
 	if len(f) == 0 {
 		return

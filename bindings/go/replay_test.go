@@ -20,9 +20,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// TestRecordedSchedules replays what went into nodes of the simulator, and compares the hash of all
-// that comes out. The form of the files is in raft-sim/SCHEDULES.md.
-func TestRecordedSchedules(t *testing.T) {
+// This test replays the inputs that the simulator recorded for its nodes, and compares a hash of
+// all outputs. raft-sim/SCHEDULES.md describes the file format.
+func TestReplayOfRecordedSchedulesMatchesTheSimulator(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(schedulesFolder(t), "*.txt"))
 	must(t, err)
 	if len(files) < 10 {
@@ -41,8 +41,8 @@ func TestRecordedSchedules(t *testing.T) {
 	}
 }
 
-// schedulesFolder returns the folder with the schedules. The simulator writes them, unless
-// RAFTCORE_SCHEDULES says where it has done so.
+// schedulesFolder returns the folder with the schedules. It runs the simulator to write them,
+// unless RAFTCORE_SCHEDULES names an existing folder.
 func schedulesFolder(t *testing.T) string {
 	t.Helper()
 	if folder := os.Getenv("RAFTCORE_SCHEDULES"); folder != "" {
@@ -74,7 +74,7 @@ func skipVisibly(t *testing.T, reason string) {
 	t.SkipNow()
 }
 
-// replay plays a schedule, with storages that are called back or with the library's own.
+// replay plays a schedule, on Go storages with callbacks or on the library's own storages.
 func replay(t *testing.T, text string, calledBack bool) {
 	t.Helper()
 	p := &player{replicas: map[string]*replica{}, hash: fnv.New64a(), calledBack: calledBack}
@@ -108,7 +108,7 @@ type replica struct {
 	applies []*pb.Message
 }
 
-// faultyStorage fails when it is told to.
+// faultyStorage fails on demand.
 type faultyStorage struct {
 	*MemoryStorage
 	conf                    *pb.ConfState
@@ -170,7 +170,7 @@ func (s *faultyStorage) Snapshot() (*pb.Snapshot, error) {
 	return s.MemoryStorage.Snapshot()
 }
 
-// player carries out lines.
+// player executes the lines of a schedule.
 type player struct {
 	replicas   map[string]*replica
 	hash       hash.Hash64
@@ -328,7 +328,7 @@ func (r *replica) create(calledBack bool) error {
 	return err
 }
 
-// persist writes the outstanding Ready, or the first of the writes that wait.
+// persist writes the outstanding Ready, or the oldest pending asynchronous write.
 func (r *replica) persist() error {
 	snap, entries, hard := r.ready.Snapshot, r.ready.Entries, r.ready.HardState
 	if r.config.AsyncWrites {
@@ -466,7 +466,7 @@ func (p *player) ready(r *replica) error {
 	return nil
 }
 
-// outcome hashes how a call ended.
+// outcome hashes the result of a call.
 func (p *player) outcome(err error) {
 	var e *capi.Error
 	code := byte(0)
@@ -580,7 +580,7 @@ func encodeSnapshot(s *pb.Snapshot) []byte {
 	return encoded
 }
 
-// dropZeros leaves out what is zero, as the library does: absent means zero.
+// dropZeros clears the fields that are zero, as the library does: absent means zero.
 func dropZeros(s *pb.Snapshot) {
 	if !s.Metadata.ConfState.GetAutoLeave() {
 		s.Metadata.ConfState.AutoLeave = nil

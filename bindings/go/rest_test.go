@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// heapOfNodesAtRest returns the bytes of Go's heap that each node of many groups of three takes,
-// after its group has committed large entries, compacted its log, and exchanged heartbeats.
+// heapOfNodesAtRest returns the Go heap bytes per idle node, over many groups of three. Each group
+// has committed large entries, compacted its log, and exchanged heartbeats.
 func heapOfNodesAtRest(t *testing.T, lib library) uint64 {
 	t.Helper()
 	const groups = 100
@@ -46,8 +46,8 @@ func heapInUse() uint64 {
 	return stats.HeapAlloc
 }
 
-// A node at rest keeps nothing of the messages and entries of its past.
-func TestNodeAtRestIsAsSmallAsUpstreams(t *testing.T) {
+// An idle node keeps no reference to earlier messages and entries.
+func TestIdleNodeUsesNoMoreHeapThanUpstream(t *testing.T) {
 	bytes := map[string]uint64{}
 	for _, lib := range libraries() {
 		bytes[lib.name] = heapOfNodesAtRest(t, lib)

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// founder returns the storage of a member that has applied the changes that made a group of one a
-// group of three, and the index of the last change.
+// founder returns the storage of a member whose group grew from one member to three, and the index
+// of the last membership change.
 func founder(t *testing.T) (*wrapped, uint64) {
 	t.Helper()
 	storage := NewMemoryStorage()
@@ -25,7 +25,7 @@ func founder(t *testing.T) (*wrapped, uint64) {
 	return &wrapped{MemoryStorage: storage}, 2
 }
 
-// A founder whose stored membership is that of the beginning must not become a group of one again.
+// A founder that stored only the initial membership must not restart as a single-member group.
 func TestRestartFindsTheMembershipAfterApplied(t *testing.T) {
 	storage, applied := founder(t)
 	c := testConfig(1, storage)

@@ -20,12 +20,12 @@ type SnapshotWriter struct{ writer *capi.SnapshotWriter }
 
 var _ io.WriteCloser = (*SnapshotWriter)(nil)
 
-// WriteSnapshot begins a snapshot that need not fit into memory. about says what it is a snapshot
-// of; its data is not looked at.
+// WriteSnapshot begins a snapshot that need not fit into memory. about supplies the metadata; its
+// data is ignored.
 //
-// For the application's own state it needs only the index, which must be applied: a term of 0
-// is that of the entry, and no ConfState is the stored membership with the later changes in the
-// log. Pass the result of Finish to StoreSnapshot.
+// For the application's own state, about needs only the index, which must be applied. A term of 0
+// selects the entry's term, and a missing ConfState selects the stored membership plus the later
+// changes in the log. Pass the result of Finish to StoreSnapshot.
 //
 // For a snapshot that another member sends, about is the message's snapshot. Put the result of
 // Finish into the message before you call Step.
@@ -37,7 +37,7 @@ func (ds *DurableStorage) WriteSnapshot(about *pb.Snapshot) (*SnapshotWriter, er
 	return &SnapshotWriter{writer}, nil
 }
 
-// Write writes the next piece of the contents.
+// Write writes the next chunk of the contents.
 func (w *SnapshotWriter) Write(p []byte) (int, error) {
 	if err := w.writer.Write(p); err != nil {
 		return 0, translateStored(err)
@@ -55,8 +55,9 @@ func (w *SnapshotWriter) Finish() (*pb.Snapshot, error) {
 // Close frees the writer. It removes what was written, unless Finish has returned a snapshot.
 func (w *SnapshotWriter) Close() error { return translateStored(w.writer.Close()) }
 
-// StoreSnapshot makes a snapshot of the application's own state the latest one, which members get
-// that are far behind. It is durable after the next sync. The log stays: Compact cuts it.
+// StoreSnapshot makes a snapshot of the application's own state the latest snapshot, which is sent
+// to members that are far behind. It is durable after the next sync. The log is unchanged until you
+// call Compact.
 func (ds *DurableStorage) StoreSnapshot(snap *pb.Snapshot) error {
 	return translateStored(ds.storage.StoreSnapshot(snap))
 }
@@ -71,8 +72,8 @@ type SnapshotReader struct {
 var _ io.ReadSeekCloser = (*SnapshotReader)(nil)
 
 // OpenSnapshot opens the contents of a snapshot whose data is a reference. They can be read to the
-// end, even if a newer snapshot takes their place. It returns ErrUnknownSnapshot if one has done so
-// already: then call ReportSnapshot with SnapshotFailure.
+// end, even if a newer snapshot replaces them meanwhile. It returns ErrUnknownSnapshot if they were
+// already replaced: then call ReportSnapshot with SnapshotFailure.
 func (ds *DurableStorage) OpenSnapshot(snap *pb.Snapshot) (*SnapshotReader, error) {
 	reader, err := ds.storage.OpenSnapshot(snap)
 	if err != nil {
@@ -81,7 +82,7 @@ func (ds *DurableStorage) OpenSnapshot(snap *pb.Snapshot) (*SnapshotReader, erro
 	return &SnapshotReader{reader: reader}, nil
 }
 
-// Read implements [io.Reader]. It returns ErrDamaged for contents that are not what was written.
+// Read implements [io.Reader]. It returns ErrDamaged if the contents are corrupt.
 func (r *SnapshotReader) Read(p []byte) (int, error) {
 	n, err := r.reader.Read(p)
 	if err != nil {
@@ -94,8 +95,8 @@ func (r *SnapshotReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Seek implements [io.Seeker]: for example to go on where a connection broke. An offset beyond the
-// end is the end.
+// Seek implements [io.Seeker], for example to resume after a broken connection. An offset beyond
+// the end seeks to the end.
 func (r *SnapshotReader) Seek(offset int64, whence int) (int64, error) {
 	length, err := r.reader.Seek(uint64(r.offset))
 	if err != nil {
@@ -112,7 +113,7 @@ func (r *SnapshotReader) Seek(offset int64, whence int) (int64, error) {
 		return 0, errors.New("raft: an unknown whence")
 	}
 	if offset < 0 {
-		return 0, errors.New("raft: an offset before the beginning")
+		return 0, errors.New("raft: seek to a negative offset")
 	}
 	offset = min(offset, end)
 	if _, err := r.reader.Seek(uint64(offset)); err != nil {

@@ -155,7 +155,7 @@ func TestReplacedSnapshotIsUnknown(t *testing.T) {
 	}
 }
 
-func TestTheBufferOfASnapshotMayLieBesidePointers(t *testing.T) {
+func TestSnapshotBufferMayBePartOfAStructWithPointers(t *testing.T) {
 	holder := &struct {
 		other  *int
 		buffer [5]byte

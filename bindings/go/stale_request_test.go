@@ -26,7 +26,7 @@ func staleRequests(t *testing.T, n rawNode) []string {
 	return sent
 }
 
-func TestRequestsOfAnEarlierTermAreAnsweredIfAskedFor(t *testing.T) {
+func TestStaleRequestsGetResponsesWithAnswerStaleRequests(t *testing.T) {
 	prepare := func(s memory) memory {
 		withVoters(t, s, 1, 2, 3)
 		must(t, s.SetHardState(&pb.HardState{Term: ref(uint64(5))}))

@@ -12,9 +12,9 @@ import (
 // ReplaceReason is the reason why an empty entry replaced a membership change.
 type ReplaceReason int32
 
-// The reasons.
+// The reasons why a membership change is replaced.
 const (
-	// ReplaceNone: it was not replaced.
+	// ReplaceNone: the change was not replaced.
 	ReplaceNone ReplaceReason = iota
 	// ReplacePending: the log may contain a change that is not applied yet.
 	ReplacePending
@@ -42,11 +42,12 @@ func (r ReplaceReason) String() string {
 
 // ConfChangeOutcome is the result of proposing a membership change.
 type ConfChangeOutcome struct {
-	// Index and Term are those of its entry in this leader's log; zero if it was forwarded.
+	// Index and Term identify the change's entry in this leader's log; zero if the change was
+	// forwarded.
 	Index, Term uint64
-	// Forwarded: it was sent to the leader, and its result is not known.
+	// Forwarded is true if the change was sent to the leader. Its result is then unknown.
 	Forwarded bool
-	// Replaced: an empty entry replaced it, for this Reason.
+	// Replaced is true if an empty entry replaced the change. Reason says why.
 	Replaced bool
 	Reason   ReplaceReason
 }
@@ -101,7 +102,7 @@ func (rn *RawNode) initialProgress(cs *pb.ConfState) []capi.Progress {
 }
 
 // progress returns a member's progress in upstream's form. The numbers of messages and bytes in
-// flight are exact. Their indexes are not known and made up.
+// flight are exact, but the indexes of those messages are placeholders.
 func (rn *RawNode) progress(p *capi.Progress, inflights bool) tracker.Progress {
 	progress := tracker.Progress{
 		Match: p.Match, Next: p.Next, PendingSnapshot: p.PendingSnapshot,

@@ -34,14 +34,14 @@ type MemoryStorage struct {
 
 var _ Storage = (*MemoryStorage)(nil)
 
-// NewMemoryStorage makes an empty MemoryStorage.
+// NewMemoryStorage creates an empty MemoryStorage.
 func NewMemoryStorage() *MemoryStorage {
 	ms := new(MemoryStorage)
 	_, _ = ms.library()
 	return ms
 }
 
-// library returns the library's storage. The first call makes it.
+// library returns the library's storage. The first call creates it.
 func (ms *MemoryStorage) library() (*capi.Storage, error) {
 	if ms == nil {
 		return nil, errors.New("raft: a nil MemoryStorage")
@@ -50,8 +50,7 @@ func (ms *MemoryStorage) library() (*capi.Storage, error) {
 	return ms.memory, translate(ms.failed)
 }
 
-// settled returns the library's storage after everything was stored there that the node has
-// postponed.
+// settled flushes the node's postponed writes, and returns the library's storage.
 func (ms *MemoryStorage) settled() (*capi.Storage, error) {
 	s, err := ms.library()
 	if err != nil {
@@ -84,7 +83,8 @@ func (ms *MemoryStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return hard, ms.asGiven(conf), nil
 }
 
-// asGiven returns a copy of the snapshot's membership as it was given, or else the library's.
+// asGiven returns a copy of the snapshot's membership in the application's order, or else the
+// library's sorted one.
 func (ms *MemoryStorage) asGiven(sorted *pb.ConfState) *pb.ConfState {
 	if ms.members == nil {
 		return sorted
@@ -104,8 +104,8 @@ func (ms *MemoryStorage) SetHardState(st *pb.HardState) error {
 	return translate(s.SetHardState(st))
 }
 
-// Entries implements [Storage]. A range that ends beyond the log is ErrUnavailable, and so is any
-// range of a log without entries that is not compacted.
+// Entries implements [Storage]. It returns ErrUnavailable for a range that ends beyond the log, and
+// for any range that is not compacted if the log is empty.
 func (ms *MemoryStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	s, err := ms.settled()
 	if err != nil {
@@ -213,9 +213,10 @@ func (ms *MemoryStorage) applySnapshot(snap *pb.Snapshot) error {
 	return translate(s.SetConfState(cs))
 }
 
-// CreateSnapshot makes a snapshot of the application's state after index i. A nil cs is the
-// membership of the last snapshot with the later changes in the log, of which the node's logger
-// warns: an application that vetoes changes passes cs. An index beyond the log is ErrUnavailable.
+// CreateSnapshot creates a snapshot of the application's state as of index i. If cs is nil, it uses
+// the membership of the last snapshot plus the later changes in the log, and the node logs a
+// warning about those changes. An application that vetoes changes must pass cs. An index beyond the
+// log is ErrUnavailable.
 func (ms *MemoryStorage) CreateSnapshot(i uint64, cs *pb.ConfState, data []byte) (*pb.Snapshot,
 	error) {
 	s, err := ms.settled()
@@ -276,7 +277,7 @@ func (ms *MemoryStorage) handing() *capi.Node {
 }
 
 // open returns the library's storage for a MemoryStorage or a DurableStorage. For any other type,
-// also one that embeds these, it makes a storage that calls its methods.
+// even one that embeds these, it creates a storage that calls the type's methods.
 func open(storage Storage) (*capi.Storage, error) {
 	switch s := storage.(type) {
 	case *MemoryStorage:

@@ -7,22 +7,22 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/internal/capi"
 )
 
-// Errors of a [Folder] and of the storages in it. Compare with [errors.Is]: what is returned says
-// more, for example which file.
+// Errors of a [Folder] and of the storages in it. Compare with [errors.Is], because a returned
+// error wraps one of these and adds details, such as the file.
 var (
 	// ErrStorageClosed: the folder or the storage is closed.
 	ErrStorageClosed = errors.New("raft: the folder or the storage is closed")
 	// ErrStorageInUse: a node uses the storage. Close it first.
 	ErrStorageInUse = errors.New("raft: a node uses the storage")
-	// ErrStaleReady: the Ready is not one that the node of this storage waits for.
-	ErrStaleReady = errors.New("raft: no outstanding Ready of the node of this storage")
+	// ErrStaleReady: the Ready is not an outstanding Ready of the node that uses this storage.
+	ErrStaleReady = errors.New("raft: the Ready is not outstanding on this storage's node")
 	// ErrStorageStopped: a write or a sync failed, so what the disk holds is unknown. Nothing that
 	// was durable is lost. Fix the cause, close the folder's nodes and storages, and open it again.
 	ErrStorageStopped = errors.New("raft: the folder has stopped after a failed write")
 	// ErrDiskFull: nothing was written, and nothing is lost. Free some space and repeat the call.
 	ErrDiskFull = errors.New("raft: the disk is full")
-	// ErrDamaged: stored data is not what was written. Restore the folder from a copy or, in a
-	// group with other members, replace this one.
+	// ErrDamaged: stored data is corrupt. Restore the folder from a copy or, in a group with other
+	// members, replace this member.
 	ErrDamaged = errors.New("raft: stored data is damaged")
 	// ErrMissingFile: a file of the folder is missing.
 	ErrMissingFile = errors.New("raft: a file of the folder is missing")
@@ -38,11 +38,11 @@ var (
 	ErrUnknownGroup = errors.New("raft: no such group")
 	// ErrGroupExists: the folder has such a group already.
 	ErrGroupExists = errors.New("raft: the group exists already")
-	// ErrUnknownSnapshot: a newer snapshot took its place, or it was never stored here.
+	// ErrUnknownSnapshot: a newer snapshot has replaced this snapshot, or it was never stored here.
 	ErrUnknownSnapshot = errors.New("raft: no such snapshot")
 )
 
-// storageErrors has the errors above by the library's number.
+// storageErrors maps the library's codes to the errors above.
 var storageErrors = map[int32]error{
 	capi.StatusStorageInUse:    ErrStorageInUse,
 	capi.StatusStaleReady:      ErrStaleReady,
@@ -59,7 +59,7 @@ var storageErrors = map[int32]error{
 	capi.StatusUnknownSnapshot: ErrUnknownSnapshot,
 }
 
-// storageError returns what an error of the library is, for [errors.Is], or nil.
+// storageError returns the sentinel error for an error of the library, or nil.
 func storageError(e *capi.Error) error {
 	if e.Status == capi.StatusOperatingSystem && e.Detail != 0 {
 		return syscall.Errno(e.Detail)

@@ -25,7 +25,7 @@ func snapshotAt(index, term uint64, voters ...uint64) *pb.Snapshot {
 	}
 }
 
-// memory is what both libraries' MemoryStorage has.
+// memory has the methods that the MemoryStorages of both libraries share.
 type memory interface {
 	Storage
 	SetHardState(*pb.HardState) error
@@ -35,9 +35,8 @@ type memory interface {
 	Append([]*pb.Entry) error
 }
 
-// TestMemoryStorageIsUpstreams plays the same calls on both libraries' storages and compares what
-// they answer.
-func TestMemoryStorageIsUpstreams(t *testing.T) {
+// This test makes the same calls on both libraries' storages and compares the results.
+func TestMemoryStorageBehavesLikeUpstreams(t *testing.T) {
 	ours, theirs := memory(NewMemoryStorage()), memory(upstream.NewMemoryStorage())
 	same := func(name string, act func(m memory) (string, error)) {
 		t.Helper()
@@ -118,7 +117,7 @@ func TestMemoryStorageIsUpstreams(t *testing.T) {
 	act("append after", func(m memory) error { return m.Append([]*pb.Entry{entry(10, 4, "g")}) })
 }
 
-func TestMemoryStorageAnswersWhereUpstreamPanics(t *testing.T) {
+func TestMemoryStorageReturnsErrorsWhereUpstreamPanics(t *testing.T) {
 	ms := NewMemoryStorage()
 	must(t, ms.Append([]*pb.Entry{entry(1, 1, "a")}))
 	if _, err := ms.Entries(1, 5, NoLimit); !errors.Is(err, ErrUnavailable) {
@@ -147,7 +146,7 @@ func TestMemoryStorageAnswersWhereUpstreamPanics(t *testing.T) {
 	}
 }
 
-// wrapped is a storage of an application's own: it embeds a MemoryStorage and overrides methods.
+// wrapped is an application's own storage: it embeds a MemoryStorage and overrides methods.
 type wrapped struct {
 	*MemoryStorage
 	entries func(lo, hi, maxSize uint64) ([]*pb.Entry, error)
@@ -170,8 +169,8 @@ func (w *wrapped) Term(i uint64) (uint64, error) {
 	return w.MemoryStorage.Term(i)
 }
 
-// restarted makes a node on a wrapped storage with five committed entries, which the node has to
-// read to hand them out.
+// restarted creates a node on a wrapped storage with five committed entries, which the node has to
+// read for its first Ready.
 func restarted(t *testing.T, w *wrapped) *RawNode {
 	t.Helper()
 	w.MemoryStorage = NewMemoryStorage()
@@ -253,7 +252,7 @@ func TestStorageMayNotCallItsNode(t *testing.T) {
 	}
 }
 
-// slowLogger stays in the first line after it was told to, until it may go on.
+// slowLogger blocks in the first log call after it is armed, until the test releases it.
 type slowLogger struct {
 	*DefaultLogger
 	isSlow     atomic.Bool
@@ -272,7 +271,7 @@ func (l *slowLogger) line() {
 	}
 }
 
-// Who is not inside the logger waits until it is done.
+// A call from another goroutine is not mistaken for reentry: it waits until the logger returns.
 func TestStorageIsUsedWhileANodeLogs(t *testing.T) {
 	log := &slowLogger{
 		DefaultLogger: discard, isIn: make(chan struct{}), goOn: make(chan struct{}),
@@ -315,7 +314,7 @@ func TestEntriesAreEqualToUpstreamsBytes(t *testing.T) {
 	}
 }
 
-// talkative is a storage that cannot start, and says why at length.
+// talkative is a storage whose InitialState fails with a very long message.
 type talkative struct{ Storage }
 
 var longReason = strings.Repeat("é", 400) + " and the cure"
@@ -324,7 +323,7 @@ func (talkative) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return nil, nil, errors.New(longReason)
 }
 
-func TestTheLongErrorOfAStorageArrivesWhole(t *testing.T) {
+func TestLongStorageErrorIsNotTruncated(t *testing.T) {
 	_, err := NewRawNode(&Config{ID: 1, ElectionTick: 10, HeartbeatTick: 1, MaxInflightMsgs: 1,
 		Storage: talkative{NewMemoryStorage()}, Logger: discard})
 	if err == nil || !strings.Contains(err.Error(), longReason) {

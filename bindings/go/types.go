@@ -23,7 +23,7 @@ type (
 	BasicStatus = upstream.BasicStatus
 	// StateType is a role.
 	StateType = upstream.StateType
-	// SnapshotStatus says how the sending of a snapshot went.
+	// SnapshotStatus reports whether a snapshot was delivered.
 	SnapshotStatus = upstream.SnapshotStatus
 	// ReadOnlyOption says how reads are confirmed.
 	ReadOnlyOption = upstream.ReadOnlyOption
@@ -31,7 +31,7 @@ type (
 	ProgressType = upstream.ProgressType
 	// CampaignType is the kind of a campaign.
 	CampaignType = upstream.CampaignType
-	// EntryFormatter formats the data of an entry for people.
+	// EntryFormatter formats the data of an entry as readable text.
 	EntryFormatter = upstream.EntryFormatter
 	// Storage is where a node reads its log from. See [MemoryStorage].
 	Storage = upstream.Storage
@@ -43,7 +43,7 @@ type (
 	DefaultLogger = upstream.DefaultLogger
 	// TraceLogger is upstream's, for its TLA+ traces. This package does not write to it.
 	TraceLogger = upstream.TraceLogger
-	// TracingEvent is upstream's.
+	// TracingEvent is upstream's type for TLA+ trace events. This package does not use it.
 	TracingEvent = upstream.TracingEvent
 )
 
@@ -65,13 +65,13 @@ const (
 	StatePreCandidate = upstream.StatePreCandidate
 )
 
-// How the sending of a snapshot went.
+// The outcomes of sending a snapshot.
 const (
 	SnapshotFinish  = upstream.SnapshotFinish
 	SnapshotFailure = upstream.SnapshotFailure
 )
 
-// How reads are confirmed.
+// The ways to confirm a read index.
 const (
 	ReadOnlySafe       = upstream.ReadOnlySafe
 	ReadOnlyLeaseBased = upstream.ReadOnlyLeaseBased
@@ -83,5 +83,5 @@ const (
 	ProgressTypeLearner = upstream.ProgressTypeLearner
 )
 
-// StateTraceDeployed is upstream's.
+// StateTraceDeployed is upstream's flag for builds with TLA+ tracing.
 const StateTraceDeployed = upstream.StateTraceDeployed

@@ -1,6 +1,7 @@
 package raft_test
 
-// Single results that must be upstream's. tests/peers/replace compares long sequences of calls.
+// Individual results that must equal upstream's. tests/peers/replace compares long sequences of
+// calls.
 
 import (
 	"fmt"

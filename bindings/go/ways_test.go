@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// etcd drives raft in two ways of its own. In the first a leader sends a Ready's messages before it
-// writes the Ready; everybody else after.
+// In etcd, a leader sends a Ready's messages before it writes the Ready. Other members send them
+// after the write.
 func TestLeaderSendsBeforeItWrites(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	must(t, g.members[1].Campaign())
@@ -20,7 +20,7 @@ func TestLeaderSendsBeforeItWrites(t *testing.T) {
 		for _, m := range rd.Messages {
 			g.inboxes[m.GetTo()] = append(g.inboxes[m.GetTo()], m)
 		}
-		// The followers write and acknowledge, and the leader hears of it, before its own write.
+		// The leader receives the followers' acknowledgements before its own write.
 		for _, id := range []uint64{2, 3} {
 			for _, m := range g.inboxes[id] {
 				must(t, g.members[id].Step(m))
@@ -57,8 +57,8 @@ func TestLeaderSendsBeforeItWrites(t *testing.T) {
 	}
 }
 
-// In the second a snapshot's message is replaced on its way by one whose data comes from elsewhere,
-// and the sender reports how that went.
+// etcd's transport replaces a snapshot message by one whose data comes from another source, and the
+// sender reports the outcome.
 func TestSnapshotsOutOfBand(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	leader, late := g.members[1], g.members[3]
@@ -81,12 +81,12 @@ func TestSnapshotsOutOfBand(t *testing.T) {
 	if state := leader.Status().Progress[3].State.String(); state != "StateSnapshot" {
 		t.Fatal(state)
 	}
-	// The first one is lost on its way, which the transport reports.
+	// The first snapshot is lost, which the transport reports.
 	leader.ReportSnapshot(3, SnapshotFailure)
 	if state := leader.Status().Progress[3].State.String(); state != "StateProbe" {
 		t.Fatal(state)
 	}
-	// The next one arrives with the data of another stream.
+	// The next snapshot arrives, with data from a separate stream.
 	snap := nextSnapshot(t, g)
 	snap.Snapshot.Data = []byte("the whole database")
 	must(t, late.Step(snap))
@@ -104,7 +104,8 @@ func TestSnapshotsOutOfBand(t *testing.T) {
 	}
 }
 
-// nextSnapshot ticks the leader until it sends a snapshot, and takes that off the wire.
+// nextSnapshot ticks the leader until it sends a snapshot, and removes that message from the
+// network.
 func nextSnapshot(t *testing.T, g *group) *pb.Message {
 	t.Helper()
 	for range 50 {

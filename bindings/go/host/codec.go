@@ -17,9 +17,9 @@ type Codec interface {
 	Unmarshal(data []byte, value any) error
 }
 
-// CodecChooser is a [TypedMachine] with its own codec. The default is JSON that refuses unknown
-// fields: a member that ignored a field of a newer program would diverge from the others. It
-// leaves out the fields of a command that are zero, so a new field stops nobody until it is used.
+// CodecChooser is a [TypedMachine] with its own codec. The default codec is JSON that rejects
+// unknown fields, because a member that ignored a newer program's field would diverge. It omits the
+// zero fields of a command, so a new field stops no older member until it is used.
 type CodecChooser interface {
 	// Codec is called once, before the group is opened.
 	Codec() Codec
@@ -29,8 +29,8 @@ type strictJSON struct{}
 
 func (strictJSON) Marshal(value any) ([]byte, error) { return json.Marshal(value) }
 
-// commandJSON is strictJSON without the fields that are zero. Results keep them: members compare
-// their bytes.
+// commandJSON is strictJSON that omits zero fields. Results keep their zero fields, because members
+// compare the bytes of results.
 type commandJSON struct{ strictJSON }
 
 func (commandJSON) Marshal(value any) ([]byte, error) {
@@ -49,7 +49,7 @@ func (strictJSON) Unmarshal(data []byte, value any) error {
 		return err
 	}
 	if _, err := decoder.Token(); err != io.EOF {
-		return errors.New("json: data after the value")
+		return errors.New("json: unexpected data after the value")
 	}
 	return nil
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// What an error says about the call that it answers. Compare with [errors.Is].
+// The kinds of errors, which tell the caller whether a call took effect. Compare with [errors.Is].
 var (
-	// ErrNotAccepted: nothing happened and nothing will. The call can be repeated.
+	// ErrNotAccepted: the call had no effect and will have none. It is safe to retry.
 	ErrNotAccepted = errors.New("not accepted")
 	// ErrOutcomeUnknown: the command may have been applied, or may still be. Repeat it only in a
 	// [Session], or with its request id ([Group.ProposeOnce]).
@@ -17,7 +17,7 @@ var (
 	// ErrCannotContinue: this process cannot continue, in this group or in all of them. Restart it
 	// when the cause is removed.
 	ErrCannotContinue = errors.New("this process cannot continue")
-	// ErrMisuse: the call was wrong, and nothing happened.
+	// ErrMisuse: the call was invalid and had no effect.
 	ErrMisuse = errors.New("wrong call")
 )
 
@@ -25,10 +25,10 @@ var (
 // another command. [errors.Is] finds both.
 var ErrRequestIDReused = errors.New("the request id was used for another command")
 
-// Rejection is what [StateMachine.Apply] returns to refuse a command, before it has changed
-// anything. The caller of Propose gets the same error: find it with [errors.As]. The caller of a
-// read gets one when [Querier.Query] or its function panics, and a repeated request when its
-// command was skipped ([Group.SkipCommand]).
+// Rejection is the error that [StateMachine.Apply] returns to reject a command, before it has
+// changed any state. The caller of Propose gets the same error: find it with [errors.As]. A read
+// also fails with a Rejection when [Querier.Query] or the read function panics, and so does a
+// retried request whose command was skipped ([Group.SkipCommand]).
 type Rejection string
 
 func (r Rejection) Error() string { return string(r) }
@@ -37,9 +37,9 @@ func (r Rejection) Error() string { return string(r) }
 type Error struct {
 	// Kind is one of ErrNotAccepted, ErrOutcomeUnknown, ErrCannotContinue and ErrMisuse.
 	Kind error
-	// Text says why, and names the hosts that did not answer.
+	// Text describes the cause, and names the hosts that did not respond.
 	Text string
-	// Silent has the hosts that should have answered and did not, where that was the reason.
+	// Silent lists the hosts that did not respond, if that caused the error.
 	Silent []uint64
 	// Cause is the error of the context, or of the stream of a backup, if that ended the call;
 	// or ErrRequestIDReused.
@@ -58,12 +58,12 @@ func (e *Error) Unwrap() []error {
 
 func misuse(text string) error { return &Error{Kind: ErrMisuse, Text: text} }
 
-// ended is the error of a call whose context has ended.
+// ended returns the error for a call whose context is done.
 func ended(kind, cause error) error {
 	return &Error{Kind: kind, Text: kind.Error() + ": " + cause.Error(), Cause: cause}
 }
 
-// blameDeadline makes the host's answer to an overdue call wrap the error of the context.
+// blameDeadline makes the host's error for a timed-out call wrap the context's error.
 func blameDeadline(err error) {
 	failed, ok := err.(*Error)
 	if ok && failed.Cause == nil &&
@@ -91,7 +91,7 @@ func causeOf(failed *capi.Error) error {
 	return failed.Cause
 }
 
-// translate returns the error of this package for one of the library.
+// translate converts an error of the C library to an error of this package.
 func translate(err error) error {
 	if err == nil {
 		return nil

@@ -19,7 +19,7 @@ type acquire struct {
 	For    time.Duration
 }
 
-// lease has one holder at a time. It answers a command with a fencing token.
+// lease has one holder at a time. The result of a command is a fencing token.
 type lease struct {
 	Holder string
 	Until  time.Time

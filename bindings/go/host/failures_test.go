@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// journal gathers text from any goroutine.
+// journal collects text from any goroutine.
 type journal struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -30,7 +30,8 @@ func (j *journal) has(text string) bool {
 	return strings.Contains(j.text.String(), text)
 }
 
-// fillUntil proposes commands to a host that makes snapshots, until its log has all these texts.
+// fillUntil proposes commands to a host that takes snapshots, until its log output contains all
+// texts.
 func fillUntil(t *testing.T, path string, machine StateMachine, texts ...string) (*Host, *Group) {
 	t.Helper()
 	log, options := &journal{}, alone()
@@ -50,7 +51,8 @@ func fillUntil(t *testing.T, path string, machine StateMachine, texts ...string)
 	return h, group
 }
 
-// arrays hands slices of its own arrays to the host. The same object holds a Go pointer.
+// arrays passes slices of its own arrays to the host. The struct also holds a Go pointer, which
+// cgo's pointer checks would reject.
 type arrays struct {
 	pointer *int
 	value   [8]byte
@@ -67,7 +69,7 @@ func (a *arrays) Query([]byte) []byte       { return a.value[:] }
 func (a *arrays) Save(w io.Writer) error    { _, err := w.Write(a.table[:]); return err }
 func (a *arrays) Restore(r io.Reader) error { _, err := io.ReadFull(r, a.table[:]); return err }
 
-func TestSlicesOfArraysInTheStateMachine(t *testing.T) {
+func TestStateMachineMayReturnSlicesOfItsOwnArrays(t *testing.T) {
 	path := t.TempDir()
 	h, group := fillUntil(t, path, &arrays{pointer: new(int)}, "made, ")
 	read(t, group, "12345678")
@@ -106,7 +108,7 @@ func (b *broken) Freeze() func(io.Writer) error {
 	return func(io.Writer) error { return b.pass("picture") }
 }
 
-// brokenDurable is the same with a durable state.
+// brokenDurable is broken with a durable state.
 type brokenDurable struct{ broken }
 
 func (b *brokenDurable) Persist([]byte) error       { return b.pass("Persist") }
@@ -122,7 +124,7 @@ func TestAPanicInAReadReachesTheCaller(t *testing.T) {
 	propose(t, group, "the member goes on", "0")
 }
 
-func TestTheTextOfAFailedSnapshotIsLogged(t *testing.T) {
+func TestFailedSnapshotLogsItsErrorMessage(t *testing.T) {
 	for _, panics := range []bool{false, true} {
 		for _, method := range []string{"Save", "picture"} {
 			fillUntil(t, t.TempDir(), &broken{method: method, panics: panics}, "is out of order")
@@ -131,7 +133,7 @@ func TestTheTextOfAFailedSnapshotIsLogged(t *testing.T) {
 	fillUntil(t, t.TempDir(), &broken{method: "Freeze", panics: true}, "is out of order", "made, ")
 }
 
-func TestTheTextOfAFailedStartIsReturned(t *testing.T) {
+func TestFailedStartReturnsItsErrorMessage(t *testing.T) {
 	path := t.TempDir()
 	h, _ := fillUntil(t, path, &list{}, "made, ")
 	_ = h.Close()
@@ -157,7 +159,7 @@ func TestAPanicInOnEventIsLogged(t *testing.T) {
 	}
 }
 
-func TestCloseSaysThatAMethodHangs(t *testing.T) {
+func TestCloseReportsAHangingStateMachineMethod(t *testing.T) {
 	t.Parallel()
 	path, inside, mayReturn := t.TempDir(), make(chan struct{}), make(chan struct{})
 	h, group := open(t, path, alone(), &list{inside: func() { close(inside); <-mayReturn }})
@@ -186,7 +188,7 @@ func TestCloseSaysThatAMethodHangs(t *testing.T) {
 	}
 }
 
-func TestCloseEndsCallsThatWaitAndCallbacksThatCall(t *testing.T) {
+func TestCloseFailsPendingCallsAndCallsFromCallbacks(t *testing.T) {
 	options := alone()
 	options.Members[2] = "127.0.0.1:1"
 	groups, told := make(chan *Group, 1), make(chan struct{})
@@ -195,7 +197,7 @@ func TestCloseEndsCallsThatWaitAndCallbacksThatCall(t *testing.T) {
 		first.Do(func() {
 			group := <-groups
 			close(told)
-			// Until Close has begun, these calls are refused because they would wait.
+			// Until Close has begun, these calls fail with ErrMisuse because they would deadlock.
 			for err := ErrMisuse; errors.Is(err, ErrMisuse); time.Sleep(time.Millisecond) {
 				_, err = group.Read(context.Background(), nil)
 			}
@@ -206,7 +208,7 @@ func TestCloseEndsCallsThatWaitAndCallbacksThatCall(t *testing.T) {
 	<-told
 	removed := make(chan error)
 	go func() { removed <- group.RemoveMember(context.Background(), 2) }()
-	// Most likely the call waits by then. The result is the same if it begins later.
+	// After this sleep the call is most likely waiting. The result is the same if it starts later.
 	time.Sleep(100 * time.Millisecond)
 	if err := h.Close(); err != nil {
 		t.Error(err)
@@ -229,7 +231,7 @@ func TestAClosedSessionRefusesCalls(t *testing.T) {
 	}
 }
 
-func TestACloseDuringAnotherWaitsForItAndSucceeds(t *testing.T) {
+func TestConcurrentCloseWaitsForTheFirstAndSucceeds(t *testing.T) {
 	t.Parallel()
 	inside, mayReturn := make(chan struct{}), make(chan struct{})
 	h, group := open(t, t.TempDir(), alone(), &list{inside: func() { close(inside); <-mayReturn }})
@@ -279,7 +281,7 @@ type failing struct{ list }
 
 func (*failing) Apply([]byte, At) ([]byte, error) { return nil, errors.New("out of order") }
 
-func TestAnErrorOfApplyIsReportedWithItsTextOnly(t *testing.T) {
+func TestApplyErrorIsReportedWithOnlyItsMessage(t *testing.T) {
 	options, log := logged()
 	h, group := open(t, t.TempDir(), options, &failing{})
 	_, err := group.Propose(context.Background(), nil)

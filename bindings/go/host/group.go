@@ -7,16 +7,17 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Group is a replicated state machine. It is closed with its host at the latest.
+// Group is a replicated state machine. Closing its host closes it too.
 //
-// Each call ends with its context. An [Error] then says whether the command may be applied. After a
-// deadline, a call waits a tenth of its time longer, and 200 ms at most, for the host to say why.
-// Each call also has a form that returns a [Pending] at once, and has copied its arguments by then.
+// Each call ends when its context is done. The [Error] then tells whether the command may have been
+// applied. After a deadline, a call waits another 10% of its timeout, at most 200 ms, for the host
+// to report the cause. Each call also has an Async form, which copies its arguments and returns a
+// [Pending] at once.
 type Group struct {
 	host     *capi.Host
 	group    *capi.Group
 	locality capi.Locality
-	// noQuerier is nil if the state machine answers queries.
+	// noQuerier is nil if the state machine implements Querier.
 	noQuerier *queryWarning
 }
 
@@ -30,11 +31,11 @@ type NewGroup struct {
 	Members map[uint64]string
 }
 
-// Group opens a group with its state machine; id is above zero. The state is restored first, so
-// this takes as long as that does; whether the group has a leader is another matter.
+// Group opens a group with its state machine; id is above zero. It blocks until the state is
+// restored, but does not wait for a leader.
 //
-// Each opening needs a new state machine, because the log is applied to it. One that a group has or
-// has had is logged as a warning.
+// Each call needs a new state machine, because the log is applied to it. Reusing a state machine of
+// an open or closed group logs a warning.
 func (h *Host) Group(id uint64, machine StateMachine) (*Group, error) {
 	groups, err := h.Groups(NewGroup{ID: id, Machine: machine})
 	if err != nil {
@@ -69,8 +70,8 @@ func (h *Host) Groups(groups ...NewGroup) ([]*Group, error) {
 	return opened, nil
 }
 
-// Propose replicates a command, and returns what the state machine answered here. It is durable on
-// a quorum then.
+// Propose replicates a command, and returns the result of this member's state machine. The command
+// is then durable on a quorum.
 func (g *Group) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	return wait(ctx, g.host, func() *Pending[[]byte] { return g.ProposeAsync(ctx, command) })
 }
@@ -107,8 +108,8 @@ func (g *Group) SnapshotAsync(ctx context.Context) *Pending[uint64] {
 	return withNumber(g.group.Snapshot(ctx))
 }
 
-// WaitUntilSafeToStop waits until the other voters are a live and current majority, so that this
-// member can stop without costing the quorum. At its deadline the error is [ErrNotAccepted].
+// WaitUntilSafeToStop waits until the other voters form a live, up-to-date majority, so that
+// stopping this member does not lose the quorum. At its deadline the error is [ErrNotAccepted].
 func (g *Group) WaitUntilSafeToStop(ctx context.Context) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] {
 		return g.WaitUntilSafeToStopAsync(ctx)
@@ -121,10 +122,10 @@ func (g *Group) WaitUntilSafeToStopAsync(ctx context.Context) *Pending[struct{}]
 	return withoutData(g.group.WaitUntilSafeToStop(ctx).ReadOnly())
 }
 
-// Close closes the group on this host: it hands leadership over, persists, and releases the state
-// machine. The host stays a member, and can open the group again. Calls that wait end with errors,
-// and later ones fail with [ErrCannotContinue], except [Group.Delete]. Once the group is open
-// again, all calls of this handle fail with [ErrMisuse].
+// Close closes the group on this host: it transfers leadership, persists, and releases the state
+// machine. The host stays a member, and can open the group again. Pending calls fail, and later
+// calls fail with [ErrCannotContinue], except [Group.Delete]. Once the group is open again, all
+// calls on this handle fail with [ErrMisuse].
 func (g *Group) Close(ctx context.Context) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.CloseAsync(ctx) })
 	return err
@@ -135,9 +136,9 @@ func (g *Group) CloseAsync(ctx context.Context) *Pending[struct{}] {
 	return withoutData(g.group.Close(ctx))
 }
 
-// Delete is [Group.Close], and also deletes this host's data of the group for good. Remove the host
-// from the group first, unless all members delete it. This host never founds a group with this id
-// again: if it opens one, it waits to be added.
+// Delete is [Group.Close], and also permanently deletes this host's data of the group. Remove the
+// host from the group first, unless all members delete it. This host never founds a group with this
+// id again: if it opens one, it waits to be added.
 func (g *Group) Delete(ctx context.Context) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.DeleteAsync(ctx) })
 	return err

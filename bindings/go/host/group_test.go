@@ -29,7 +29,7 @@ func TestGroupsThatOpenTogetherHaveTheirOwnStates(t *testing.T) {
 	}
 }
 
-func TestTheHandleOfAClosedGroupDoesNotReachItsSuccessor(t *testing.T) {
+func TestOldHandleCannotUseAReopenedGroup(t *testing.T) {
 	h, closed := open(t, t.TempDir(), alone(), &list{})
 	propose(t, closed, "a", "0")
 	if err := closed.Close(t.Context()); err != nil {
@@ -106,7 +106,7 @@ func TestLeadStartsATaskThatHasFailedAgainInALaterTerm(t *testing.T) {
 	}
 }
 
-func TestCancelledReadsGiveTheirPlacesBack(t *testing.T) {
+func TestCancelledReadsFreeTheirSlots(t *testing.T) {
 	options := alone()
 	options.MaxWaitingBytes = 1000
 	_, group := open(t, t.TempDir(), options, &list{})
@@ -123,10 +123,10 @@ func TestCancelledReadsGiveTheirPlacesBack(t *testing.T) {
 	}
 }
 
-// expiring is a bank that takes Ada's money at once.
+// expiring is a bank with a timer that clears Ada's account immediately.
 type expiring struct {
 	*bank
-	// fault makes a method fail.
+	// fault selects the method that fails.
 	fault string
 }
 
@@ -168,7 +168,7 @@ func TestAFailingTimerStopsTheMember(t *testing.T) {
 	}
 }
 
-func TestADeadlineIsRoundedUpAndNeverBecomesNone(t *testing.T) {
+func TestDeadlineIsRoundedUpAndNeverBecomesUnlimited(t *testing.T) {
 	for deadline, wanted := range map[time.Time]uint64{
 		{}: 0, time.Unix(0, 0): 1, time.Unix(-5, 0): 1, time.Unix(1, 0): 1_000_000,
 		time.Unix(1, 1): 1_000_001, time.Unix(1<<60, 0): math.MaxInt64,
@@ -182,7 +182,7 @@ func TestAnAsynchronousCallAllocatesOnce(t *testing.T) {
 	group, release := held(t, machine, machine)
 	defer release()
 	ctx, command := context.Background(), []byte("x")
-	// The average is rounded down, which leaves out the growth of the table of calls.
+	// AllocsPerRun rounds down, which hides the occasional growth of the call table.
 	if count := testing.AllocsPerRun(1000, func() { group.ProposeAsync(ctx, command) }); count > 1 {
 		t.Errorf("%v allocations for each call", count)
 	}

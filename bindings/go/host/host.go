@@ -1,18 +1,18 @@
-// Package host makes a replicated service from a state machine.
+// Package host turns a state machine into a replicated service.
 //
-// A program gives a [StateMachine], a folder, its id and the first members. The host does the rest:
-// the log on disk, the network, elections, snapshots, restarts. Programs that bring their own
-// storage and network use the package above this one instead.
+// A program supplies a [StateMachine], a folder, its id and the initial members. The host does the
+// rest: the log on disk, the network, elections, snapshots, restarts. Programs that bring their own
+// storage and network use the parent package instead.
 //
 //	h, group, err := host.Start("data", host.Options{ID: 1, Members: members}, &counter{})
 //	answer, err := group.Propose(ctx, []byte("add 1"))
 //
 // With [OpenTyped] and [ReadTyped], commands, results and reads have the program's own types.
 //
-// A thread of the host holds a processor of Go's while it works or waits in C. On few cores that
-// have little else to do, a program answers more calls with GOMAXPROCS two above its default.
+// A thread of the host occupies one of Go's processors while it works or waits in C. On a machine
+// with few cores and little other work, setting GOMAXPROCS two above its default raises throughput.
 //
-// The package needs cgo and libraftcore with its host, which is how it is built by default.
+// The package needs cgo, and a libraftcore that includes the host, as the default build does.
 package host
 
 import (
@@ -27,54 +27,54 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Options says how a host is set up. What is zero has the default. Timeout, ElectionTimeout and
-// PersistInterval count as 49.7 days if they are longer.
+// Options configures a host. A zero field selects the default. Timeout, ElectionTimeout and
+// PersistInterval are capped at 49.7 days.
 type Options struct {
-	// ID is the number of this process, above zero. No other host of its groups has it.
+	// ID identifies this host. It is above zero, and unique among the hosts of its groups.
 	ID uint64
-	// Members has the first members and their addresses, the same on all hosts. A host that is not
-	// among them waits until a member adds it.
+	// Members has the initial members and their addresses, the same on all hosts. A host that is
+	// not among them waits until a member adds it.
 	Members map[uint64]string
-	// Listen says where to listen. Default: at this host's address in Members.
+	// Listen is the address to listen on. Default: this host's address in Members.
 	Listen string
-	// Address says under which address the others reach this host. Default: where it listens; if
-	// that is on all interfaces, its address in Members or the one that it was added with.
+	// Address is the address at which other hosts reach this host. Default: the listen address; if
+	// that is a wildcard, this host's address in Members or the address that it was added with.
 	Address string
-	// Timeout ends calls whose context has no deadline. Default: 10 s.
+	// Timeout limits calls whose context has no deadline. Default: 10 s.
 	Timeout time.Duration
-	// ElectionTimeout is the least time without a leader after which an election begins. Default:
-	// 1 s.
+	// ElectionTimeout is the minimum time without a leader before an election begins. Default: 1 s.
 	ElectionTimeout time.Duration
-	// SnapshotBytes is the size of the log after which a snapshot is made, or after as many bytes
-	// as the last one had. Default: 64 MiB.
+	// SnapshotBytes is the log size that triggers a snapshot. If the last snapshot was larger, its
+	// size is the threshold instead. Default: 64 MiB.
 	SnapshotBytes uint64
-	// SnapshotEntries is the number of entries after which a snapshot is made in any case. Default:
-	// 1,000,000.
+	// SnapshotEntries is the number of entries that triggers a snapshot, whatever their size.
+	// Default: 1,000,000.
 	SnapshotEntries uint64
 	// SnapshotBytesPerSecond limits the speed at which snapshots are sent. Default: 256 MiB.
 	SnapshotBytesPerSecond uint64
-	// MaxWaitingBytes limits the memory of calls that wait, for each group. Default: 64 MiB.
+	// MaxWaitingBytes limits the memory of pending calls, for each group. Default: 64 MiB.
 	MaxWaitingBytes uint64
 	// SegmentBytes is the size of a log file. Default: 16 MiB.
 	SegmentBytes uint64
-	// ReserveBytes is how much space is kept ready on the disk. Default: 16 MiB.
+	// ReserveBytes is the disk space that the log reserves for when the disk is full. Default: 16
+	// MiB.
 	ReserveBytes uint64
 	// MemoryBytes is how much memory recent entries may take. Default: 64 MiB.
 	MemoryBytes uint64
-	// TLS encrypts all connections. Without it this host talks to its own machine only.
+	// TLS encrypts all connections. Without it, this host connects only to hosts on the same
+	// machine.
 	TLS *TLS
-	// AllowUnencryptedNetwork lets the host talk over a network without encryption, and without
-	// knowing who is at the other end.
+	// AllowUnencryptedNetwork lets the host use a network without encryption or authentication.
 	AllowUnencryptedNetwork bool
 	// Logger receives a line about each event. Default: slog.Default().
 	Logger *slog.Logger
-	// OnEvent is told of leaders, members, snapshots and faults. A slow receiver gets the latest.
-	// It must not call [runtime.Goexit]: see [StateMachine].
+	// OnEvent receives events about leaders, members, snapshots and faults. If it is slow, it gets
+	// only the latest events. It must not call [runtime.Goexit]: see [StateMachine].
 	OnEvent func(Event)
 	// FirstStart says whether this host founds its groups or joins them.
 	FirstStart FirstStart
-	// Cluster is the name of the cluster, at most 255 bytes. Hosts with different names refuse each
-	// other; a host without one talks to all. It is not stored.
+	// Cluster is the name of the cluster, at most 255 bytes. Hosts with different names reject each
+	// other; a host without a name accepts any. The name is not stored.
 	Cluster string
 	// Metadata has up to 1,024 bytes that every member shows in its [Status] for this host, such as
 	// the address of its HTTP server.
@@ -92,21 +92,21 @@ type Options struct {
 	// DisableControl keeps the tool raftcore from reaching this host. By default it can, through a
 	// local socket, for users who may write the folder.
 	DisableControl bool
-	// SingleThread makes one thread of the operating system run all state machines and their read
-	// functions, for the life of the host. They can then share data without a lock, and use a C
-	// library that is bound to a thread. A slow one delays all groups. OnEvent and the function
-	// that Freeze returns keep their own threads.
+	// SingleThread runs all state machines and their read functions on one OS thread for as long as
+	// the host is open. They can then share data without a lock, and use a C library that is bound
+	// to a thread. A slow state machine delays all groups. OnEvent and the function that Freeze
+	// returns keep their own threads.
 	SingleThread bool
 }
 
-// FirstStart says what a host does in a group that its folder has never been a member of. Later
-// starts ignore it.
+// FirstStart selects what a host does when it opens a group for the first time with this folder.
+// Later starts ignore it.
 type FirstStart int32
 
 const (
-	// FirstStartAuto founds the group if Members names this host, and else waits to be added. A
-	// founder first waits 2.5 election timeouts for members of an earlier group to connect: it may
-	// have lost its disk.
+	// FirstStartAuto founds the group if Members names this host, and otherwise waits to be added.
+	// A founder may have lost its disk, so it first waits 2.5 election timeouts for members of an
+	// existing group to connect.
 	FirstStartAuto FirstStart = iota
 	// FirstStartFound founds the group without that wait. Pass it for the cluster's very first
 	// start only.
@@ -116,13 +116,14 @@ const (
 	FirstStartJoin
 )
 
-// TLS names three files in PEM form. New ones take effect without a restart.
+// TLS names three PEM files. Replaced files take effect without a restart.
 type TLS struct {
-	// Authority has the certificates of the authority that all hosts trust.
+	// Authority is the file with the certificates of the authority that all hosts trust.
 	Authority string
-	// Certificate has that of this host, for the name or the IP address in its address.
+	// Certificate is the file with this host's certificate, issued for the name or IP address in
+	// its address.
 	Certificate string
-	// Key has its private key.
+	// Key is the file with the certificate's private key.
 	Key string
 }
 
@@ -177,7 +178,8 @@ func Open(path string, options Options) (*Host, error) {
 	return &Host{opened, logger, &inspector{logger: logger}}, nil
 }
 
-// warnOfDuration reports a duration that the library cannot take. Earlier releases accepted it.
+// warnOfDuration logs a warning for a duration below the library's resolution of a millisecond. It
+// is not an error, because released versions accept such values.
 func warnOfDuration(logger *slog.Logger, name string, value time.Duration) {
 	if value != 0 && value < time.Millisecond {
 		logger.Warn(fmt.Sprintf("Options.%s is %v, which is less than a millisecond and is not "+
@@ -185,14 +187,14 @@ func warnOfDuration(logger *slog.Logger, name string, value time.Duration) {
 	}
 }
 
-// logPanic ends and reports a panic of [Options.OnEvent]. It must be deferred.
+// logPanic recovers and logs a panic of [Options.OnEvent]. It must be deferred.
 func logPanic(logger *slog.Logger) {
 	if p := recover(); p != nil {
 		logger.Error("OnEvent panicked", "panic", p, "stack", string(debug.Stack()))
 	}
 }
 
-// Start opens a host and its only group, which has the number 1.
+// Start opens a host and its only group, which has the id 1.
 func Start(path string, options Options, machine StateMachine) (*Host, *Group, error) {
 	h, err := Open(path, options)
 	if err != nil {
@@ -205,12 +207,12 @@ func Start(path string, options Options, machine StateMachine) (*Host, *Group, e
 	return h, group, nil
 }
 
-// Close hands leadership over to other members, for two election timeouts at most, and closes the
-// host. Calls that wait end with errors. After it has returned nil, no method of a state machine
-// and no OnEvent runs any more. If one of them hangs, it returns an error with [ErrCannotContinue].
+// Close transfers leadership to other members, for two election timeouts at most, and closes the
+// host. Pending calls fail. After Close has returned nil, no state machine method and no OnEvent
+// runs any more. If such a callback hangs, Close returns an error with [ErrCannotContinue].
 //
-// A Close that begins during another one waits for it, and has the same result. One that begins
-// afterwards does nothing, and returns an error with [ErrCannotContinue].
+// A Close that begins during another Close waits for it, and has the same result. A Close that
+// begins afterwards does nothing, and returns an error with [ErrCannotContinue].
 func (h *Host) Close() error { return translate(h.host.Close()) }
 
 // Address returns where the host listens, as address:port.
@@ -219,8 +221,8 @@ func (h *Host) Address() (string, error) {
 	return address, translate(err)
 }
 
-// Metrics returns a handler that answers with counters and the state of all groups, in the form
-// that Prometheus reads.
+// Metrics returns a handler that serves the counters and the state of all groups in Prometheus's
+// text format.
 func (h *Host) Metrics() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		metrics, err := h.host.Metrics()
@@ -233,9 +235,9 @@ func (h *Host) Metrics() http.Handler {
 	})
 }
 
-// MetricValues is what a host has counted since it was opened, and its present sizes.
+// MetricValues has a host's counters since it was opened, and its current gauges.
 type MetricValues struct {
-	// Answered counts the calls that were answered with a result.
+	// Answered counts the calls that returned a result.
 	Answered uint64
 	// NotAccepted counts the calls that were not accepted.
 	NotAccepted uint64
@@ -247,40 +249,44 @@ type MetricValues struct {
 	Connections uint64
 	// LogSyncs counts the batches that the log has written and synced.
 	LogSyncs uint64
-	// LogBytesWritten is what they contained.
+	// LogBytesWritten is the total size of the batches that the log has written.
 	LogBytesWritten uint64
-	// LogUnfinishedWrites counts those that were cut off when the folder was opened.
+	// LogUnfinishedWrites counts the incomplete writes that were truncated when the folder was
+	// opened.
 	LogUnfinishedWrites uint64
 	// LogSegments is how many log files are in use.
 	LogSegments uint64
 	// LogBytesInMemory is how much memory recent entries take.
 	LogBytesInMemory uint64
-	// IsSpaceShort says that only the reserve is left of the disk, so that writes are refused.
+	// IsSpaceShort is true when the disk is full except for the reserve, so that writes are
+	// rejected.
 	IsSpaceShort bool
-	// CertificateDays is how long the certificate in use remains valid, with its intermediate ones;
-	// below zero afterwards, and zero without TLS.
+	// CertificateDays is the number of days until the certificate in use, or an intermediate one,
+	// expires. It is negative after the expiry, and zero without TLS.
 	CertificateDays float64
-	// AuthorityDays is the same for the first certificate of the authority's file that expires.
+	// AuthorityDays is the number of days until the first certificate in the authority's file
+	// expires.
 	AuthorityDays float64
 }
 
-// MetricValues returns the host's counters, a tick old at most. [Group.Status] has those of a
-// group.
+// MetricValues returns the host's counters, which are at most one tick old. [Group.Status] has the
+// counters of a group.
 func (h *Host) MetricValues() (MetricValues, error) {
 	values, err := h.host.MetricValues()
 	return MetricValues(values), translate(err)
 }
 
-// Event is something that an operator should know. Its text is a line for a log.
+// Event reports something of interest to an operator. Its Text is a line for a log.
 type Event struct {
 	Kind EventKind
-	// Group is zero when it is about all of them.
+	// Group is zero if the event concerns all groups.
 	Group uint64
-	// Host is the host that it is about, if it is about one.
+	// Host is the host that the event concerns, if any.
 	Host uint64
 	// Number is the term of a leader, or the last entry in a snapshot.
 	Number uint64
-	// Hosts are those that vote, or for which a group waits; Learners are catching up.
+	// Hosts lists the voters, or the hosts that a group waits for. Learners lists the members that
+	// are catching up.
 	Hosts, Learners []uint64
 	Text            string
 }
@@ -290,17 +296,17 @@ type EventKind = int32
 
 // The kinds of events.
 const (
-	// EventLeader: the group has another leader, or none: Host is zero.
+	// EventLeader: the group has a new leader, or no leader if Host is zero.
 	EventLeader EventKind = iota + 1
 	// EventMembers: the members of a group have changed.
 	EventMembers
-	// EventSnapshot: a snapshot was made, sent or received.
+	// EventSnapshot: a snapshot was created, sent or received.
 	EventSnapshot
 	// EventWaitsForFounders: a group waits for hosts before its first start.
 	EventWaitsForFounders
-	// EventConnection: a host cannot be reached, or can be again.
+	// EventConnection: a host became unreachable, or reachable again.
 	EventConnection
-	// EventWarning: something went wrong that the host copes with.
+	// EventWarning: an error occurred that the host can recover from.
 	EventWarning
 	// EventStopped: this process cannot continue in a group.
 	EventStopped

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// list keeps every command, a line each, and answers with the number of commands before it.
+// list stores each command as a line, and returns the number of earlier commands.
 type list struct {
 	lines    []string
 	at       At
@@ -98,7 +98,7 @@ func read(t *testing.T, group *Group, wanted string) {
 	}
 }
 
-func TestAnswersOfTheStateMachine(t *testing.T) {
+func TestCallsReturnTheStateMachinesResults(t *testing.T) {
 	path := t.TempDir()
 	h, group := open(t, path, alone(), &list{})
 	propose(t, group, "a", "0")
@@ -129,7 +129,7 @@ func TestAnswersOfTheStateMachine(t *testing.T) {
 	read(t, group, "a ")
 }
 
-func TestCommandsOfManyGoroutines(t *testing.T) {
+func TestConcurrentProposalsAreAllApplied(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	const goroutines, each = 100, 20
 	var done sync.WaitGroup
@@ -148,7 +148,7 @@ func TestCommandsOfManyGoroutines(t *testing.T) {
 	propose(t, group, "x", fmt.Sprint(goroutines*each))
 }
 
-func TestContextsEndCalls(t *testing.T) {
+func TestCallFailsWhenItsContextIsDone(t *testing.T) {
 	running, end := context.WithCancel(context.Background())
 	defer end()
 	mayReturn := make(chan struct{})
@@ -170,12 +170,12 @@ func TestContextsEndCalls(t *testing.T) {
 		t.Errorf("a context whose deadline passes: %v", err)
 	}
 	close(mayReturn)
-	// The place of the abandoned call is used again.
+	// This call reuses the slot of the abandoned call.
 	propose(t, group, "b", "2")
 	read(t, group, "a inside b")
 }
 
-func TestACallThatIsAnsweredAtOnce(t *testing.T) {
+func TestCallThatCompletesImmediatelyReturnsItsResult(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	for range 3 {
 		_, err := group.Propose(context.Background(), make([]byte, 4<<20+1))
@@ -185,7 +185,7 @@ func TestACallThatIsAnsweredAtOnce(t *testing.T) {
 	}
 }
 
-func TestCallsThatWouldWaitForThemselves(t *testing.T) {
+func TestCallsThatWouldDeadlockAreRejected(t *testing.T) {
 	var h *Host
 	var group *Group
 	var errs []error
@@ -204,7 +204,7 @@ func TestCallsThatWouldWaitForThemselves(t *testing.T) {
 	read(t, group, "inside")
 }
 
-func TestAFailureStopsAGroupAndIsTold(t *testing.T) {
+func TestStateMachineFailureStopsTheGroupAndIsReported(t *testing.T) {
 	for _, command := range []string{"fail", "panic"} {
 		told := make(chan Event, 100)
 		var log strings.Builder
@@ -250,7 +250,7 @@ func TestASessionAppliesACommandOnce(t *testing.T) {
 	read(t, group, "a")
 }
 
-// frozen takes pictures.
+// frozen implements Freezer.
 type frozen struct {
 	list
 	pictures atomic.Int32
@@ -264,7 +264,7 @@ func (f *frozen) Freeze() func(io.Writer) error {
 	}
 }
 
-func TestASnapshotBringsTheStateBack(t *testing.T) {
+func TestRestartRestoresTheStateFromASnapshot(t *testing.T) {
 	options := alone()
 	options.SnapshotEntries = 10
 	pictures := &frozen{}
@@ -279,7 +279,7 @@ func TestASnapshotBringsTheStateBack(t *testing.T) {
 		for i := range 30 {
 			propose(t, group, strings.Repeat("x", 10_000), fmt.Sprint(i))
 		}
-		// Close does not wait for a picture that is being written.
+		// Close does not wait for a frozen state that is being written.
 		select {
 		case <-stored:
 		case <-time.After(time.Minute):
@@ -290,15 +290,15 @@ func TestASnapshotBringsTheStateBack(t *testing.T) {
 		_, group = open(t, path, options, restored)
 		propose(t, group, "y", "30")
 		if restored.restores.Load() != 1 {
-			t.Error("it was not restored")
+			t.Error("the state was not restored")
 		}
 	}
 	if pictures.pictures.Load() == 0 {
-		t.Error("no picture was written")
+		t.Error("the frozen state was not written")
 	}
 }
 
-// durable stands for a state machine on a database.
+// durable simulates a state machine that is backed by a database.
 type durable struct {
 	list
 	mark []byte
@@ -319,7 +319,7 @@ func TestADurableStateIsNotAppliedAgain(t *testing.T) {
 	}
 }
 
-func TestMembersAndMistakes(t *testing.T) {
+func TestMembershipCallsAndInvalidArguments(t *testing.T) {
 	path := t.TempDir()
 	if _, err := Open(path, Options{}); !errors.Is(err, ErrMisuse) {
 		t.Errorf("no id: %v", err)
@@ -354,7 +354,7 @@ func TestMembersAndMistakes(t *testing.T) {
 	short, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
 	if err := group.TransferLeadership(short, 7); err == nil {
-		t.Error("a host that is no member leads")
+		t.Error("a host that is not a member is the leader")
 	}
 	_ = h.Close()
 	if recovered, err := RecoverLostQuorum(path); err != nil || len(recovered) != 0 {

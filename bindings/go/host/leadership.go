@@ -10,16 +10,17 @@ import (
 const (
 	// watchTimeout is long so that a group at rest costs nothing.
 	watchTimeout = time.Minute
-	// watchInterval is the least time between two watches that are not accepted.
+	// watchInterval is the minimum time between retries of a watch that was not accepted.
 	watchInterval = 10 * time.Millisecond
 )
 
-// Lead runs work that only the leader does. It starts task in a goroutine whenever this member
-// leads with a current state, and cancels the task's context when that ends. A task starts once in
-// a term at most, and only after the previous one has returned.
+// Lead runs work that only the leader does. It starts task in a goroutine whenever this member is
+// the leader and its state is up to date, and cancels the task's context when the leadership ends.
+// A task starts at most once per term, and only after the previous task has returned.
 //
-// A task that cannot go on here calls [runtime.Goexit]. The member then warns, and hands over or
-// begins a new term, so that the task starts again. A panic ends the process, as in any goroutine.
+// A task that cannot continue on this member calls [runtime.Goexit]. The member then logs a
+// warning, and transfers leadership or begins a new term, so that the task starts again. A panic
+// ends the process, as in any goroutine.
 //
 // A member learns late that it no longer leads, so tasks of two members can overlap. Pass term to
 // other systems as a fencing token: a later leader has a higher one.
@@ -30,7 +31,7 @@ func (g *Group) Lead(ctx context.Context, task func(ctx context.Context, term ui
 		return misuse("the task is nil")
 	}
 	for {
-		// Ask anew after each task: the leadership can change again while a task ends.
+		// Query again after each task: the leadership can change again while a task is ending.
 		term, err := g.nextLeadership(ctx, 0)
 		if err != nil {
 			return err
@@ -56,14 +57,14 @@ func (g *Group) Lead(ctx context.Context, task func(ctx context.Context, term ui
 	}
 }
 
-// nextLeadership repeats WatchLeadership until it has an answer, or ctx or the group ends.
+// nextLeadership retries WatchLeadership until it succeeds, or ctx or the group ends.
 func (g *Group) nextLeadership(ctx context.Context, knownTerm uint64) (uint64, error) {
 	for {
 		earliest := time.Now().Add(watchInterval)
 		watchCtx, cancel := context.WithTimeout(ctx, watchTimeout)
 		term, err := g.WatchLeadership(watchCtx, knownTerm)
 		cancel()
-		// A host that closes ends a watch with an unknown outcome, and refuses the next one.
+		// A closing host fails a pending watch with an unknown outcome, and rejects the next watch.
 		if !errors.Is(err, ErrNotAccepted) && !errors.Is(err, ErrOutcomeUnknown) {
 			return term, err
 		}
@@ -74,9 +75,9 @@ func (g *Group) nextLeadership(ctx context.Context, knownTerm uint64) (uint64, e
 	}
 }
 
-// WatchLeadership returns the term in which this member leads with a current state, or 0 if it does
-// not, as soon as that differs from knownTerm. The error is [ErrNotAccepted] if nothing changed in
-// time. [Group.Lead] is built on it.
+// WatchLeadership returns the term in which this member is the leader with an up-to-date state, or
+// 0 if it is not, as soon as that value differs from knownTerm. The error is [ErrNotAccepted] if
+// nothing changed in time. [Group.Lead] is built on it.
 func (g *Group) WatchLeadership(ctx context.Context, knownTerm uint64) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] {
 		return g.WatchLeadershipAsync(ctx, knownTerm)
@@ -88,7 +89,7 @@ func (g *Group) WatchLeadershipAsync(ctx context.Context, knownTerm uint64) *Pen
 	return withNumber(g.group.WatchLeadership(ctx, knownTerm).ReadOnly())
 }
 
-// TransferLeadership lets a host lead the group, and returns when it does.
+// TransferLeadership transfers leadership to a host, and returns when that host is the leader.
 func (g *Group) TransferLeadership(ctx context.Context, host uint64) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] {
 		return g.TransferLeadershipAsync(ctx, host)

@@ -11,58 +11,59 @@ import (
 )
 
 // StateMachine is the replicated part of a program. All members apply the same commands in the same
-// order, so Apply must depend on nothing else: no clock, no randomness, no order of a map.
+// order, so Apply must depend on nothing else: no clock, no randomness, no map iteration order.
 //
-// The host calls its methods one at a time. In them, calls on the host fail with [ErrMisuse],
-// except those that return a [Pending]. A panic counts as an error, and the text of an error is
+// The host calls its methods one at a time. Inside them, calls on the host fail with [ErrMisuse],
+// except calls that return a [Pending]. A panic counts as an error, and the error's message is
 // reported. A state machine may also be a [Querier], a [Batcher], a [Freezer], a [Durable], a
-// [Timed], a [Versioned] and a [Digester]. A method of those that is ignored, because of its
-// signature or its receiver, is logged as a warning. The state machines of different groups can run
-// at the same time.
+// [Timed], a [Versioned] and a [Digester]. If such an optional method is ignored because of its
+// signature or its receiver, the host logs a warning. The state machines of different groups can
+// run at the same time.
 //
 // The methods run on threads of the host, where [runtime.Goexit] ends the whole process. So a test
 // must not call t.Fatal, t.FailNow or t.Skip in them: use t.Error, or return an error.
 type StateMachine interface {
-	// Apply applies a command. What it returns goes to the caller of Propose, on whichever member
-	// that is. A [Rejection] goes to the caller as well; it must be returned before anything is
+	// Apply applies a command. Its result goes to the caller of Propose, on whichever member that
+	// is. A [Rejection] goes to the caller as well; it must be returned before any state is
 	// changed. Any other error stops this member.
 	Apply(command []byte, at At) ([]byte, error)
-	// Save writes the whole state, for members that are behind and for a restart. After an error it
-	// is tried again later. The writer fails once Save has returned.
+	// Save writes the whole state, for members that are behind and for a restart. After an error
+	// the host retries later. The writer fails once Save has returned.
 	Save(io.Writer) error
-	// Restore replaces the whole state by one that Save wrote, on this member or another. An error
-	// stops this member. Once Restore has returned, the reader gives what it has buffered, and then
-	// fails.
+	// Restore replaces the whole state by a state that Save wrote, on this member or another. An
+	// error stops this member. Once Restore has returned, the reader returns its buffered bytes,
+	// and then fails.
 	Restore(io.Reader) error
 }
 
-// At is the place of a command in the history of its group: the same on all members.
+// At is the position of a command in its group's history. It is the same on all members.
 type At struct {
 	// Index is the number of the command, counted from one.
 	Index uint64
-	// Time is when the leader took the command. It never goes back.
+	// Time is when the leader accepted the command. It never decreases.
 	Time time.Time
 }
 
 // Querier is a [StateMachine] that answers [Group.Read].
 type Querier interface {
-	// Query answers a query. It sees everything that was acknowledged before the query was asked.
-	// If it panics, the caller gets a [Rejection] with the text, and this member goes on.
+	// Query answers a query. It sees every command that was acknowledged before the query began. If
+	// it panics, the caller gets a [Rejection] with the panic's message, and this member keeps
+	// running.
 	Query(query []byte) []byte
 }
 
-// Batcher is a [StateMachine] for which a batch is cheaper than its commands one by one, such as
-// one transaction. The host calls ApplyMany in the place of Apply.
+// Batcher is a [StateMachine] that applies a batch more cheaply than single commands, for example
+// in one transaction. The host calls ApplyMany instead of Apply.
 type Batcher interface {
 	// ApplyMany applies commands that were committed together, in order, and sets results[i] to
 	// what Apply would return for commands[i]. It may keep the commands' Data, but not the two
-	// slices. The answers are read when it returns, so later commands must not change them. If it
-	// returns an error, no result counts and this member stops.
+	// slices. The results are read after it returns, so later commands must not overwrite their
+	// bytes. If it returns an error, all results are discarded and this member stops.
 	//
-	// An error that it returns names no command of a batch of several. So put the error of one
-	// command into its result: only then can [Group.SkipCommand] skip it. Set each result, also an
-	// empty one, before the next command begins: after a panic, the results so far go to their
-	// callers, and the first command without one is named as the failed one.
+	// A returned error does not identify a command if the batch has several. So put the error of
+	// one command into its result: only then can [Group.SkipCommand] skip it. Set each result, even
+	// an empty one, before the next command begins: after a panic, the results so far go to their
+	// callers, and the first command without a result is reported as the failed command.
 	ApplyMany(commands []Command, results []Result) error
 }
 
@@ -78,7 +79,7 @@ type Result struct {
 	Err    error
 }
 
-// Freezer is a [StateMachine] that is saved while commands go on.
+// Freezer is a [StateMachine] that can be saved while it keeps applying commands.
 type Freezer interface {
 	// Freeze returns a point-in-time copy of the state: a function that writes what Save would,
 	// called by another goroutine. It returns nil if there is no cheap copy now. A panic is
@@ -88,8 +89,8 @@ type Freezer interface {
 
 // Durable is a [StateMachine] with a durable state of its own. An error stops this member.
 type Durable interface {
-	// Persist makes everything that was applied durable, together with mark, in one transaction.
-	// What was applied since the last call must not survive a crash without it.
+	// Persist makes all applied commands durable, together with mark, in one transaction. Commands
+	// applied since the last Persist must not survive a crash before this call.
 	Persist(mark []byte) error
 	// Persisted returns the mark of the last Persist that succeeded, or nil. Commands after it are
 	// applied again.
@@ -103,29 +104,29 @@ type Timed interface {
 	// Restore. A panic stops this member.
 	NextDeadline() time.Time
 	// OnDeadline handles everything that is due at at.Time, so that NextDeadline then returns a
-	// later time or none. All members call it at the same place among the commands. It counts as a
-	// command, and has an index of its own. An error stops this member.
+	// later time or none. All members call it at the same position among the commands. It counts as
+	// a command, and has an index of its own. An error stops this member.
 	OnDeadline(at At) error
 }
 
-// Versioned is a [StateMachine] whose behaviour changes between programs. A group begins with
-// version 1, and keeps it until [Group.Upgrade].
+// Versioned is a [StateMachine] whose behaviour changes between versions of the program. A group
+// begins with version 1, and keeps it until [Group.Upgrade].
 type Versioned interface {
-	// MachineVersion returns the latest version that this program supports. It is asked once,
+	// MachineVersion returns the latest version that this program supports. It is called once,
 	// before the group is opened.
 	MachineVersion() uint32
-	// OnVersion tells the version that is in force for all later calls. It is 1 until the first
-	// call, and only rises. The host calls it at the place in the log where the version rises,
-	// before it uses a stored state of a later version than 1, and again after Restore. So convert
-	// the state only if that has not been done. An error stops this member.
+	// OnVersion sets the version for all later calls. The version is 1 until the first call, and
+	// only rises. The host calls it at the log position where the version rises, before it uses a
+	// stored state with a version above 1, and again after Restore. So convert the state only if it
+	// is not converted yet. An error stops this member.
 	OnVersion(version uint32) error
 }
 
 // Digester is a [StateMachine] whose equal states may save different bytes, as when Save ranges
 // over a map. For other state machines, [Group.Verify] hashes what Save writes.
 type Digester interface {
-	// StateDigest returns bytes that are equal for equal states. After an error this member gives
-	// no digest, and goes on.
+	// StateDigest returns bytes that are equal for equal states. After an error this member reports
+	// no digest, and keeps running.
 	StateDigest() ([]byte, error)
 }
 
@@ -148,7 +149,7 @@ func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) error {
 	return nil
 }
 
-// shortAnswerBytes limits the memory that is reserved for each answer of a batch.
+// shortAnswerBytes limits the memory that is reserved for each result of a batch.
 const shortAnswerBytes = 32
 
 func applyEach(machine StateMachine, commands []capi.Command, applied []capi.Applied) {
@@ -164,7 +165,7 @@ func applyEach(machine StateMachine, commands []capi.Command, applied []capi.App
 		if applied[i].Status == capi.StatusStorage || i == len(commands)-1 {
 			return
 		}
-		// The answers go to C after the batch, and the next command may change this one's memory.
+		// Copy the result: it goes to C after the batch, and the next command may reuse its memory.
 		if copies == nil && len(applied[i].Data) > 0 {
 			copies = make([]byte, 0, min(len(applied[i].Data), shortAnswerBytes)*(len(commands)-i))
 		}
@@ -179,7 +180,7 @@ func panicked(value any) error { return fmt.Errorf("the state machine panicked: 
 
 func applyMany(batcher Batcher, commands []capi.Command, applied []capi.Applied) error {
 	batch, results := make([]Command, len(commands)), make([]Result, len(commands))
-	// Each answer begins as an empty slice of its own, which tells it from one that was set to nil.
+	// Each result starts as a unique empty slice, so that an unset result differs from a nil one.
 	marks := make([]byte, len(commands))
 	for i, command := range commands {
 		batch[i], results[i].Answer = Command{command.Data, atOf(command)}, marks[i:i:i+1]
@@ -208,7 +209,7 @@ func callBatcher(batcher Batcher, batch []Command, results []Result) (panicValue
 	return nil, batcher.ApplyMany(batch, results)
 }
 
-// firstUnset returns the place of the first result that still has its mark, or -1.
+// firstUnset returns the index of the first result that still has its mark, or -1.
 func firstUnset(results []Result, marks []byte) int {
 	for i, result := range results {
 		isEmpty := result.Err == nil && len(result.Answer) == 0 && cap(result.Answer) > 0

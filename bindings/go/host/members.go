@@ -2,8 +2,9 @@ package host
 
 import "context"
 
-// AddMember adds a host, and returns its member number. It receives the state and votes as soon as
-// it has caught up; until then it is in nobody's way. Its program must be running, or be started.
+// AddMember adds a host, and returns its member number. The host receives the state and becomes a
+// voter once it has caught up; until then it does not count towards the quorum. Its program must be
+// running, or be started later.
 //
 // For a host that is a member, the call corrects the address. If that host runs on an empty folder
 // because its disk was lost, the group replaces the member, under a new number.
@@ -31,8 +32,9 @@ func (g *Group) AddLearnerAsync(ctx context.Context, host uint64, address string
 	return withNumber(g.group.AddLearner(ctx, host, address))
 }
 
-// RemoveMember removes a host, also one that is gone for good. Afterwards it may be switched off.
-// The error is a [Rejection] if it is no member, or if the live voters would be no majority.
+// RemoveMember removes a host, even one that is permanently down. Afterwards the host may be
+// switched off. The error is a [Rejection] if it is not a member, or if the live voters would not
+// be a majority.
 func (g *Group) RemoveMember(ctx context.Context, host uint64) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.RemoveMemberAsync(ctx, host) })
 	return err
@@ -59,8 +61,8 @@ func (g *Group) WaitUntilVoterAsync(ctx context.Context, host uint64) *Pending[s
 
 // ReplaceMember adds newHost, waits until it votes, and removes oldHost. If newHost takes over the
 // address of oldHost, the removal comes first. Both may be the same host, after its disk was lost.
-// The deadline covers all steps, so give a large state the time to travel. After
-// [ErrOutcomeUnknown] the call can be repeated; it continues where it was.
+// The deadline covers all steps, so allow time to transfer a large state. After [ErrOutcomeUnknown]
+// the call can be repeated; it resumes at the step that it had reached.
 func (g *Group) ReplaceMember(ctx context.Context, oldHost, newHost uint64, address string) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] {
 		return g.ReplaceMemberAsync(ctx, oldHost, newHost, address)

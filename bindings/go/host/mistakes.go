@@ -1,7 +1,7 @@
 package host
 
-// This file warns of state machines that compile, but do not work as their program expects. They
-// are not refused: a method can have such a name by chance, and an object may keep no state.
+// This file warns of state machines that compile, but do not work as their author expects. They are
+// not rejected: a method can have such a name by chance, and a reused object may keep no state.
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ type inspector struct {
 	seen sync.Map
 }
 
-// inspect checks a state machine that a group has got.
+// inspect checks the state machine of a newly opened group.
 func (i *inspector) inspect(group uint64, machine StateMachine) {
 	program := adapter{machine}.program()
 	if _, wasSeen := i.seen.LoadOrStore(reflect.TypeOf(program), true); !wasSeen {
@@ -29,9 +29,9 @@ func (i *inspector) inspect(group uint64, machine StateMachine) {
 		}
 	}
 	if !claim(reflect.ValueOf(program)) {
-		i.logger.Warn(fmt.Sprintf("this %T was given to a group that is open already or was "+
-			"before, so commands can reach it twice: make a new state machine for each "+
-			"opening", program), "group", group)
+		i.logger.Warn(fmt.Sprintf("this %T was given to a group before, so commands may be "+
+			"applied to it twice: create a new state machine each time you open a "+
+			"group", program), "group", group)
 	}
 }
 
@@ -50,8 +50,8 @@ var optional = []struct {
 	{reflect.TypeFor[CodecChooser](), []string{"Codec() host.Codec"}},
 }
 
-// addOptionalNames notes which of those methods a type has by name. The names are constants,
-// because otherwise the linker keeps every exported method of the whole program.
+// addOptionalNames records which optional methods a type has, by name only. The names are
+// constants, because otherwise the linker keeps every exported method of the whole program.
 func addOptionalNames(names map[string]bool, t reflect.Type) {
 	add := func(method reflect.Method, isThere bool) { names[method.Name] = isThere }
 	add(t.MethodByName("Query"))
@@ -67,7 +67,8 @@ func addOptionalNames(names map[string]bool, t reflect.Type) {
 	add(t.MethodByName("Codec"))
 }
 
-// ignoredMethods returns a warning for each optional interface that a state machine has in part.
+// ignoredMethods returns warnings for each optional interface that a state machine only partly
+// implements.
 func ignoredMethods(machine StateMachine) (warnings []string) {
 	t, names := reflect.TypeOf(adapter{machine}.program()), map[string]bool{}
 	addOptionalNames(names, t)
@@ -80,7 +81,7 @@ func ignoredMethods(machine StateMachine) (warnings []string) {
 				found = append(found, name)
 			}
 		}
-		reason := fmt.Sprintf("%v is no %v: ", t, one.kind)
+		reason := fmt.Sprintf("%v does not implement %v: ", t, one.kind)
 		switch {
 		case found == nil, !isTyped && one.kind == reflect.TypeFor[CodecChooser]():
 			continue
@@ -100,16 +101,18 @@ func ignoredMethods(machine StateMachine) (warnings []string) {
 	return warnings
 }
 
-// identity names an object without keeping it alive. A struct has the address of its first field.
+// identity identifies an object without keeping it alive. It includes the type, because a struct
+// has the same address as its first field.
 type identity struct {
 	address weak.Pointer[byte]
 	kind    reflect.Type
 }
 
-// used has the identity of each state machine that a group of any host has or has had.
+// used holds the identity of every state machine that was ever passed to a group in this process.
 var used sync.Map
 
-// claim says whether a state machine is new. One without an identity or without a state always is.
+// claim records a state machine as used, and reports whether it was new. A state machine without an
+// identity or without state always counts as new.
 func claim(machine reflect.Value) (isNew bool) {
 	switch kind := machine.Kind(); {
 	case kind == reflect.Struct && machine.NumField() == 1 && machine.Type().Field(0).Anonymous:

@@ -15,7 +15,8 @@ func (stateless) Apply([]byte, At) ([]byte, error) { return nil, nil }
 func (stateless) Save(io.Writer) error             { return nil }
 func (stateless) Restore(io.Reader) error          { return nil }
 
-// mistaken has each optional method with a wrong signature, or without its partner.
+// mistaken has each optional method with a wrong signature, or without the other method of its
+// interface.
 type mistaken struct{ stateless }
 
 func (mistaken) Query(string) string     { return "" }
@@ -49,16 +50,16 @@ func logOfOpening(t *testing.T, machines ...StateMachine) *journal {
 	return log
 }
 
-func TestAnOptionalMethodThatIsIgnoredIsLoggedWithItsCure(t *testing.T) {
+func TestIgnoredOptionalMethodIsLoggedWithTheFix(t *testing.T) {
 	t.Parallel()
 	log := logOfOpening(t, mistaken{}, byPointer{}, Untyped(mistakenBank{newBank()}))
 	for _, wanted := range []string{
 		"Query is ignored", "Freeze is ignored", "Persist is ignored", "MachineVersion is ignored",
-		"ApplyMany is ignored, because host.mistaken is no",
+		"ApplyMany is ignored, because host.mistaken does not implement",
 		"give it StateDigest() ([]byte, error)",
-		"OnDeadline is ignored, because host.mistaken is no host.Timed: give it NextDeadline() " +
-			"time.Time and OnDeadline(host.At) error",
-		"host.byPointer is no host.Digester: pass a pointer",
+		"OnDeadline is ignored, because host.mistaken does not implement host.Timed: " +
+			"give it NextDeadline() time.Time and OnDeadline(host.At) error",
+		"host.byPointer does not implement host.Digester: pass a pointer",
 		"give it Codec() host.Codec", "ApplyMany is ignored, because a typed",
 	} {
 		if !log.has(wanted) {
@@ -79,7 +80,7 @@ func TestAStateMachineThatIsUsedTwiceIsLogged(t *testing.T) {
 	}
 	logOfOpening(t, &globalList)
 	for _, again := range []StateMachine{plain, Untyped(gobBank{typed}), &globalList} {
-		if !logOfOpening(t, again).has("make a new state machine for each opening") {
+		if !logOfOpening(t, again).has("create a new state machine each time you open a group") {
 			t.Errorf("%T is not logged", again)
 		}
 	}
@@ -92,7 +93,7 @@ func TestTimeoutsOfManyDaysDoNotWrap(t *testing.T) {
 	_, group := open(t, t.TempDir(), options, &list{})
 	watch := group.WaitForNewerAsync(t.Context(), 1)
 	propose(t, group, "a", "0")
-	// The host has seen the time pass when this call fails.
+	// When this call times out, the host's clock has advanced too.
 	short, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	_, _ = group.WaitForNewerAsync(short, 1).Wait(t.Context())
@@ -100,21 +101,21 @@ func TestTimeoutsOfManyDaysDoNotWrap(t *testing.T) {
 	returns(t, uint64(2))(watch.Wait(t.Context()))
 }
 
-// The race detector checks that giving up a session shares nothing with its answer.
-func TestASessionMayBeGivenUpWhileItOpens(t *testing.T) {
+// The race detector checks that abandoning a session does not race with the delivery of its result.
+func TestASessionMayBeAbandonedWhileItOpens(t *testing.T) {
 	t.Parallel()
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	propose(t, group, "a", "0")
 	for range 10 {
 		pending := group.SessionAsync(t.Context())
 		group.group.AbandonSession(pending.call())
-		// Another call into C before the answer would hide a race from the detector.
+		// Another call into C before the result arrives would hide a race from the detector.
 		<-pending.Done()
 	}
 	propose(t, group, "b", "1")
 }
 
-func TestALongErrorTextArrivesWhole(t *testing.T) {
+func TestALongErrorMessageIsNotTruncated(t *testing.T) {
 	t.Parallel()
 	reason := strings.Repeat("é", 400) + " and the cure"
 	folder := saved(t, func(io.Writer) error { return nil })

@@ -22,7 +22,7 @@ type writerFunc func([]byte) (int, error)
 
 func (w writerFunc) Write(data []byte) (int, error) { return w(data) }
 
-// statusWith waits for a status with a property.
+// statusWith waits for a status that satisfies holds.
 func statusWith(t *testing.T, group *Group, holds func(Status) bool) Status {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
@@ -80,7 +80,7 @@ func TestAVersionWithoutOnVersionIsAWarning(t *testing.T) {
 	}
 }
 
-func TestABackupBecomesANewClusterAndABadOneChangesNothing(t *testing.T) {
+func TestRestoreCreatesAClusterAndADamagedBackupChangesNothing(t *testing.T) {
 	backup, folder := backupOfTwoCommands(t), filepath.Join(t.TempDir(), "new")
 	restore := func(ctx context.Context, from io.Reader) (Restored, error) {
 		return RestoreBackup(ctx, from, folder, 1, alone().Members)
@@ -126,14 +126,14 @@ func TestAWriterThatFailsEndsOnlyTheBackup(t *testing.T) {
 	propose(t, group, "b", "1")
 }
 
-func TestACancelledBackupWaitsForItsWriteAndMakesNoOther(t *testing.T) {
+func TestACancelledBackupWaitsForTheRunningWriteAndStops(t *testing.T) {
 	h, group := open(t, t.TempDir(), alone(), &list{})
 	propose(t, group, "a", "0")
 	ctx, cancel := context.WithCancel(t.Context())
 	var writes atomic.Int32
 	_, err := group.Backup(ctx, writerFunc(func(data []byte) (int, error) {
 		cancel()
-		// This only gives a wrong Backup the time to return.
+		// This sleep only gives a buggy Backup the time to return early.
 		time.Sleep(20 * time.Millisecond)
 		writes.Add(1)
 		return len(data), nil
@@ -235,7 +235,7 @@ func TestATypedCallerOfASkippedCommandGetsARejection(t *testing.T) {
 	})
 }
 
-// quiet is a Batcher without answers. It panics after the result of "late".
+// quiet is a Batcher with empty results. It panics after setting the result of "late".
 type quiet struct{ list }
 
 func (q *quiet) ApplyMany(commands []Command, results []Result) error {
@@ -279,8 +279,8 @@ func TestABatchThatFailsAsAWholeNamesNoCommand(t *testing.T) {
 	fails(t, err, ErrNotAccepted, "not stopped at a command")
 }
 
-// tests/host/languages has a group that has lost its quorum.
-func TestASurvivorWithAQuorumStaysAndAWrongReportIsRefused(t *testing.T) {
+// Recovery of a group that has really lost its quorum is tested in tests/host/languages.
+func TestRecoveryLeavesAGroupWithAQuorumUnchangedAndRejectsABadReport(t *testing.T) {
 	folder := t.TempDir()
 	h, group := open(t, folder, alone(), &list{})
 	propose(t, group, "a", "0")

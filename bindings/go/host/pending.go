@@ -7,14 +7,14 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Pending is a call that has begun. It needs no goroutine, and need not be waited for. Any number
+// Pending is a call that has started. It needs no goroutine, and need not be waited for. Any number
 // of goroutines may use it.
 //
 // The deadline of the context that began the call is its time limit; without one, that is
 // [Options.Timeout]. Cancelling that context afterwards does not end the call.
 type Pending[T any] capi.Call
 
-// newPending gives a call the function that makes its result after success.
+// newPending wraps a call, with the function that converts its result on success.
 func newPending[T any](call *capi.Call, convert func(*capi.Answer) (T, error)) *Pending[T] {
 	call.SetConverter(convert)
 	return (*Pending[T])(call)
@@ -30,9 +30,9 @@ func (p *Pending[T]) call() *capi.Call { return (*capi.Call)(p) }
 // Done returns a channel that is closed when Wait will return at once.
 func (p *Pending[T]) Done() <-chan struct{} { return p.call().Done() }
 
-// Wait returns what the waiting form of the call returns. If ctx ends first, the error wraps that
-// of ctx; the call goes on, and Wait can be called again. Inside a state machine or
-// [Options.OnEvent] it fails with [ErrMisuse] unless the answer is there.
+// Wait returns what the blocking form of the call returns. If ctx ends first, the error wraps ctx's
+// error; the call continues, and Wait can be called again. Inside a state machine or
+// [Options.OnEvent] it fails with [ErrMisuse] unless the call has completed.
 func (p *Pending[T]) Wait(ctx context.Context) (result T, err error) {
 	if p.call().IsDone() {
 		return p.result(ctx, true)
@@ -47,7 +47,7 @@ func (p *Pending[T]) Wait(ctx context.Context) (result T, err error) {
 	return p.result(ctx, p.call().IsDone())
 }
 
-// result returns the answer, or says that ctx has ended before it came.
+// result returns the call's result, or an error if ctx ended before the call completed.
 func (p *Pending[T]) result(ctx context.Context, isDone bool) (result T, err error) {
 	call := p.call()
 	switch {
@@ -61,12 +61,13 @@ func (p *Pending[T]) result(ctx context.Context, isDone bool) (result T, err err
 	return call.Converter().(func(*capi.Answer) (T, error))(call.Answer())
 }
 
-// maxGrace limits how long a call waits for the host's answer after its deadline. The host sees the
-// deadline at its next tick. Only its answer says why the call failed, and whether it was accepted.
+// maxGrace limits how long a call waits for the host's result after its deadline. The host notices
+// the deadline at its next tick. Only that result tells why the call failed, and whether it was
+// accepted.
 const maxGrace = 200 * time.Millisecond
 
-// wait is the waiting form of every call. Where it could not wait, it does not begin the call.
-// After success, the Pending that start has returned must not be used.
+// wait is the blocking form of every call. Where blocking is not allowed, it does not start the
+// call. After success, the Pending that start returned must not be used.
 func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T, error) {
 	if err := h.CheckMayWait(); err != nil {
 		var none T
@@ -100,7 +101,7 @@ func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T
 	return result, err
 }
 
-// withData is a call that returns what the state machine answered.
+// withData wraps a call that returns the state machine's result.
 func withData(call *capi.Call) *Pending[[]byte] {
 	return newPending(call, func(answer *capi.Answer) ([]byte, error) { return answer.Data, nil })
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// held opens a group whose state machine stays in a command until the returned function is called.
+// held opens a group whose state machine blocks in Apply until the returned function is called.
 func held(t *testing.T, machine StateMachine, l *list) (*Group, func()) {
 	t.Helper()
 	inside, mayReturn := make(chan struct{}), make(chan struct{})
@@ -46,7 +46,7 @@ func TestPendingCallsNeedNoGoroutinesAndKeepTheirOrder(t *testing.T) {
 	read(t, group, "inside"+strings.Repeat(" x", 1000))
 }
 
-func TestAWaitThatEndsCanBeRepeated(t *testing.T) {
+func TestWaitCanBeRepeatedAfterItsContextEnds(t *testing.T) {
 	machine := &list{}
 	group, release := held(t, machine, machine)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -67,7 +67,7 @@ func TestAWaitThatEndsCanBeRepeated(t *testing.T) {
 	}
 }
 
-// lateContext has a deadline but does not end at it, so the host's answer always comes first.
+// lateContext has a deadline but is never done, so the host's result always comes first.
 type lateContext struct {
 	context.Context
 	deadline time.Time
@@ -75,7 +75,7 @@ type lateContext struct {
 
 func (c lateContext) Deadline() (time.Time, bool) { return c.deadline, true }
 
-func TestACallThatReachesItsDeadlineSaysWhy(t *testing.T) {
+func TestTimedOutCallReportsTheCause(t *testing.T) {
 	options := alone()
 	options.FirstStart = FirstStartJoin
 	_, group := open(t, t.TempDir(), options, &list{})
@@ -94,7 +94,7 @@ func TestACallWaitsBeyondItsDeadlineForTheAnswerOfTheHost(t *testing.T) {
 	var grace time.Duration
 	_, err := wait(ctx, group.host, func() *Pending[[]byte] {
 		grace = time.Until(deadline) / 10
-		// The host does not know the deadline, so it does not answer.
+		// The host does not know the deadline, so it does not time the call out.
 		return group.ProposeAsync(t.Context(), []byte("a"))
 	})
 	if waited := time.Since(deadline); waited < grace {
@@ -118,7 +118,7 @@ func TestAStateMachineMayBeginACallButNotWaitForIt(t *testing.T) {
 	}
 }
 
-func TestCloseAnswersPendingCalls(t *testing.T) {
+func TestCloseCompletesPendingCalls(t *testing.T) {
 	options := alone()
 	options.FirstStart = FirstStartJoin
 	h, group := open(t, t.TempDir(), options, &list{})
@@ -131,7 +131,7 @@ func TestCloseAnswersPendingCalls(t *testing.T) {
 	}
 }
 
-// batches is a list that notes its largest batch, and fails at the end of one with "rollback".
+// batches is a list that records its largest batch, and fails any batch that contains "rollback".
 type batches struct {
 	list
 	largest int
@@ -164,8 +164,8 @@ func twoFreeAddresses(t *testing.T) map[uint64]string {
 	return nil
 }
 
-// inOneBatch returns the calls of two commands that a batcher got together. They wait for a
-// leader, which the group has only when its second founder starts.
+// inOneBatch returns the calls of two commands that are applied in one batch. Both wait for a
+// leader, which the group has only after its second founder starts.
 func inOneBatch(t *testing.T, one, other string) (first, second *Pending[[]byte]) {
 	t.Helper()
 	options, machine := alone(), &batches{}
@@ -191,7 +191,7 @@ func TestABatcherGetsCommandsTogether(t *testing.T) {
 	}
 }
 
-func TestNoResultOfAFailedBatchCounts(t *testing.T) {
+func TestFailedBatchDiscardsAllItsResults(t *testing.T) {
 	t.Parallel()
 	first, _ := inOneBatch(t, "a", "rollback")
 	_, err := first.Wait(t.Context())
@@ -200,7 +200,7 @@ func TestNoResultOfAFailedBatchCounts(t *testing.T) {
 	}
 }
 
-// reusing is a list that answers with the command, always in the same memory.
+// reusing is a list that returns each command as its result, always in the same buffer.
 type reusing struct {
 	list
 	answer []byte
@@ -212,7 +212,7 @@ func (r *reusing) Apply(command []byte, at At) ([]byte, error) {
 	return r.answer, err
 }
 
-func TestApplyMayReuseTheMemoryOfItsAnswer(t *testing.T) {
+func TestApplyMayReuseTheMemoryOfItsResult(t *testing.T) {
 	machine := &reusing{}
 	group, release := held(t, machine, &machine.list)
 	calls := map[string]*Pending[[]byte]{}
@@ -227,8 +227,8 @@ func TestApplyMayReuseTheMemoryOfItsAnswer(t *testing.T) {
 	}
 }
 
-// A call that its context has ended must not pass its answer to a later call.
-func TestAnswersStayWithTheirCallsWhileContextsEnd(t *testing.T) {
+// The result of a call whose context is done must not go to a later call.
+func TestResultsReachTheRightCallsWhileContextsEnd(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	var done sync.WaitGroup
 	for caller := range 8 {
@@ -251,8 +251,8 @@ func TestAnswersStayWithTheirCallsWhileContextsEnd(t *testing.T) {
 	done.Wait()
 }
 
-// Callers that get their answers together have their next calls queued. Each begins a write and
-// waits only for a second one, until the host is closed under them.
+// Callers that get their results together have their next calls queued. Each caller starts one
+// write and waits only for a second write, until the host is closed.
 func TestManyCallersKeepTheirOrderUntilTheHostCloses(t *testing.T) {
 	h, group := open(t, t.TempDir(), alone(), &reusing{})
 	var warm, done sync.WaitGroup

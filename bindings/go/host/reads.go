@@ -8,11 +8,12 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Read lets the state machine of this host, a [Querier], answer a query. It has applied everything
-// by then that was acknowledged anywhere before this call. A read can always be repeated.
+// Read sends a query to this host's state machine, a [Querier]. The state machine has by then
+// applied every command that was acknowledged anywhere before this call. A read can always be
+// repeated.
 //
-// If the state machine is no Querier, Read only waits for that, and the answer is empty. The first
-// query that is not empty is then logged as a warning.
+// If the state machine is not a Querier, Read only waits for those commands and returns an empty
+// result. The first non-empty query then logs a warning.
 func (g *Group) Read(ctx context.Context, query []byte) ([]byte, error) {
 	return wait(ctx, g.host, func() *Pending[[]byte] { return g.ReadAsync(ctx, query) })
 }
@@ -23,15 +24,15 @@ func (g *Group) ReadAsync(ctx context.Context, query []byte) *Pending[[]byte] {
 		g.noQuerier.log()
 	}
 	call := g.group.Read(ctx, g.locality, query)
-	// A linearizable Read that its context ends keeps the error that was released.
+	// For compatibility, a linearizable Read whose context ends returns ErrOutcomeUnknown.
 	if g.locality.IsLocal {
 		call.ReadOnly()
 	}
 	return withData(call)
 }
 
-// queryWarning reports the first query that a state machine cannot answer. It is no error, because
-// programs use such a read as a barrier.
+// queryWarning logs the first query to a state machine that is not a Querier. Such a query is not
+// an error, because programs use it as a barrier.
 type queryWarning struct {
 	once   sync.Once
 	logger *slog.Logger
@@ -40,15 +41,15 @@ type queryWarning struct {
 
 func (w *queryWarning) log() {
 	w.once.Do(func() {
-		w.logger.Warn("Read ignores its query, because the state machine is no host.Querier: "+
-			"give it the method Query([]byte) []byte, and pass a pointer if its receiver is one",
+		w.logger.Warn("Read ignores its query, because the state machine is not a host.Querier: "+
+			"give it the method Query([]byte) []byte, and pass a pointer if the receiver is a pointer",
 			"group", w.group)
 	})
 }
 
-// ReadFunc is [Group.Read] with a function instead of a query, and returns what that returns. The
-// function runs on a thread of the host while no method of the state machine runs, so it may read
-// the state without a lock. It must not change it. A panic in it becomes a [Rejection].
+// ReadFunc is [Group.Read] with a function instead of a query, and returns the function's result.
+// The function runs on a thread of the host while no method of the state machine runs, so it may
+// read the state without a lock. It must not change the state. A panic in it becomes a [Rejection].
 //
 // The function may still run after the call has ended at its deadline. So it must return its
 // result, and not assign to variables of its caller. The result must not share memory with the
@@ -74,16 +75,17 @@ func ReadFuncAsync[T any](ctx context.Context, g *Group, read func() (T, error))
 }
 
 // Local returns a handle of the same group whose reads need no quorum and no message. They see this
-// member's state, which may be old, as soon as the command minIndex is applied here; 0: at once.
-// Its other calls are those of the group.
+// member's state, which may be stale, as soon as the command minIndex is applied here; 0: at once.
+// All other calls on the handle behave as on the group.
 func (g *Group) Local(minIndex uint64) *Group {
 	local := *g
 	local.locality = capi.Locality{IsLocal: true, MinIndex: minIndex}
 	return &local
 }
 
-// Index returns the [At.Index] of the last command that was applied here. It is never below that of
-// a command that this member has answered. A client can take it to [Group.Local] on another member.
+// Index returns the [At.Index] of the last command that was applied here. It is at least the index
+// of every command whose result this member has returned. A client can pass it to [Group.Local] on
+// another member.
 func (g *Group) Index() (uint64, error) {
 	index, err := g.group.Index()
 	return index, translate(err)
@@ -102,7 +104,7 @@ func (g *Group) BarrierAsync(ctx context.Context) *Pending[uint64] {
 
 // WaitForNewer waits until this member has applied a command above index, and returns
 // [Group.Index]. The error is [ErrNotAccepted] if nothing newer came in time, or if 65,536 such
-// calls wait in the group already. A cancelled call gives its place back.
+// calls wait in the group already. A cancelled call no longer counts towards that limit.
 func (g *Group) WaitForNewer(ctx context.Context, index uint64) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] { return g.WaitForNewerAsync(ctx, index) })
 }

@@ -2,22 +2,22 @@ package host
 
 import "github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 
-// Recovered is a group that goes on with one member.
+// Recovered is a group that continues with one member.
 type Recovered struct {
 	Group uint64
-	// Folder is that of the host that it goes on with.
+	// Folder is the folder of the group's only remaining member.
 	Folder string
-	// Last is the last entry that is kept. What came later is lost.
+	// Last is the index of the last entry that is kept. Later entries are lost.
 	Last uint64
 }
 
-// RecoverLostQuorum lets groups go on that have lost more members than they can, with the survivors
-// in these folders. The hosts must be stopped, and those that are lost must never run again.
+// RecoverLostQuorum recovers groups that have permanently lost their quorum, from the survivors in
+// these folders. The hosts must be stopped, and the lost hosts must never run again.
 //
-// Each group that still has a quorum among the folders stays as it is. Of the others, the intact
-// member with the newest log becomes the only one. What it lacks is lost, even if it was
-// acknowledged. The other folders give the group up, after each was copied into its subfolder
-// set-aside-1, or the next free number. Open the hosts again, add them to the group by
+// Each group that still has a quorum among the folders is unchanged. In every other group, the
+// intact member with the newest log becomes the only member. Entries that it lacks are lost, even
+// if they were acknowledged. The other folders drop the group, after each was copied into its
+// subfolder set-aside-1, or the next free number. Open the hosts again, add them to the group by
 // [Group.AddMember], and then delete those copies. A group that no survivor can continue is left
 // out, and named on standard error. After an interruption, repeat the call.
 func RecoverLostQuorum(folders ...string) ([]Recovered, error) {
@@ -30,7 +30,7 @@ func RecoverLostQuorum(folders ...string) ([]Recovered, error) {
 }
 
 // InspectSurvivor returns a report on the folder of a stopped host, for [RecoverSurvivor] on the
-// other survivors. It is a few lines of ASCII text, and has nothing of the state.
+// other survivors. The report is a few lines of ASCII text, and contains no application data.
 func InspectSurvivor(folder string) (string, error) {
 	report, err := capi.InspectSurvivor(folder)
 	return report, translate(err)
@@ -40,8 +40,9 @@ func InspectSurvivor(folder string) (string, error) {
 // that continue in this folder. Stop all survivors, call [InspectSurvivor] on each, and then this
 // on each with all the reports. Each machine comes to the same decision.
 //
-// A survivor without a report counts as lost. The error is [ErrMisuse] for a report that is cut,
-// changed, known to be outdated, or of another history of a group; nothing is changed then.
+// A survivor without a report counts as lost. The error is [ErrMisuse] for a report that is
+// truncated, modified, known to be outdated, or from a different history of a group; nothing is
+// changed then.
 func RecoverSurvivor(folder string, reports ...string) ([]Recovered, error) {
 	list, err := capi.RecoverSurvivor(folder, reports)
 	var recovered []Recovered

@@ -8,8 +8,9 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Upgrade raises the group's version to this program's [Versioned.MachineVersion], at one place in
-// the log, and returns the version in force. No member can go back to an older program afterwards.
+// Upgrade raises the group's version to this program's [Versioned.MachineVersion], at one position
+// in the log, and returns the version in force. No member can go back to an older program
+// afterwards.
 //
 // [ErrNotAccepted] names a member that supports only an older version, or does not answer. The call
 // can always be repeated.
@@ -24,20 +25,21 @@ func (g *Group) UpgradeAsync(ctx context.Context) *Pending[uint32] {
 	})
 }
 
-// Verification is what [Group.Verify] has found. All states are equal if both lists are empty.
+// Verification is the result of [Group.Verify]. All states are equal if both lists are empty.
 type Verification struct {
-	// Index is that of the last command in the states that were compared.
+	// Index is the index of the last command in the states that were compared.
 	Index uint64
-	// Differing has the hosts whose digest is not the most common one; in a tie, all that gave one.
+	// Differing lists the hosts whose digest is not the most common one. In a tie, it lists all
+	// hosts that returned a digest.
 	Differing []uint64
-	// Silent has the hosts that gave no digest: they are down, stopped or behind, or their state
-	// machine has failed to make one.
+	// Silent lists the hosts that returned no digest: they are down, stopped or behind, or their
+	// state machine failed to compute it.
 	Silent []uint64
 }
 
-// Verify compares the members' states at one place in the log: see [Digester]. Commands wait while
-// a member makes its digest. A member counts as silent if it has given none after three quarters of
-// the time until the deadline, or without one after [Options.Timeout].
+// Verify compares the members' states at one position in the log: see [Digester]. Commands wait
+// while a member computes its digest. A member counts as silent if it has returned no digest after
+// three quarters of the time until the deadline or, without a deadline, after [Options.Timeout].
 func (g *Group) Verify(ctx context.Context) (Verification, error) {
 	return wait(ctx, g.host, func() *Pending[Verification] { return g.VerifyAsync(ctx) })
 }
@@ -62,10 +64,10 @@ func (g *Group) FailedCommandAsync(ctx context.Context) *Pending[[]byte] {
 	return withData(g.group.FailedCommand(ctx).ReadOnly())
 }
 
-// SkipCommand skips the command at which this member has stopped, for good and on all members. It
-// keeps its index, and its result is a [Rejection] that says so. Afterwards restart the members
-// that have stopped, or close their groups and open them with new state machines. Members that
-// cannot be reached learn of the skip when they return.
+// SkipCommand skips the command at which this member has stopped, permanently and on all members.
+// The command keeps its index, and its result is a [Rejection] that reports the skip. Afterwards
+// restart the members that have stopped, or close their groups and open them with new state
+// machines. Unreachable members learn of the skip when they reconnect.
 //
 // The error is a Rejection if another member has applied the command, and [ErrNotAccepted] if this
 // member has not stopped at it, or a connected member has not answered.

@@ -1,6 +1,7 @@
 package host
 
-// This file checks that a command survives its codec, and finds the value that does not.
+// This file checks that a command is unchanged after encoding and decoding, and locates any field
+// that differs.
 
 import (
 	"bytes"
@@ -14,7 +15,7 @@ import (
 	"time"
 )
 
-// encodeCommand returns the bytes of a command if they decode to an equal one.
+// encodeCommand returns the bytes of a command if they decode to an equal command.
 func encodeCommand[C any](codec Codec, command C) ([]byte, error) {
 	sent := reflect.ValueOf(&command).Elem()
 	data, decoded, err := roundTrip(codec, sent)
@@ -43,7 +44,7 @@ func roundTrip(codec Codec, value reflect.Value) (data []byte, decoded reflect.V
 	return data, decoded.Elem(), nil
 }
 
-// maxPathSteps ends the search in a value that contains itself.
+// maxPathSteps bounds the search in a cyclic value.
 const maxPathSteps = 32
 
 // pathOfError returns the path to the innermost part of value that has the same error by itself.
@@ -59,7 +60,7 @@ func pathOfError(codec Codec, value reflect.Value, err error, steps int) string 
 	return ""
 }
 
-// partsOf returns the exported parts of a value, each with its step of a path.
+// partsOf returns the exported fields or the elements of a value, each with its path segment.
 func partsOf(value reflect.Value) iter.Seq2[string, reflect.Value] {
 	return func(yield func(string, reflect.Value) bool) {
 		switch value.Kind() {
@@ -176,8 +177,8 @@ var marshalers = []reflect.Type{
 	reflect.TypeFor[interface{ ProtoMessage() }](),
 }
 
-// encodesItself says whether a type has its own encoding. Such a type can have caches, or several
-// representations of one value, so only its exported fields are compared.
+// encodesItself reports whether a type has its own encoding. Such a type can have caches, or
+// several representations of one value, so only its exported fields are compared.
 func encodesItself(t reflect.Type) bool {
 	pointer := reflect.PointerTo(t)
 	return pointer.NumMethod() > 0 && slices.ContainsFunc(marshalers, pointer.Implements)

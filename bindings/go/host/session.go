@@ -14,8 +14,8 @@ type Session struct {
 	session *capi.Session
 }
 
-// Session opens a session. The deadline of its context is the time that each call of the session
-// has at most.
+// Session opens a session. The time until ctx's deadline becomes the timeout of each call of the
+// session.
 func (g *Group) Session(ctx context.Context) (*Session, error) {
 	var pending *Pending[*Session]
 	session, err := wait(ctx, g.host, func() *Pending[*Session] {
@@ -51,8 +51,8 @@ func (s *Session) ProposeAsync(ctx context.Context, command []byte) (uint64, *Pe
 	return number, withData(call)
 }
 
-// Repeat sends a command again whose outcome was unknown. It must be the same command. After
-// 100,000 new commands of the session it is too late: the outcome stays unknown.
+// Repeat resends a command whose outcome was unknown. It must be the same command. After 100,000
+// newer commands of the session, Repeat can no longer determine the outcome.
 func (s *Session) Repeat(ctx context.Context, number uint64, command []byte) ([]byte, error) {
 	return wait(ctx, s.host, func() *Pending[[]byte] { return s.RepeatAsync(ctx, number, command) })
 }
@@ -62,5 +62,5 @@ func (s *Session) RepeatAsync(ctx context.Context, number uint64, command []byte
 	return withData(s.session.Repeat(ctx, number, command))
 }
 
-// Close frees the session. It is also freed with its host.
+// Close frees the session; later calls fail with [ErrMisuse]. Closing the host also frees it.
 func (s *Session) Close() { s.session.Close() }

@@ -19,16 +19,16 @@ type TB interface {
 type SimulationOptions[M any] struct {
 	// Seed decides the timing, the elections, and the faults of [Simulation.Run].
 	Seed uint64
-	// Members is their number, at most 9. Their ids count from one. Default: 3.
+	// Members is the number of members, at most 9. Their ids count from one. Default: 3.
 	Members uint32
-	// Digest returns bytes that are equal for equal states, best a text. Default: the members are
-	// compared by what Save writes, which must then not depend on the order of a map.
+	// Digest returns bytes that are equal for equal states, preferably readable text. Default: the
+	// members are compared by what Save writes, which must then not depend on map iteration order.
 	Digest func(M) []byte
 	// IgnoreResults leaves the bytes of results and rejections out of the comparison.
 	IgnoreResults bool
 }
 
-// SimulationFailure is what a [Simulation] has found.
+// SimulationFailure is a failure that a [Simulation] has found.
 type SimulationFailure struct {
 	// Index is the [At.Index] of the first command after which the members differ. It is zero for
 	// other failures, such as a member that has stopped.
@@ -45,17 +45,17 @@ func (f *SimulationFailure) Error() string { return f.Text }
 // After each command and each Restore, it compares the result, the state and the next deadline with
 // those of the member that applied the command first.
 //
-// Time passes only in its methods, and in calls on its groups. Each call runs to its answer before
-// the next one begins, so the same seed with the same calls gives the same run. Use contexts
-// without a deadline for that. [Group.WaitForNewer] and [Group.WatchLeadership] let no time pass:
-// use their forms that return a [Pending].
+// Time passes only in its methods, and in calls on its groups. Each call completes before the next
+// one begins, so the same seed with the same calls gives the same run. Use contexts without a
+// deadline for that. [Group.WaitForNewer] and [Group.WatchLeadership] do not advance time: use
+// their forms that return a [Pending].
 //
-// Only the test's goroutine may call its methods. A wrong call ends the test. After the test, the
-// simulation is checked unless the test has done that, and ends.
+// Only the test's goroutine may call its methods. An invalid call fails the test at once. When the
+// test ends, [Simulation.Check] runs unless the test has called it, and the simulation is freed.
 type Simulation[G any] struct {
 	t      TB
 	native *capi.Simulation
-	// wraps make the handles for the present state machine of each member.
+	// wraps has, for each member, the function that creates a handle for its current state machine.
 	wraps      map[uint64]func(*Group) G
 	groups     map[uint64]G
 	needsCheck bool
@@ -128,8 +128,8 @@ func (s *Simulation[G]) must(err error) {
 	}
 }
 
-// Group returns the group on a member. It answers with [ErrCannotContinue] once the member has
-// crashed or restarted.
+// Group returns the group's handle on a member. Calls on the handle fail with [ErrCannotContinue]
+// once the member has crashed or restarted.
 func (s *Simulation[G]) Group(member uint64) G {
 	s.t.Helper()
 	s.needsCheck = true
@@ -152,21 +152,21 @@ func (s *Simulation[G]) Leader() uint64 {
 // Advance lets virtual time pass, a week at most.
 func (s *Simulation[G]) Advance(by time.Duration) { s.t.Helper(); s.must(s.native.Advance(by)) }
 
-// Cut cuts a member off from all others, until [Simulation.Heal].
+// Cut disconnects a member from all other members, until [Simulation.Heal].
 func (s *Simulation[G]) Cut(member uint64) { s.t.Helper(); s.must(s.native.Cut(member)) }
 
-// Heal ends all cuts.
+// Heal reconnects all members.
 func (s *Simulation[G]) Heal() { s.t.Helper(); s.must(s.native.Heal()) }
 
-// Crash cuts the power of a member: its disk loses what was not synced.
+// Crash simulates a power loss on a member: its disk loses all unsynced writes.
 func (s *Simulation[G]) Crash(member uint64) { s.t.Helper(); s.must(s.native.Crash(member)) }
 
 // Restart starts a member again with a new state machine. A member that runs is crashed first.
 func (s *Simulation[G]) Restart(member uint64) { s.t.Helper(); s.must(s.native.Restart(member)) }
 
-// Run lets the seed cut, heal, crash, snapshot and restart members, and ends with
-// [Simulation.Check]. After each of the steps, client gets the group on a member and a random
-// generator, and makes a call or a few. Calls may fail, because there are faults.
+// Run disconnects, reconnects, crashes, snapshots and restarts members as the seed decides, and
+// ends with [Simulation.Check]. After each step, client gets the group on a member and a random
+// generator, and makes a few calls. These calls may fail because of the faults.
 func (s *Simulation[G]) Run(steps int, client func(group G, random *rand.Rand)) error {
 	s.t.Helper()
 	for range steps {

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// pool has workers that wait for a job. All leave 30 seconds after the last one has come.
+// pool has workers that wait for a job. All workers leave 30 seconds after the last one arrived.
 type pool struct {
 	mistake string
 	Waiting map[int]bool
@@ -25,7 +25,7 @@ type pool struct {
 
 func newPool(uint64) *pool { return &pool{Waiting: map[int]bool{}} }
 
-// Apply gives a job to a worker for the command 0. Any other number is a worker that waits.
+// Apply assigns a job to a worker if the command is 0. Any other command adds a waiting worker.
 func (p *pool) Apply(worker int, at At) (int, error) {
 	if p.mistake == "clock" {
 		at.Time = at.Time.Add(time.Duration(time.Now().Nanosecond()))
@@ -99,7 +99,7 @@ func TestSimulationAcceptsACorrectStateMachine(t *testing.T) {
 	// ANCHOR_END: run
 }
 
-func TestSimulationFindsMistakes(t *testing.T) {
+func TestSimulationFindsStateMachineBugs(t *testing.T) {
 	for mistake, report := range map[string]string{
 		"clock":   "state on member",
 		"order":   "command: 0\n  result on member",
@@ -137,7 +137,7 @@ func TestSimulationRepeatsTheRunOfASeed(t *testing.T) {
 	}
 }
 
-func TestSimulationFiresATimerAfterFaultsByHand(t *testing.T) {
+func TestSimulationFiresATimerAfterManualFaults(t *testing.T) {
 	simulation := simulatePool(t, 1, "")
 	wantWaiting := func(member uint64, wanted int) {
 		t.Helper()
@@ -164,7 +164,7 @@ func TestSimulationFiresATimerAfterFaultsByHand(t *testing.T) {
 	wantWaiting(old, 0)
 }
 
-// fatalOf runs a test of its own with its cleanups, and returns the text that has ended it.
+// fatalOf runs a nested test with its cleanups, and returns the message that it passed to Fatal.
 func fatalOf(test func(TB)) string {
 	inner := &innerTest{}
 	await := func(act func()) {
@@ -188,10 +188,10 @@ func (*innerTest) Helper()              {}
 func (i *innerTest) Fatal(args ...any)  { i.fatal = fmt.Sprint(args...); runtime.Goexit() }
 func (i *innerTest) Cleanup(act func()) { i.cleanups = append(i.cleanups, act) }
 
-func TestSimulationEndsTheTest(t *testing.T) {
+func TestSimulationFailsTheTestOnMisuseOrDivergence(t *testing.T) {
 	for wanted, test := range map[string]func(TB){
-		"there is no member 4": func(inner TB) { simulatePool(inner, 1, "").Group(4) },
-		"time cannot go back":  func(inner TB) { simulatePool(inner, 1, "").Advance(-1) },
+		"there is no member 4":     func(inner TB) { simulatePool(inner, 1, "").Group(4) },
+		"the duration is negative": func(inner TB) { simulatePool(inner, 1, "").Advance(-1) },
 		"panicked: no database": func(inner TB) {
 			broken := func(uint64) StateMachine { panic("no database") }
 			Simulate(inner, SimulationOptions[StateMachine]{}, broken)
@@ -206,7 +206,7 @@ func TestSimulationEndsTheTest(t *testing.T) {
 	}
 }
 
-// A copy that outlasted the simulation would give its answer to freed memory.
+// A backup that outlived the simulation would write its result to freed memory.
 func TestSimulationFinishesABackupBeforeItsNextCall(t *testing.T) {
 	simulation := simulatePool(t, 1, "")
 	writing, began := context.WithCancel(t.Context())
@@ -214,7 +214,7 @@ func TestSimulationFinishesABackupBeforeItsNextCall(t *testing.T) {
 	var writes atomic.Int32
 	backup := simulation.Group(1).BackupAsync(t.Context(), writerFunc(func(b []byte) (int, error) {
 		began()
-		// This only gives a wrong simulation the time to go on.
+		// This sleep only gives a buggy simulation the time to continue early.
 		time.Sleep(10 * time.Millisecond)
 		writes.Add(1)
 		return len(b), nil

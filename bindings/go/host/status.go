@@ -5,47 +5,49 @@ import "time"
 // Member is the state of a member.
 type Member struct {
 	Host uint64
-	// Number is its number in the group, which is never used again.
+	// Number is the member's number in the group. Numbers are never reused.
 	Number  uint64
 	Address string
 	// IsVoter is false while it is catching up, or if it never votes.
 	IsVoter bool
-	// Lag is how many entries it is behind, as the leader knows; -1 elsewhere, or if it is lost.
+	// Lag is the number of entries that the member is behind. Only the leader knows it: it is -1 on
+	// other hosts, and for a lost member.
 	Lag int64
-	// LastContact is how long ago this host last heard from it; negative: never.
+	// LastContact is the time since this host last received a message from the member; negative:
+	// never.
 	LastContact time.Duration
-	// IsLost says that its host has lost its disk. It does not count until it is added again.
+	// IsLost is true if the member's host has lost its disk. The member does not count towards the
+	// quorum until it is added again.
 	IsLost bool
 	// Metadata is [Options.Metadata] of its host.
 	Metadata string
-	// NeverVotes says that [Group.AddLearner] has added it.
+	// NeverVotes is true if the member was added by [Group.AddLearner].
 	NeverVotes bool
-	// Health is how it is, as the leader knows: "healthy", "slow_disk", "behind", "disk_full",
-	// "not_running", "down" or "lost". It is empty elsewhere.
+	// Health is the leader's view of the member: "healthy", "slow_disk", "behind", "disk_full",
+	// "not_running", "down" or "lost". It is empty on other hosts.
 	Health string
 }
 
 // Status is the state of a group as this host sees it, a tick old at most.
 type Status struct {
 	Group, Host uint64
-	// Number is that of this host as a member of the group; zero before it is one.
+	// Number is this host's member number in the group; zero before it is a member.
 	Number uint64
 	// Leader is the host that leads, or zero.
 	Leader, Term uint64
-	// Commit, Applied and Last are the last entries that are committed, applied here, and in the
-	// log.
+	// Commit, Applied and Last are the commit index, this member's applied index, and the last
+	// index of its log.
 	Commit, Applied, Last uint64
-	// Commands is how many were applied since the group exists.
+	// Commands is the number of commands applied since the group was founded.
 	Commands uint64
 	Members  []Member
-	// WaitsFor has the founders that have not answered yet, before the first start.
+	// WaitsFor lists the founders that have not responded yet, before the group's first start.
 	WaitsFor []uint64
-	// Stopped says why this host has stopped in this group; empty: it has not.
+	// Stopped is the reason why this host has stopped in this group, or empty.
 	Stopped string
-	// IsReady says that this member has caught up and sees a leader, so it can serve clients.
+	// IsReady is true if this member has caught up and sees a leader, so it can serve clients.
 	IsReady bool
-	// IsResting says that the group has nothing to do, and sends nothing until a call or a fault
-	// wakes it.
+	// IsResting is true if the group is idle. It sends nothing until a call or a fault wakes it.
 	IsResting bool
 	// MachineVersion is the version of the state machine that is in force; zero before this host is
 	// a member.

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// streaming is a state machine whose Save and Restore are functions of a test.
+// streaming is a state machine whose Save and Restore call functions that the test supplies.
 type streaming struct {
 	save    func(io.Writer) error
 	restore func(io.Reader) error

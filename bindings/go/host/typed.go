@@ -16,8 +16,8 @@ import (
 // A committed command that this member cannot decode stops it. Rejecting the command would let old
 // and new programs diverge.
 type TypedMachine[C, R any] interface {
-	// Apply is as [StateMachine.Apply]. It may keep the command. The caller gets a copy of the
-	// result, with what the codec keeps of it.
+	// Apply is like [StateMachine.Apply]. It may keep the command. The caller gets a copy of the
+	// result, which has only the data that the codec encodes.
 	Apply(command C, at At) (R, error)
 	// Save is as [StateMachine.Save].
 	Save(io.Writer) error
@@ -27,8 +27,9 @@ type TypedMachine[C, R any] interface {
 
 // TypedGroup is the [Group] of a [TypedMachine] of the type M. [ReadTyped] reads its state.
 //
-// A command that does not decode to an equal one is refused with [ErrMisuse] and the path to the
-// value, such as a field that is not exported. The embedded Group takes bytes without that check.
+// A command that changes when it is encoded and decoded is rejected with [ErrMisuse]. The error
+// names the path to the affected value, such as an unexported field. The embedded Group takes bytes
+// without that check.
 type TypedGroup[M, C, R any] struct {
 	*Group
 	machine M
@@ -93,7 +94,8 @@ func (g *TypedGroup[M, C, R]) ProposeOnceAsync(ctx context.Context, id string,
 	command C) *Pending[R] {
 	return g.values.send(command, func(data []byte) *capi.Call {
 		if _, isJSON := g.values.commands.(commandJSON); isJSON {
-			// A member with an earlier release may have sent the same command with its zero fields.
+			// A member that runs an earlier release may have sent the same command with its zero
+			// fields included.
 			earlier, err := g.values.codec.Marshal(&command)
 			if err == nil && !bytes.Equal(earlier, data) {
 				return g.group.ProposeOnceInEitherForm(ctx, id, data, earlier)
@@ -145,15 +147,16 @@ type untyped[C, R any] struct {
 
 func (u untyped[C, R]) typedMachine() any { return u.TypedMachine }
 
-// unencodable begins the answer for a result that the codec refuses; the reason follows. The
-// command has changed the state, so it is no rejection, and a failure would stop every member.
+// unencodable is the prefix that marks a result that the codec cannot encode; the reason follows.
+// The command has changed the state, so it cannot be rejected, and an error would stop every
+// member.
 const unencodable = "\xffraftcore: the result cannot be encoded: "
 
 func (u untyped[C, R]) Apply(data []byte, at At) ([]byte, error) {
 	var command C
 	if err := u.values.codec.Unmarshal(data, &command); err != nil {
-		// The error is not wrapped: it must stop this member even if it is a Rejection. At its
-		// first words the host advises another program, and not a skip.
+		// The error is not wrapped: it must stop this member even if it is a Rejection. The host
+		// matches the message's first words, and then advises a newer program instead of a skip.
 		return nil, fmt.Errorf("command %d cannot be decoded as %T: %v; "+
 			"run a program that knows this command", at.Index, command, err)
 	}
@@ -168,10 +171,10 @@ func (u untyped[C, R]) Apply(data []byte, at At) ([]byte, error) {
 	return answer, nil
 }
 
-// values converts the commands and results of callers.
+// values encodes the commands and decodes the results of callers.
 type values[C, R any] struct {
 	codec Codec
-	// commands encodes commands, for codec to decode.
+	// commands encodes commands. codec decodes them.
 	commands Codec
 }
 

@@ -20,7 +20,7 @@ type deposit struct {
 	Amount  float64
 }
 
-// bank answers a deposit with the new balance.
+// bank returns the new balance for each deposit.
 type bank struct{ Balances map[string]float64 }
 
 func newBank() *bank { return &bank{map[string]float64{}} }
@@ -57,7 +57,7 @@ func openTyped[M TypedMachine[C, R], C, R any](t *testing.T, machine M) *TypedGr
 	return group
 }
 
-// returns makes the check that a call succeeds with this value.
+// returns returns a function that checks that a call succeeded with the wanted value.
 func returns[T comparable](t *testing.T, wanted T) func(T, error) {
 	return func(got T, err error) {
 		t.Helper()
@@ -133,7 +133,7 @@ type gobBank struct{ *bank }
 
 func (gobBank) Codec() Codec { return gobCodec{} }
 
-func TestTheChosenCodecCarriesWhatJSONCannot(t *testing.T) {
+func TestCustomCodecEncodesValuesThatJSONCannot(t *testing.T) {
 	group := openTyped(t, gobBank{newBank()})
 	returns(t, math.Inf(1))(group.Propose(t.Context(), deposit{"\xff", math.Inf(1)}))
 }
@@ -145,7 +145,7 @@ func refusalOf[C any](command C) string {
 	return "accepted"
 }
 
-func TestARefusalHasThePathToTheValue(t *testing.T) {
+func TestEncodingErrorNamesThePathToTheField(t *testing.T) {
 	type node struct{ Next *node }
 	type stamped struct {
 		time.Time

@@ -14,13 +14,13 @@ import (
 	"sync"
 )
 
-// shape says how the JSON of a type maps to its parts.
+// shape describes how the JSON of a type maps to its fields.
 type shape struct {
-	// isOpaque says that the type has methods that encode or decode it.
+	// isOpaque is true if the type has its own methods for encoding or decoding.
 	isOpaque bool
-	// hasFields says whether a value can contain fields to remove.
+	// hasFields is true if a value can contain fields to remove.
 	hasFields bool
-	// fields has the index of each field by its quoted name; nil if it must stay.
+	// fields maps each quoted field name to the field's index, or to nil if the field must be kept.
 	fields map[string][]int
 }
 
@@ -51,7 +51,8 @@ func shapeOf(t reflect.Type) *shape {
 	return s
 }
 
-// addFields adds the fields of a struct that is embedded at index, behind these pointers.
+// addFields adds the fields of a struct that is embedded at index. pointers lists the embedded
+// pointer types on the path to it.
 func (s *shape) addFields(t reflect.Type, index []int, pointers []reflect.Type) {
 	for field := range t.Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
@@ -67,7 +68,7 @@ func (s *shape) addFields(t reflect.Type, index []int, pointers []reflect.Type) 
 			if name == "" {
 				name = field.Name
 			}
-			// An embedded pointer is decoded as nil if none of its fields is there.
+			// An embedded pointer is decoded as nil if all of its fields are absent, so keep them.
 			if _, isAmbiguous := s.fields[`"`+name+`"`]; isAmbiguous || pointers != nil {
 				at = nil
 			}
@@ -76,8 +77,9 @@ func (s *shape) addFields(t reflect.Type, index []int, pointers []reflect.Type) 
 	}
 }
 
-// appendWithoutZeros appends the first value of data without the zero fields, and returns what
-// follows it. json.Marshal has made that JSON of value; if value is not valid, it stays as it is.
+// appendWithoutZeros appends the first JSON value in data without its zero fields, and returns the
+// rest of data. The JSON is json.Marshal's encoding of value. If value is invalid, the JSON is
+// copied unchanged.
 func appendWithoutZeros(out, data []byte, value reflect.Value) (longer, rest []byte) {
 	var s *shape
 	if value.IsValid() {
@@ -114,7 +116,7 @@ func appendWithoutZeros(out, data []byte, value reflect.Value) (longer, rest []b
 	return append(out, rest[0]), rest[1:]
 }
 
-// cutValue returns the first value of JSON without spaces, and what follows it.
+// cutValue splits compact JSON into its first value and the rest.
 func cutValue(data []byte) (value, rest []byte) {
 	for i, depth, isInString := 0, 0, false; i < len(data); i++ {
 		switch c := data[i]; {
@@ -147,7 +149,7 @@ func (s *shape) part(value reflect.Value, i int, key []byte) (none reflect.Value
 			return value.MapIndex(keys.Elem().MapKeys()[0])
 		}
 	default:
-		// Two keys of a map can decode to one. The JSON of a list then meets another list.
+		// Two keys of a map can decode to the same key, so the JSON may belong to a longer list.
 		if i < value.Len() {
 			return value.Index(i)
 		}
@@ -155,7 +157,7 @@ func (s *shape) part(value reflect.Value, i int, key []byte) (none reflect.Value
 	return none
 }
 
-// mayBeAbsent says whether a field with this JSON decodes to the same value as a missing one.
+// mayBeAbsent reports whether a field with this JSON decodes to the same value as a missing field.
 func mayBeAbsent(field reflect.Value, text []byte) bool {
 	switch {
 	case !field.IsZero():
@@ -168,6 +170,6 @@ func mayBeAbsent(field reflect.Value, text []byte) bool {
 	case field.Kind() == reflect.Struct:
 		return string(text) == "{}"
 	}
-	// Minus zero counts as zero.
+	// Keep negative zero: reflect counts it as zero, but a missing field decodes to positive zero.
 	return !field.CanFloat() || !math.Signbit(field.Float())
 }

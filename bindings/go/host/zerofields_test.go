@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// newerDeposit is the deposit of a later program.
+// newerDeposit is the deposit command of a newer version of the program.
 type newerDeposit struct {
 	deposit
 	Currency string
@@ -52,7 +52,7 @@ type recorder[C any] struct{ stateless }
 
 func (*recorder[C]) Apply(C, At) (float64, error) { return 0, nil }
 
-// defaulted decodes a missing field to something else than zero.
+// defaulted decodes a missing field to a non-zero default.
 type defaulted struct{ N int }
 
 func (d *defaulted) UnmarshalJSON(data []byte) error {
@@ -64,7 +64,7 @@ func (d *defaulted) UnmarshalJSON(data []byte) error {
 type (
 	Promoted      struct{ Text, Own string }
 	BehindPointer struct{ Count int }
-	// everything has each kind of field that JSON treats in a way of its own.
+	// everything has each kind of field that encoding/json treats specially.
 	everything struct {
 		Promoted
 		*BehindPointer
@@ -126,7 +126,7 @@ func TestACommandWithoutItsZeroFieldsDecodesAsWithThem(t *testing.T) {
 			if err != nil || codec.Unmarshal(data, &decoded[i]) != nil {
 				t.Fatalf("seed %d, %T: %v", seed, codec, err)
 			}
-			// Only the text tells minus zero from zero.
+			// Compare the JSON, because only it distinguishes negative zero from zero.
 			again, _ := json.Marshal(&decoded[i])
 			texts[i] = string(again)
 		}
@@ -141,7 +141,7 @@ func TestZeroFieldsAreLeftOutAtEveryDepth(t *testing.T) {
 	returns(t, `{"1":[{"Currency":"EUR"},null]}`)(string(data), err)
 }
 
-func TestKeysThatDecodeToOneAreRefusedWithTheirPath(t *testing.T) {
+func TestCollidingMapKeysAreRejectedWithTheirPath(t *testing.T) {
 	t.Parallel()
 	_, ofLists := encodeCommand(commandJSON{}, map[string][]deposit{"\xff": {{}}, "\ufffd": {}})
 	_, ofPointers := encodeCommand(commandJSON{}, map[string]*deposit{"\xff": {}, "\ufffd": nil})
@@ -152,7 +152,7 @@ func TestKeysThatDecodeToOneAreRefusedWithTheirPath(t *testing.T) {
 	}
 }
 
-// With one scan for each level, a chain takes a hundred times as long as with its zero fields.
+// Rescanning at each nesting level would make a deep command 100 times slower to encode.
 func TestADeepCommandIsScannedOnce(t *testing.T) {
 	type link struct {
 		Text string

@@ -15,7 +15,7 @@ import (
 	"unicode"
 )
 
-// The go command refuses a package with cgo flags whose folder has one of these in its path.
+// The go command rejects a package with cgo flags if its path has one of these characters.
 const refusedByCgo = "\"#&'()*;<>?[\\]`{|}"
 
 func (p *project) chooseFolder(asked string, last *record) string {
@@ -59,8 +59,8 @@ func (p *project) checkFolder(folder string, last *record) error {
 	return unlessAbsent(err)
 }
 
-// install writes the record and the files into the folder, and calls use. If that fails, the folder
-// gets its old contents back.
+// install writes the record and the files into the folder, and calls use. If that fails, install
+// restores the folder's old contents.
 func (r *record) install(files tree, use func() error) error {
 	old, err := installed(r.folder)
 	if err != nil {
@@ -76,7 +76,8 @@ func (r *record) install(files tree, use func() error) error {
 	stale := slices.DeleteFunc(slices.Collect(maps.Keys(old)), func(name string) bool {
 		return name == recordName || slices.Contains(r.Files, name)
 	})
-	// In this order the record lists every file that is ours, even if the command is killed.
+	// This order ensures that the record lists every file that we wrote, even if the command is
+	// killed.
 	steps := []func() error{
 		func() error { return removeFiles(r.folder, stale) },
 		r.write,
@@ -170,7 +171,7 @@ func isSameFile(a, b string) bool {
 	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
 }
 
-// isWithin reports whether a path is a folder or below it. Neither needs to exist.
+// isWithin reports whether file is folder or is below folder. Neither needs to exist.
 func isWithin(file, folder string) bool {
 	relative, err := filepath.Rel(physical(folder), physical(file))
 	return err == nil && filepath.IsLocal(relative)

@@ -1,6 +1,6 @@
 package main
 
-// How the replacement gets libraftcore: it carries the library, or finds an installed one.
+// The replacement module either includes libraftcore or links an installed copy.
 
 import (
 	"crypto/sha256"
@@ -13,9 +13,9 @@ import (
 )
 
 type library struct {
-	// The folder internal/lib and the files of internal/capi that say what to link.
+	// The folder internal/lib, and the files of internal/capi with the linker flags.
 	files tree
-	// A sentence for the user.
+	// The message that tells the user how the library is linked.
 	note string
 }
 
@@ -27,7 +27,8 @@ func findLibrary(source string, env environment) (library, error) {
 	if env.GOOS == env.GOHOSTOS && env.GOARCH == env.GOHOSTARCH && exists(archive) {
 		return libraryOfClone(source, archive, env)
 	}
-	// A released module has libraries, and any module asks pkg-config where it has none.
+	// A released module includes prebuilt libraries. On other platforms, the module uses
+	// pkg-config.
 	lib := library{files: tree{}, note: carried}
 	if !exists(filepath.Join(folder, "libraftcore_"+env.GOOS+"_"+env.GOARCH+".a")) {
 		if exec.Command(env.PKG_CONFIG, "--exists", "raftcore").Run() != nil {
@@ -75,7 +76,7 @@ func libraryOfClone(source, archive string, env environment) (library, error) {
 	if err != nil {
 		return library{}, err
 	}
-	// Go's build cache notices another name of a library, but not other contents.
+	// Go's build cache notices when a library's name changes, but not when its contents change.
 	name := fmt.Sprintf("libraftcore_%.6x.a", sha256.Sum256(data))
 	link := fmt.Appendf(nil, linkCarried, env.GOOS, env.GOARCH, name)
 	files := tree{

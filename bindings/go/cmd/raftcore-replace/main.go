@@ -41,7 +41,8 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	// Ctrl-C also ends the go command that runs. This process stays to restore the project.
+	// Ctrl-C also interrupts the running go command. This process survives it to restore the
+	// project.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM)
 	if err := run(*folder, *isUndo); err != nil {
 		fmt.Fprintln(os.Stderr, "raftcore-replace:", err)
@@ -49,8 +50,8 @@ func main() {
 	}
 }
 
-// run changes the project, or leaves it as it was. Then it removes a replacement that the project
-// no longer uses.
+// run changes the project, or leaves it unchanged on an error. Then it removes any replacement that
+// the project no longer uses.
 func run(folder string, isUndo bool) error {
 	p, err := openProject()
 	if err != nil {

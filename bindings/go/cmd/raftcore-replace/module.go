@@ -6,7 +6,8 @@ package main
 //	internal/upstream   upstream's root package, for the types and errors that ours are aliases of
 //	raftpb, tracker, …  upstream's other packages
 //
-// For version 3.6 the root has the adapter in _v36, and internal/v37 has all of the above.
+// For version 3.6, the module's root has the adapter from _v36, and internal/v37 has all of the
+// above.
 
 import (
 	"bytes"
@@ -101,7 +102,7 @@ func copyRaftcore(source, series string, lib library) (tree, error) {
 	})
 }
 
-// moved returns an import path after the packages below from have moved below to.
+// moved rewrites an import path: if it is from or below from, that prefix is replaced by to.
 func moved(imported, from, to string) string {
 	if rest, ok := strings.CutPrefix(imported, from+"/"); ok {
 		return to + "/" + rest
@@ -109,9 +110,9 @@ func moved(imported, from, to string) string {
 	return imported
 }
 
-// adapt puts raftcore's package and the version of upstream that it requires behind the adapter.
+// adapt puts raftcore's package, and the upstream version that it requires, behind the 3.6 adapter.
 func adapt(source string, ours tree) (tree, error) {
-	// In our module's folder, so that its go.sum checks the download.
+	// Download from our module's folder, so that its go.sum verifies the download.
 	folder, err := download(source, outsideProject, upstreamPath)
 	if err != nil {
 		return nil, err
@@ -147,7 +148,7 @@ func usePrivateRegistries(files tree) error {
 	const name, builder = "raftpb/raft.pb.go", "\t\tFile: protoimpl.DescBuilder{\n"
 	before, after, found := bytes.Cut(files[name], []byte(builder))
 	if !found {
-		return fmt.Errorf("%s of %s has an unknown form: please report this", name, upstreamPath)
+		return fmt.Errorf("%s of %s has an unexpected format: please report this", name, upstreamPath)
 	}
 	files[name] = slices.Concat(before, []byte("\t\tTypeRegistry: &privateTypes, // added\n"+
 		builder+"\t\t\tFileRegistry: &privateFiles, // added\n"), after)

@@ -1,7 +1,7 @@
 package main
 
 // The user's own replace lines for upstream's module. While the replacement overrides them, they
-// are comments in go.mod or go.work, so that a checkout without the folder has them too.
+// are kept as comments in go.mod or go.work, so that -undo finds them even without the folder.
 
 import (
 	"fmt"

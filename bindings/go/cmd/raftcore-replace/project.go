@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// environment is what `go env` says.
+// environment is the output of `go env`.
 type environment struct {
 	GOMOD, GOWORK, GOFLAGS             string
 	GOOS, GOARCH, GOHOSTOS, GOHOSTARCH string
@@ -24,12 +24,12 @@ type environment struct {
 type project struct {
 	env  environment
 	root string
-	// "mod" or "work": the go command that edits and vendors.
+	// "mod" or "work": the go subcommand that edits and vendors this project.
 	kind string
-	// The file with the replace line, and that with the checksums.
+	// The file with the replace line, and the checksum file.
 	file, sums string
-	// The flag with which the go command ignores the vendor folder, and adds missing requirements
-	// and checksums. In a workspace it needs no permission for that.
+	// The flag that makes the go command ignore the vendor folder and add missing requirements and
+	// checksums. A workspace needs no flag to add them.
 	modFlag string
 }
 
@@ -51,7 +51,8 @@ func openProject() (*project, error) {
 	return nil, errors.New("this folder is in no Go module: run the command beside your go.mod")
 }
 
-// goCommand runs the go command in a folder, with further variables, and returns its output.
+// goCommand runs the go command in a folder, with extra environment variables, and returns its
+// output.
 func goCommand(folder string, variables []string, args ...string) ([]byte, error) {
 	cmd := exec.Command("go", args...)
 	var stderr bytes.Buffer
@@ -95,7 +96,7 @@ func (p *project) checkCompiler() error {
 	return nil
 }
 
-// moduleVersion is a side of a replace line. A folder has no version.
+// moduleVersion is one side of a replace line. A folder has no version.
 type moduleVersion struct {
 	Path    string
 	Version string `json:",omitempty"`
@@ -125,7 +126,7 @@ func (p *project) replaceLines() ([]replaceLine, error) {
 	return lines, nil
 }
 
-// relative returns a folder as a replace line names it.
+// relative returns a folder's path in the form that a replace line uses.
 func (p *project) relative(folder string) string {
 	path, err := filepath.Rel(p.root, folder)
 	if err != nil { // It is on another volume.
@@ -185,7 +186,7 @@ func (p *project) resolve() error {
 	return p.run("list", p.modFlag, "-e", "-deps", "-test", "./...")
 }
 
-// contents has the text of the files that this command changes. An absent file has no key.
+// contents maps each file that this command changes to its text. An absent file has no key.
 type contents map[string]string
 
 func (p *project) save() (contents, error) {

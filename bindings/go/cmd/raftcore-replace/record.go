@@ -1,6 +1,6 @@
 package main
 
-// What a run has changed in the project, so that the next run can undo it.
+// The record of what a run changed in the project, so that the next run can undo it.
 
 import (
 	"crypto/sha256"
@@ -12,7 +12,7 @@ import (
 	"slices"
 )
 
-// The record's file. It also marks the folder as a replacement.
+// The name of the record's file. Its presence also marks the folder as a replacement.
 const recordName = "raftcore-replace.json"
 
 type record struct {
@@ -20,7 +20,8 @@ type record struct {
 	folder string
 	// The go.mod or go.work that the folder was written for, relative to the folder.
 	Project string
-	// The files that the run wrote into the folder, without the record. No others are deleted.
+	// The files that the run wrote into the folder, except the record. Only these files are ever
+	// deleted.
 	Files []string
 	// The project's files before the run, and their digest after it.
 	Before contents
@@ -78,7 +79,7 @@ func (r *record) owner() string {
 	return filepath.Join(physical(r.folder), r.Project)
 }
 
-// owns reports whether a record is of this project, or of one that no longer exists.
+// owns reports whether a record belongs to this project, or to a project that no longer exists.
 func (p *project) owns(r *record) bool {
 	owner := r.owner()
 	return !exists(owner) || isSameFile(owner, filepath.Join(p.root, p.file))
@@ -115,9 +116,8 @@ func (p *project) digest() (string, error) {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(now[p.file]+"\x00"+now[p.sums]))), err
 }
 
-// revert takes the replacement out of the project's files. If nobody has changed them since the
-// run, they get their old text. Otherwise only the replace line changes, and revert sets
-// r.KeepsVersions.
+// revert removes the replacement from the project's files. If they are unchanged since the run, it
+// restores their old text. Otherwise it changes only the replace line, and sets r.KeepsVersions.
 func (p *project) revert(r *record) error {
 	digest, err := p.digest()
 	if err != nil {

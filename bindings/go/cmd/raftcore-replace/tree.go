@@ -1,6 +1,6 @@
 package main
 
-// Files in memory: read from folders, and changed.
+// In-memory file trees, which are read from folders and then modified.
 
 import (
 	"go/parser"
@@ -13,20 +13,20 @@ import (
 	"strings"
 )
 
-// tree has the contents of files by their paths, which have slashes.
+// tree maps slash-separated paths to file contents.
 type tree map[string][]byte
 
 func named(names ...string) func(string) bool {
 	return func(name string) bool { return slices.Contains(names, name) }
 }
 
-// isSource reports whether a file is part of a package without its tests.
+// isSource reports whether a file is a source file of a package, and not a test.
 func isSource(name string) bool {
 	return slices.Contains([]string{".go", ".c", ".h", ".proto"}, path.Ext(name)) &&
 		!strings.HasSuffix(name, "_test.go")
 }
 
-// add reads the wanted files of a folder, without its subfolders, and puts them below to.
+// add reads the wanted files of a folder, without its subfolders, and adds them under the path to.
 func (t tree) add(to, folder string, isWanted func(name string) bool) error {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
@@ -45,7 +45,7 @@ func (t tree) add(to, folder string, isWanted func(name string) bool) error {
 	return nil
 }
 
-// merge puts the files of another tree below to.
+// merge adds the files of another tree under the path to.
 func (t tree) merge(to string, other tree) {
 	for name, data := range other {
 		t[path.Join(to, name)] = data
@@ -63,7 +63,7 @@ func (t tree) rewriteImports(change func(path string) string) error {
 		if err != nil {
 			return err
 		}
-		// From the end, so that the offsets of the other imports stay right.
+		// Go backwards, so that the offsets of the remaining imports stay valid.
 		for _, spec := range slices.Backward(file.Imports) {
 			old, err := strconv.Unquote(spec.Path.Value)
 			if err != nil {

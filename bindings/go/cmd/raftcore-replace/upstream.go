@@ -1,6 +1,6 @@
 package main
 
-// Where the sources are: the user's copy of etcd's raft, and raftcore's module.
+// Finds the sources of the user's copy of etcd's raft and of raftcore's module.
 
 import (
 	"errors"
@@ -21,11 +21,11 @@ type upstream struct {
 	version string
 	// "3.6" or "3.7".
 	series string
-	// The user's own replacement, also one of a module in a workspace, or nil.
+	// The user's own replacement, in the project or in a module of its workspace, or nil.
 	fork *module
 }
 
-// module is what `go list -m` and `go mod download` say.
+// module is the JSON output of `go list -m` and `go mod download`.
 type module struct {
 	Path, Version, Dir string
 	Main               bool
@@ -37,7 +37,7 @@ func (m module) isReplacedByRaftcore() bool {
 	return m.Replace != nil && m.Replace.Version == "" && isReplacement(m.Replace.Dir)
 }
 
-// replacedInModule returns the refusal for a replacement that a module of the workspace has.
+// replacedInModule returns the error for a workspace module that has its own replacement.
 func replacedInModule(m module) error {
 	r, err := readRecord(m.Replace.Dir)
 	if err != nil {
@@ -118,7 +118,7 @@ func download(folder string, variables []string, query string) (string, error) {
 	return m.Dir, err
 }
 
-// The variables for a go command that must not see the user's project.
+// The environment variables for a go command that must not see the user's project.
 var outsideProject = []string{"GOWORK=off"}
 
 // findSource returns the folder of the module that this command was built from.
@@ -126,7 +126,7 @@ func findSource() (string, error) {
 	if _, file, _, ok := runtime.Caller(0); ok && filepath.IsAbs(file) && exists(file) {
 		return filepath.Join(filepath.Dir(file), "..", ".."), nil
 	}
-	// It was built with -trimpath, or the module cache was cleaned since.
+	// The command was built with -trimpath, or the module cache was cleaned after the build.
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Sum != "" {
 		empty, err := os.MkdirTemp("", "raftcore-replace")
 		if err != nil {

@@ -17,8 +17,8 @@ func (p *project) isVendored() bool {
 	return err == nil && bytes.HasPrefix(list, []byte("## workspace")) == (p.kind == "work")
 }
 
-// vendor writes the vendor folder again, if the project uses one, and calls check. If either fails,
-// the project keeps its old folder.
+// vendor regenerates the vendor folder, if the project uses one, and calls check. If either step
+// fails, the project keeps its old vendor folder.
 func (p *project) vendor(check func() error) error {
 	if !p.isVendored() {
 		return check()

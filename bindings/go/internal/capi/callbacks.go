@@ -31,7 +31,7 @@ type callbacks struct {
 // stays on its thread, so a call that comes from this thread was made by the callback.
 type callbackThread struct{ thread atomic.Uintptr }
 
-// enter notes that a callback runs, until the function that it returns is called.
+// enter records that a callback is running, until leave is called.
 func (i *callbackThread) enter() (leave func()) {
 	before := i.thread.Swap(uintptr(C.rc_thread()))
 	return func() { i.thread.Store(before) }
@@ -114,7 +114,7 @@ func countIDs(cs *pb.ConfState) int {
 		len(cs.GetLearnersNext())
 }
 
-// fillConfState writes a membership, with its ids in numbers, which is C memory.
+// fillConfState fills conf from cs. It stores the ids in numbers, which is C memory.
 func fillConfState(conf *C.raftcore_conf_state, cs *pb.ConfState, numbers []C.uint64_t) {
 	put := func(list *C.raftcore_ids, ids []uint64) {
 		if len(ids) == 0 {

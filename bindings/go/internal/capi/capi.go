@@ -1,9 +1,8 @@
-// Package capi is the only package of the Go module that calls C.
+// Package capi calls the core's part of the C library.
 //
-// What the library returns is copied into Go memory before the call returns, with a few
-// allocations for a Ready, however many entries it has. Arguments are bytes that C reads only
-// during the call. C refers to a Go value (a storage, a logger) by a cgo handle, and keeps no
-// pointer into Go memory.
+// Results are copied into Go memory before the call returns, with a few allocations for a Ready,
+// however many entries it has. Arguments are bytes that C reads only during the call. C refers to a
+// Go value (a storage, a logger) by a cgo handle, and keeps no pointer into Go memory.
 //
 // A [Node], a [Storage] and a [Folder] own C memory. Close frees it; without Close a cleanup does.
 package capi
@@ -41,7 +40,7 @@ type Error struct {
 
 func (e *Error) Error() string { return "raft: " + e.Text }
 
-// The numbers of the C API that the Go API distinguishes.
+// The codes of the C API that the Go API distinguishes.
 const (
 	StatusRefused           = C.RAFTCORE_ERR_REFUSED
 	StatusDropped           = C.RAFTCORE_ERR_DROPPED
@@ -111,8 +110,8 @@ func failure(status C.int32_t, e *C.raftcore_error) error {
 	return &Error{Status: int32(status), Detail: detail, Text: text}
 }
 
-// message returns the whole text of an error. If the struct has only its beginning, the library
-// keeps it for the thread of the call.
+// message returns the full message of an error. If the struct has a truncated message, the full one
+// comes from the library's thread-local last error.
 func message(e *C.raftcore_error) string {
 	text := C.GoString(&e.message[0])
 	if beginning, isCut := strings.CutSuffix(text, "[...]"); isCut {
@@ -123,7 +122,7 @@ func message(e *C.raftcore_error) string {
 	return text
 }
 
-// do calls C with an error to fill.
+// do calls a C function with an error struct, and converts a failure to a Go error.
 func do(act func(e *C.raftcore_error) C.int32_t) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -12,7 +12,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// What only storages in a folder can do.
+// Operations that only durable storages support.
 
 // Folder returns the folder of a storage.
 func (s *Storage) Folder() (*Folder, error) {
@@ -26,7 +26,8 @@ func (s *Storage) Folder() (*Folder, error) {
 	return ownFolder(out), nil
 }
 
-// packRecords returns the keys and then the lengths of values, and the values.
+// packRecords returns two arrays: the keys followed by the value lengths, and the concatenated
+// values.
 func packRecords(keys []uint64, values [][]byte) ([]uint64, []byte) {
 	packed, lengths := pack(nil, values)
 	return append(slices.Clone(keys), lengths...), packed
@@ -73,14 +74,15 @@ const (
 	PartsAll      = PartSnapshot | PartEntries | PartHardState
 )
 
-// Work is what a Ready wants stored. A node finds the Ready by it, without comparing contents.
+// Work is the data that a Ready needs stored. A node uses it to find the Ready, without comparing
+// payloads.
 type Work struct {
 	Entries   []*pb.Entry
 	HardState *pb.HardState
 	Snapshot  *pb.Snapshot
 }
 
-// isOf reports whether a Ready wants this stored.
+// isOf reports whether this work comes from the Ready h.
 func (w *Work) isOf(h *handed) bool {
 	switch {
 	case len(w.Entries) > 0:
@@ -117,7 +119,8 @@ func (n *Node) Write(w Work, keys []uint64, values [][]byte) (bool, error) {
 	})
 }
 
-// toDisk calls act with the Ready that wants this stored. If isWhole, the Ready is stored then.
+// toDisk calls act with the Ready that w comes from. If isWhole is set, the Ready then counts as
+// stored.
 func (n *Node) toDisk(w Work, isWhole bool, act func(ref C.rc_node, ready *C.raftcore_ready,
 	e *C.raftcore_error) C.int32_t) (bool, error) {
 	if err := n.enter(); err != nil {
@@ -140,7 +143,7 @@ func (n *Node) toDisk(w Work, isWhole bool, act func(ref C.rc_node, ready *C.raf
 	return true, err
 }
 
-// find returns the Ready that wants this stored, or nil.
+// find returns the Ready that w comes from, or nil.
 func (n *Node) find(w *Work) *C.raftcore_ready {
 	if !n.async {
 		if n.box.ready != nil && w.isOf(&n.handed) {
@@ -177,7 +180,7 @@ func (n *Node) releaseAnswered(number uint64) {
 	}
 }
 
-// release gives back a Ready of asynchronous storage writes.
+// release returns a Ready to the library, with asynchronous storage writes.
 func (n *Node) release(is func(h *handed) bool) {
 	n.unstored = slices.DeleteFunc(n.unstored, func(h handed) bool {
 		if !is(&h) {

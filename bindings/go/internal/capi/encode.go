@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The fields of raftpb.Message and raftpb.Entry as they begin on the wire: number and wire type.
+// The protobuf tags (field number and wire type) of raftpb.Message and raftpb.Entry.
 const (
 	keyType       = 1<<3 | varint
 	keyTo         = 2<<3 | varint
@@ -37,8 +37,8 @@ const (
 	block  = 2
 )
 
-// The most bytes that a message takes without its entries, context and snapshot, and that an entry
-// takes without its data.
+// The maximum encoded size of a message without its entries, context and snapshot, and of an entry
+// without its data.
 const (
 	messageOverhead = 160
 	entryOverhead   = 48
@@ -46,12 +46,12 @@ const (
 
 var (
 	errNilEntry   = errors.New("raft: a nil entry")
-	errNilMessage = errors.New("raft: a nil message")
+	errNilMessage = errors.New("raft: the message is nil")
 )
 
 // AppendMessage appends the encoding of a message. It is several times as fast as proto.Marshal,
-// because it knows the type, and leaves out the fields that members do not send. Upstream ignores
-// the receiver of a message, so one without a receiver is for this node, self.
+// because it knows the type, and leaves out the fields that members do not send. Upstream ignores a
+// message's receiver, so a message without a receiver is addressed to self.
 func AppendMessage(b []byte, m *pb.Message, self uint64) ([]byte, error) {
 	if m == nil {
 		return b, errNilMessage

@@ -27,7 +27,7 @@ type FolderOptions struct {
 func openWith(path string, options FolderOptions,
 	open func(path *C.char, options *C.rc_options, e *C.raftcore_error) C.int32_t) error {
 	if strings.IndexByte(path, 0) >= 0 {
-		return &Error{Status: C.RAFTCORE_ERR_MISUSE, Text: "a path with a zero byte"}
+		return &Error{Status: C.RAFTCORE_ERR_MISUSE, Text: "the path contains a zero byte"}
 	}
 	name := C.CString(path)
 	defer C.free(unsafe.Pointer(name))

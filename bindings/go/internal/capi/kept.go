@@ -17,7 +17,7 @@ var errLost = errors.New("raft: the payload of an entry is missing")
 // On a node with a MemoryStorage the payloads of entries stay in Go: the library gets their
 // lengths.
 
-// kept is what a node needs for that.
+// kept is a node's state for keeping payloads in Go.
 type kept struct {
 	// Whether the last proposal was forwarded to another leader. Then the library needs payloads.
 	elsewhere bool
@@ -67,8 +67,8 @@ func (n *Node) stepKept(m *pb.Message, heads []uint64) error {
 	return nil
 }
 
-// taken notes the entries of a message that the library has appended. Those that the log had
-// already are not replaced.
+// taken records the entries of a message that the library has appended. It does not replace entries
+// that the log already had.
 func (x *entryIndex) taken(entries []*pb.Entry) {
 	for i, e := range entries {
 		index, term := e.GetIndex(), e.GetTerm()
@@ -104,7 +104,7 @@ func (n *Node) proposeKept(payloads [][]byte) (Proposed, bool, error) {
 	return proposed, true, err
 }
 
-// proposed adds the entries that the library made of these payloads.
+// proposed records the entries that the library created for these payloads.
 func (x *entryIndex) proposed(p Proposed, payloads [][]byte) {
 	slots, pointers := make([]entrySlot, len(payloads)), make([]*pb.Entry, len(payloads))
 	for i, data := range payloads {

@@ -13,28 +13,28 @@ import (
 // by its index and term, which identify it on every member (the Log Matching Property): first
 // among the entries that are not applied yet, then among those in the memory storage.
 
-// run is a part of a log: entries with consecutive indexes from first on. A nil stands for an entry
-// whose payload is in the library.
+// run is a range of a log: entries with consecutive indexes from first on. A nil element stands for
+// an entry whose payload is in the library.
 //
 // Callers get slices of entries, so an element is never overwritten: entries are only appended.
 type run struct {
 	entries []*pb.Entry
 	first   uint64
-	// Whether there may be a nil.
+	// Whether entries may contain nil elements.
 	holes bool
 }
 
 const (
-	// The most nils that put inserts before an entry beyond the end.
+	// The maximum number of nil elements that put inserts before an entry beyond the end.
 	gapMax = 1 << 16
-	// The least number of elements to allocate.
+	// The minimum number of elements to allocate.
 	runChunk = 16
 )
 
 // end returns the index after the last entry.
 func (r *run) end() uint64 { return r.first + uint64(len(r.entries)) }
 
-// fits reports whether an entry with this index can be put.
+// fits reports whether put accepts an entry with this index.
 func (r *run) fits(index uint64) bool {
 	return len(r.entries) == 0 || index <= r.end() || index-r.end() <= gapMax
 }
@@ -117,7 +117,8 @@ type mirror struct {
 	run
 }
 
-// drop removes the entries up to an index, and frees them: it copies the others.
+// drop removes the entries up to an index. It copies the remaining entries, so that the removed
+// ones can be garbage collected.
 func (m *mirror) drop(index uint64) {
 	if len(m.entries) == 0 || index < m.first {
 		return

@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// model is what a run is held against: the entries that it must find, by index.
+// model is the reference model for a run: the entries that the run must find, by index.
 type model map[uint64]*pb.Entry
 
 func entries(first, term uint64, count int) []*pb.Entry {
@@ -40,9 +40,9 @@ func (m model) drop(to uint64) {
 	}
 }
 
-// TestRuns does what is done with a log, at random, and looks for each entry after each step. What
-// was handed out must stay what it was.
-func TestRuns(t *testing.T) {
+// This test applies random log operations, and looks up every entry after each step. Slices that
+// were returned earlier must not change.
+func TestRunMatchesTheModelUnderRandomOperations(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		log, own, want := run{}, mirror{}, model{}
@@ -74,7 +74,7 @@ func TestRuns(t *testing.T) {
 		for i := range handed {
 			for j := range handed[i] {
 				if handed[i][j] != copied[i][j] {
-					t.Fatalf("seed %d: what was handed out has changed", seed)
+					t.Fatalf("seed %d: a slice that was returned earlier has changed", seed)
 				}
 			}
 		}
@@ -87,7 +87,7 @@ func (m model) check(t *testing.T, seed, end uint64, log *run, own *mirror) {
 		e := m[index]
 		term := e.GetTerm()
 		if log.at(index, term) != e || own.at(index, term) != e || log.at(index, term+1) != nil {
-			t.Fatalf("seed %d: entry %d is another one", seed, index)
+			t.Fatalf("seed %d: entry %d differs", seed, index)
 		}
 	}
 }

@@ -33,9 +33,9 @@ type Config struct {
 // Node wraps a raftcore_node. Its methods may be called from any goroutine; a lock serializes them.
 type Node struct {
 	mu sync.Mutex
-	// Freed with the Node and not by Close, so that it can be read without the lock.
+	// box is freed with the Node and not by Close, so that it can be read without the lock.
 	box *C.rc_box
-	// The same address, as an argument for calls; zero after Close.
+	// The address of box, as an argument for C calls; zero after Close.
 	ref C.rc_node
 	// The thread that runs a callback during a call. A call from the callback fails, because it
 	// would wait for the lock forever.
@@ -44,20 +44,20 @@ type Node struct {
 	// Whether storage writes are asynchronous.
 	async   bool
 	entries entryIndex
-	// What the outstanding Ready has to store.
+	// The data that the outstanding Ready needs stored.
 	handed handed
-	// Whether the storage is in a folder, and with asynchronous writes the Readies that are not
-	// stored there yet, the oldest first.
+	// Whether the storage is durable and, with asynchronous writes, the Readies that are not stored
+	// yet, oldest first.
 	durable  bool
 	unstored []handed
-	// Held for reading while a Ready is written to the disk: mu is not.
+	// disk is held for reading while a Ready is written to the disk. mu is not held then.
 	disk sync.RWMutex
 	// A buffer for encoded arguments.
 	scratch []byte
 	kept    kept
 }
 
-// NewNode makes a node. It keeps the C storage alive by itself.
+// NewNode creates a node. The node keeps the C storage alive.
 func NewNode(config Config, storage *Storage, logger LogFunc, level int32) (*Node, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -196,7 +196,8 @@ var errReentry = &Error{
 	Text:   "a node was called while its storage or logger was being called",
 }
 
-// call makes a call with the node locked. Unlocking it afterwards also keeps it from being freed.
+// call calls a C function with the node locked. The later unlock also keeps the node from being
+// garbage collected during the call.
 func (n *Node) call(act func(node C.rc_node) C.int32_t) error {
 	if err := n.enter(); err != nil {
 		return err
@@ -205,22 +206,22 @@ func (n *Node) call(act func(node C.rc_node) C.int32_t) error {
 	return failure(act(n.ref), &n.box.error)
 }
 
-// Tick lets one tick pass.
+// Tick advances the node's clock by one tick.
 func (n *Node) Tick() error {
 	return n.call(func(node C.rc_node) C.int32_t { return C.rc_tick(node) })
 }
 
-// TickQuiesced lets one tick pass without acting on it.
+// TickQuiesced advances the node's clock by one tick, without heartbeats or elections.
 func (n *Node) TickQuiesced() error {
 	return n.call(func(node C.rc_node) C.int32_t { return C.rc_tick_quiesced(node) })
 }
 
-// Campaign campaigns at once.
+// Campaign starts an election now.
 func (n *Node) Campaign() error {
 	return n.call(func(node C.rc_node) C.int32_t { return C.rc_campaign(node) })
 }
 
-// ForgetLeader makes a follower forget who leads.
+// ForgetLeader makes a follower forget its current leader.
 func (n *Node) ForgetLeader() error {
 	return n.call(func(node C.rc_node) C.int32_t { return C.rc_forget_leader(node) })
 }
@@ -232,14 +233,14 @@ func (n *Node) TransferLeader(to uint64) error {
 	})
 }
 
-// ReportUnreachable says that a message could not be sent.
+// ReportUnreachable reports that a message could not be sent.
 func (n *Node) ReportUnreachable(peer uint64) error {
 	return n.call(func(node C.rc_node) C.int32_t {
 		return C.rc_report_unreachable(node, C.uint64_t(peer))
 	})
 }
 
-// ReportSnapshot says how the sending of a snapshot went.
+// ReportSnapshot reports whether a snapshot was delivered.
 func (n *Node) ReportSnapshot(peer uint64, status int32) error {
 	return n.call(func(node C.rc_node) C.int32_t {
 		return C.rc_report_snapshot(node, C.uint64_t(peer), C.int32_t(status))
@@ -294,13 +295,13 @@ func (n *Node) step(m *pb.Message) (err error) {
 	return failure(status, &n.box.error)
 }
 
-// isPlain reports whether a message consists of numbers only.
+// isPlain reports whether a message has only numeric fields.
 func isPlain(m *pb.Message) bool {
 	return len(m.Entries) == 0 && m.Snapshot == nil && len(m.Context) == 0 &&
 		m.GetType() != pb.MsgReadIndex && m.GetType() != pb.MsgReadIndexResp
 }
 
-// stepPlain steps a message that consists of numbers only, without encoding it.
+// stepPlain steps a message that has only numeric fields, without encoding it.
 func (n *Node) stepPlain(m *pb.Message) error {
 	n.setHead(m)
 	status := C.rc_step_plain(n.ref)
@@ -308,7 +309,7 @@ func (n *Node) stepPlain(m *pb.Message) error {
 	return failure(status, &n.box.error)
 }
 
-// setHead writes the numbers of a message to the box.
+// setHead writes the numeric fields of a message to the node's C memory.
 func (n *Node) setHead(m *pb.Message) {
 	head := &n.box.head
 	head.kind = C.raftcore_message_kind(m.GetType())
@@ -361,8 +362,8 @@ func (n *Node) StepMany(messages []*pb.Message) ([]error, error) {
 	return results, nil
 }
 
-// stepPacked steps messages with one call. It calls fail for each error, with the place of the
-// message counted from first.
+// stepPacked steps messages with one call. It calls fail for each error, with the message's
+// position plus first.
 func (n *Node) stepPacked(messages []*pb.Message, first int, fail func(int, error)) error {
 	lengths := make([]uint64, len(messages))
 	n.scratch = n.scratch[:0]
@@ -398,7 +399,7 @@ func (n *Node) stepPacked(messages []*pb.Message, first int, fail func(int, erro
 // A node keeps buffers up to this size between calls, in bytes. There may be thousands of nodes.
 const keptBuffer = 4 << 10
 
-// shrink drops a buffer that a large message made large.
+// shrink drops a buffer that has grown for a large message.
 func (n *Node) shrink() {
 	if cap(n.scratch) > keptBuffer {
 		n.scratch = nil

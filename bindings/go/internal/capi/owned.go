@@ -14,7 +14,7 @@ import (
 
 // owned is a C object that Go frees: by Close, or by a cleanup.
 type owned[P any] struct {
-	// Held for reading during each call, so that Close waits for them.
+	// Held for reading during each call, so that Close waits for running calls.
 	mu       sync.RWMutex
 	pointer  P
 	isClosed bool

@@ -10,7 +10,8 @@ import (
 	"unsafe"
 )
 
-// threadTime returns the CPU time of the calling thread in a function. Load does not change it.
+// threadTime returns the CPU time that the calling thread spends in work. The machine's load does
+// not affect it.
 func threadTime(work func()) time.Duration {
 	const clockThreadCPUTime = 3
 	runtime.LockOSThread()
@@ -41,14 +42,15 @@ func largeStorage(t *testing.T) *Storage {
 	return storage
 }
 
-// A user's test that looks for leaked goroutines must see none that frees a storage. So the
-// garbage collector's cleanup leaves that work to a thread of C.
+// A user's goroutine leak check must not find a goroutine that is freeing a storage. So the garbage
+// collector's cleanup leaves that work to a C thread.
 func TestCleanupDoesNotFreeAStorageOnItsOwnThread(t *testing.T) {
 	closed, collected := largeStorage(t), largeStorage(t)
 	collected.cleanup.Stop()
 	defer count(-1)
 
-	// In this order: after Close, the next allocation may have to merge all that was freed.
+	// Measure the cleanup first: after Close, the next malloc may have to coalesce all freed
+	// blocks.
 	cleanup := threadTime(func() { freeStorage(collected.pointer) })
 	closing := threadTime(func() { _ = closed.Close() })
 

@@ -13,10 +13,10 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Ready is a raft.Ready with what only this module needs.
+// Ready is a raft.Ready plus fields that only this module needs.
 type Ready struct {
 	raft.Ready
-	// The number of messages, the first ones, that may be sent before anything is synced.
+	// The number of leading messages that may be sent before anything is synced.
 	Leave int
 	// With asynchronous storage writes: the numbers of the storage threads' responses.
 	Responses map[*pb.Message]uint64
@@ -61,7 +61,7 @@ func (n *Node) Respond(number uint64) error {
 	return failure(C.rc_storage_response(n.ref, C.uint64_t(number)), &n.box.error)
 }
 
-// handed is what the application has to store of the outstanding Ready.
+// handed is the data of the outstanding Ready that the application has to store.
 type handed struct {
 	entries   []*pb.Entry
 	hardState *pb.HardState
@@ -115,7 +115,7 @@ func (n *Node) StoreSnapshot(snap *pb.Snapshot) bool {
 	return n.store(C.RAFTCORE_PERSIST_SNAPSHOT, n.handed.snapshot == snap)
 }
 
-// store does the work of the methods above, and unlocks the node.
+// store implements StoreEntries, StoreHardState and StoreSnapshot, and unlocks the node.
 func (n *Node) store(part C.uint32_t, isHanded bool) bool {
 	if isHanded {
 		n.box.stored |= part
@@ -125,7 +125,8 @@ func (n *Node) store(part C.uint32_t, isHanded bool) bool {
 	return isHanded
 }
 
-// mirrored updates the storage's mirror. It stores in the library first whatever could fail there.
+// mirrored updates the storage's mirror. First it stores in the library any part that could fail
+// there.
 func (n *Node) mirrored(part C.uint32_t) bool {
 	m := n.entries.stable
 	if m == nil || part == C.RAFTCORE_PERSIST_HARD_STATE {
@@ -150,7 +151,7 @@ func (n *Node) mirrored(part C.uint32_t) bool {
 	return true
 }
 
-// Flush stores what StoreEntries and its siblings have postponed.
+// Flush performs the writes that StoreEntries, StoreHardState and StoreSnapshot have postponed.
 func (n *Node) Flush() error {
 	if err := n.enter(); err != nil {
 		return err
@@ -179,8 +180,9 @@ func (n *Node) Advance() error {
 	return nil
 }
 
-// messageSlot is a message and what it usually points to. It has 256 bytes: Go's allocator would
-// round any more up to 288, and messages are most of what a node allocates.
+// messageSlot holds a message and the values that its pointer fields usually point to. It has 256
+// bytes: Go's allocator would round any more up to 288, and messages are most of what a node
+// allocates.
 type messageSlot struct {
 	message                                pb.Message
 	kind                                   pb.MessageType
@@ -188,13 +190,13 @@ type messageSlot struct {
 	to, from, term, logTerm, index, commit uint64
 }
 
-// entrySlot is an entry and what it points to.
+// entrySlot holds an entry and the values that its pointer fields point to.
 type entrySlot struct {
 	entry       pb.Entry
 	term, index uint64
 }
 
-// stateSlot is a hard state and what it points to.
+// stateSlot holds a hard state and the values that its pointer fields point to.
 type stateSlot struct {
 	state              pb.HardState
 	term, vote, commit uint64
@@ -231,7 +233,7 @@ func (n *Node) copyReady(rd *Ready, c *C.raftcore_ready) error {
 		rd.Snapshot = snapshot(c.snapshot)
 		x.log.drop(uint64(c.snapshot.index))
 	}
-	// The new entries first: the committed ones may be among them.
+	// Copy the new entries first, because the committed entries may be among them.
 	rd.Entries = x.newEntries(&c.entries)
 	rd.CommittedEntries = x.copyEntries(&c.committed)
 	if last := len(rd.CommittedEntries); last > 0 {
@@ -287,7 +289,8 @@ func (x *entryIndex) newEntries(c *C.raftcore_entries) []*pb.Entry {
 	return entries
 }
 
-// copyEntries returns the entries that are in Go, and copies of the others.
+// copyEntries returns a list's entries. It reuses the entries that are in Go, and copies the rest
+// from C.
 func (x *entryIndex) copyEntries(c *C.raftcore_entries) []*pb.Entry {
 	count := int(c.count)
 	if count == 0 {
@@ -368,7 +371,7 @@ func (x *entryIndex) copyMissing(out []*pb.Entry, c *C.raftcore_entries, missing
 	}
 }
 
-// doubt notes that a message may have replaced entries in the library.
+// doubt records that a message may have replaced entries in the library.
 func (x *entryIndex) doubt(kind pb.MessageType) {
 	x.doubted = x.doubted || kind == pb.MsgApp || kind == pb.MsgSnap
 }
@@ -382,7 +385,8 @@ func copyBytes(c C.raftcore_slice) []byte {
 }
 
 // copyMessages copies two lists into one, and returns the number of messages from the first. It
-// leaves out a message whose entries were compacted since it was made: for Raft it is lost.
+// drops a message whose entries were compacted since it was created; Raft treats that as message
+// loss.
 func (x *entryIndex) copyMessages(first, then *C.raftcore_messages) ([]*pb.Message, int) {
 	count := int(first.count + then.count)
 	if count == 0 {
@@ -485,8 +489,8 @@ func (x *entryIndex) message(slot *messageSlot, c *C.raftcore_message) *pb.Messa
 	return m
 }
 
-// isRead reports whether a message is a read request or its response. Upstream has the context of
-// these in an entry.
+// isRead reports whether a message is a read request or its response. Upstream carries the context
+// of these messages in an entry.
 func isRead(c *C.raftcore_message) bool {
 	return c.kind == C.RAFTCORE_MESSAGE_READ_INDEX ||
 		c.kind == C.RAFTCORE_MESSAGE_READ_INDEX_RESPONSE

@@ -10,7 +10,7 @@
 struct node {
     rc_box box;
     raftcore_node *core;
-    /* Where the library says whether there is a Ready. */
+    /* The library's flag that tells whether there is a Ready. */
     const int32_t *word;
 };
 
@@ -35,7 +35,8 @@ rc_box *rc_box_of(rc_node ref)
     return &of(ref)->box;
 }
 
-/* Stores in the memory storage what the application has stored of the outstanding Ready. */
+/* Copies the parts of the outstanding Ready that the application has stored into the memory
+ * storage. */
 static int32_t enter(struct node *node)
 {
     uint32_t parts = node->box.stored;
@@ -44,7 +45,7 @@ static int32_t enter(struct node *node)
     return raftcore_node_persist_parts(node->core, node->box.ready, parts, &node->box.error);
 }
 
-/* Notes at the end of each call whether there is a Ready. Go reads that at any time. */
+/* Records at the end of each call whether there is a Ready. Go may read the flag at any time. */
 static int32_t leave(struct node *node, int32_t status)
 {
     __atomic_store_n(&node->box.has_ready, __atomic_load_n(node->word, __ATOMIC_ACQUIRE),
@@ -89,7 +90,7 @@ void rc_node_free(rc_node ref)
     free(of(ref));
 }
 
-/* What the garbage collector found. It is freed on a thread of C's, which ends when nothing is
+/* Objects that Go's garbage collector released. A C thread frees them, and exits when none is
    left: freeing a long log takes a while, and the goroutine that would do it looks like a leak to
    tests that compare goroutines. */
 struct garbage {
@@ -149,7 +150,8 @@ void rc_free_later(raftcore_storage *storage, raftcore_folder *folder, rc_node n
 #ifdef _WIN32 /* it has no signals */
     int failed = pthread_create(&thread, NULL, free_all_garbage, NULL);
 #else
-    /* The new thread inherits the mask: signals are for Go's threads. */
+    /* Block all signals: the new thread inherits the mask, and only Go's threads may handle
+     * signals. */
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);

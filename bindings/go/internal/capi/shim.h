@@ -18,16 +18,16 @@ typedef struct rc_box {
     /* The Ready that is outstanding, or NULL. */
     const raftcore_ready *ready;
     uint64_t id;
-    /* The RAFTCORE_PERSIST_ parts of it that the application has stored. The next call stores them
-       in the memory storage. */
+    /* The RAFTCORE_PERSIST_ parts of the Ready that the application has stored. The next call puts
+       them into the memory storage. */
     uint32_t stored;
     /* Whether there was a Ready when the last call returned. */
     int32_t has_ready;
     /* Whether the log ends with the entries of the last rc_step_kept. */
     int32_t taken;
-    /* The message for rc_step_plain and rc_step_kept. Go writes only its numbers. */
+    /* The message for rc_step_plain and rc_step_kept. Go writes only its numeric fields. */
     raftcore_message head;
-    /* What rc_state wrote. */
+    /* The result of the last rc_state. */
     raftcore_node_state state;
     /* The result of the last proposal. */
     raftcore_proposed proposed;
@@ -60,11 +60,11 @@ rc_node rc_node_new(void);
 rc_box *rc_box_of(rc_node ref);
 raftcore_node *rc_core(rc_node ref);
 int32_t rc_create(rc_node ref, raftcore_config *config, raftcore_storage *storage);
-/* Frees the node but not the box, which then says that there is no Ready. */
+/* Frees the node but not the box, which then reports that there is no Ready. */
 void rc_node_close(rc_node ref);
-/* Frees both. */
+/* Frees the node and the box. */
 void rc_node_free(rc_node ref);
-/* Frees a storage, a folder or a node, each may be null, on another thread. */
+/* Frees a storage, a folder and a node on another thread. Each may be null. */
 void rc_free_later(raftcore_storage *storage, raftcore_folder *folder, rc_node node);
 int32_t rc_set_log(rc_node ref, int32_t level, uint64_t handle);
 int32_t rc_bootstrap(rc_node ref, const uint64_t *ids, const uint64_t *lengths, size_t count,
@@ -103,7 +103,8 @@ int32_t rc_release(rc_node ref, const raftcore_ready *ready);
 /* Writes a Ready into a folder. Other calls on the node may run meanwhile. */
 int32_t rc_persist_parts(rc_node ref, const raftcore_ready *ready, uint32_t parts,
                          raftcore_error *error);
-/* Records are words, their keys and then the lengths of their values, and the values. */
+/* words has the records' keys and then the lengths of their values. values has the concatenated
+ * values. */
 int32_t rc_write(rc_node ref, const raftcore_ready *ready, const uint64_t *words,
                  const uint8_t *values, size_t count, raftcore_error *error);
 int32_t rc_storage_response(rc_node ref, uint64_t number);
@@ -141,7 +142,7 @@ int32_t rc_storage_write_membership(raftcore_storage *storage, uint64_t index,
                                     const rc_members *members, const uint64_t *ids,
                                     raftcore_error *error);
 
-/* How a folder is opened. log is a cgo handle or 0. */
+/* The options for opening a folder. log is a cgo handle or 0. */
 typedef struct rc_options {
     uint64_t segment_bytes;
     uint64_t reserve_bytes;
@@ -156,7 +157,7 @@ int32_t rc_storage_open(const char *path, const rc_options *options, raftcore_st
 int32_t rc_folder_create_group(raftcore_folder *folder, uint64_t group, const rc_members *members,
                                const uint64_t *ids, raftcore_storage **out, raftcore_error *error);
 
-/* What a snapshot is about. Its ids and its data are arguments of their own. */
+/* A snapshot's metadata. Its member ids and its data are passed as separate arguments. */
 typedef struct rc_about {
     uint64_t index;
     uint64_t term;

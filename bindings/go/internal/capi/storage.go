@@ -35,14 +35,14 @@ func NewMemory() (*Storage, error) {
 	}
 	s := ownStorage(pointer, nil)
 	s.kept = new(mirror)
-	// Upstream has no Close, so a program may make a node on a storage whose last node is not
+	// Upstream has no Close, so a program may create a node on a storage whose previous node is not
 	// garbage collected yet.
 	return s, s.call(func(pointer *C.raftcore_storage, e *C.raftcore_error) C.int32_t {
 		return C.raftcore_storage_set_shared(pointer, 1, e)
 	})
 }
 
-// NewCallbacks makes a storage that calls one written in Go.
+// NewCallbacks creates a C storage that calls back into a storage written in Go.
 func NewCallbacks(storage raft.Storage) (*Storage, error) {
 	table := &callbacks{storage: storage}
 	handle := cgo.NewHandle(table)
@@ -76,7 +76,7 @@ func (s *Storage) Append(entries []*pb.Entry) error {
 	if err != nil || len(entries) == 0 {
 		return err
 	}
-	// Entries that are all compacted replace nothing, and the log still needs its payloads.
+	// Appending only compacted entries changes nothing, so the mirror must keep its payloads.
 	first, err := s.FirstIndex()
 	if err == nil && entries[len(entries)-1].GetIndex() >= first {
 		s.kept.change(func(m *mirror) { m.cut(entries[0].GetIndex()) })
@@ -155,7 +155,7 @@ func (s *Storage) SetConfState(cs *pb.ConfState) error {
 	})
 }
 
-// CreateSnapshot makes a snapshot. If cs is nil it has the membership of the last one.
+// CreateSnapshot creates a snapshot. If cs is nil, it uses the membership of the last snapshot.
 func (s *Storage) CreateSnapshot(index uint64, cs *pb.ConfState, data []byte) (*pb.Snapshot,
 	error) {
 	conf, ids := members(cs)

@@ -26,7 +26,7 @@ func IsReference(data []byte) bool {
 	return C.rc_snapshot_is_reference(bytes(data), C.size_t(len(data))) == 1
 }
 
-// about returns what a snapshot is about, as arguments for C.
+// about returns a snapshot's metadata, as arguments for C.
 func about(snap *pb.Snapshot) (C.rc_about, []uint64) {
 	meta := snap.GetMetadata()
 	conf, ids := members(meta.GetConfState())
@@ -51,8 +51,8 @@ func (s *Storage) WriteSnapshot(snap *pb.Snapshot) (*SnapshotWriter, error) {
 	return &SnapshotWriter{own(out, destroy, destroy)}, nil
 }
 
-// Write writes the next piece. The slice expression, here and in Read, keeps cgo from checking the
-// whole object around the bytes: it would panic if that has pointers.
+// Write writes the next chunk. The slice expression, here and in Read, keeps cgo from checking the
+// whole object around the bytes: it would panic if that object has pointers.
 func (w *SnapshotWriter) Write(data []byte) error {
 	return w.call(func(pointer *C.raftcore_snapshot_writer, e *C.raftcore_error) C.int32_t {
 		return C.raftcore_snapshot_writer_write(pointer,
@@ -101,7 +101,7 @@ func (s *Storage) OpenSnapshot(snap *pb.Snapshot) (*SnapshotReader, error) {
 	return &SnapshotReader{own(out, destroy, destroy)}, nil
 }
 
-// Read reads the next piece. It returns 0 at the end.
+// Read reads the next chunk. It returns 0 at the end.
 func (r *SnapshotReader) Read(data []byte) (int, error) {
 	var length C.size_t
 	err := r.call(func(pointer *C.raftcore_snapshot_reader, e *C.raftcore_error) C.int32_t {
@@ -111,7 +111,7 @@ func (r *SnapshotReader) Read(data []byte) (int, error) {
 	return int(length), err
 }
 
-// Seek goes on at an offset, and returns the length of the whole contents.
+// Seek moves to an offset, and returns the total length of the contents.
 func (r *SnapshotReader) Seek(offset uint64) (uint64, error) {
 	var length C.uint64_t
 	err := r.call(func(pointer *C.raftcore_snapshot_reader, e *C.raftcore_error) C.int32_t {

@@ -1,4 +1,4 @@
-// Package lib says where libraftcore is. It has no code.
+// Package lib holds the files that locate libraftcore. It has no code.
 //
 // pkg-config looks for an installed library first. Reading here.pc adds this folder to the end of
 // its search path, if it is pkgconf, as on most systems. So without an installed library it finds

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// each converts a list. An empty one becomes nil.
+// each converts every element of a list. An empty list becomes nil.
 func each[From, To any](list []From, convert func(From) To) []To {
 	if len(list) == 0 {
 		return nil

@@ -1,7 +1,7 @@
 package raft
 
 // Conversions of messages and entries. Every proposal passes through them several times, so they
-// allocate once for a list, and not at all for what the inner package only reads.
+// allocate once per list, and not at all for arguments that the inner package only reads.
 
 import (
 	"sync"
@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// entrySlot is an inner entry and what it points to.
+// entrySlot holds an inner entry and the values that its pointer fields point to.
 type entrySlot struct {
 	entry       ipb.Entry
 	term, index uint64
@@ -50,7 +50,7 @@ func (s *entrySlots) set(entries []pb.Entry) []*ipb.Entry {
 
 func innerEntries(entries []pb.Entry) []*ipb.Entry { return new(entrySlots).set(entries) }
 
-// messageSlot is an inner message and what it points to.
+// messageSlot holds an inner message and the values that its pointer fields point to.
 type messageSlot struct {
 	message                                                  ipb.Message
 	kind                                                     ipb.MessageType
@@ -96,8 +96,8 @@ var scratches = sync.Pool{New: func() any { return &scratch{message: newMessageS
 // The most entries that a scratch in the pool has room for. A restart appends a whole log at once.
 const scratchEntriesMax = 4096
 
-// release returns the scratch to the pool. A busy program never lets the pool drop it, so it must
-// not refer to payloads any more.
+// release clears the scratch and returns it to the pool. In a busy program the pool never drops a
+// scratch, so an uncleared one would keep payloads alive.
 func (s *scratch) release() {
 	if len(s.entries.slots) > scratchEntriesMax {
 		return

@@ -8,8 +8,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// node has the methods of the inner node whose types are the same in both versions, and converts
-// for the others.
+// node embeds the inner node for the methods whose types are the same in both versions. The
+// remaining methods convert their arguments and results.
 type node struct {
 	inner.Node
 	limits  limits
@@ -39,7 +39,7 @@ func start(c *Config, newInner func(*inner.Config) inner.Node) Node {
 	return n
 }
 
-// forward converts each Ready of the inner node and offers it.
+// forward converts each Ready of the inner node and sends it on the outer Ready channel.
 func (n *node) forward() {
 	defer close(n.done)
 	for {

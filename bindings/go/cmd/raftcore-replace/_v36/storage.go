@@ -33,7 +33,7 @@ func (ms *MemoryStorage) SetHardState(h pb.HardState) error {
 func (ms *MemoryStorage) Entries(lo, hi, maxSize uint64) ([]pb.Entry, error) {
 	found, err := ms.inner.Entries(lo, hi, maxSize)
 	entries := outerEntries(found)
-	// An entry of 3.6 has more bytes than the library counts, so fewer may fit.
+	// A 3.6 entry encodes to more bytes than the library counts, so fewer entries may fit.
 	var size uint64
 	for i := range entries {
 		if size += uint64(entries[i].Size()); size > maxSize && i > 0 {
@@ -47,7 +47,7 @@ func (ms *MemoryStorage) Append(entries []pb.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	// The storage keeps the node's own entries if these are equal to them, and otherwise copies.
+	// The storage reuses the node's own entries if they equal these, and otherwise copies these.
 	s := scratches.Get().(*scratch)
 	defer s.release()
 	return ms.inner.Append(s.entries.set(entries))

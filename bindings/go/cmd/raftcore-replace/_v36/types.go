@@ -32,7 +32,7 @@ type (
 	TracingEvent   = upstream.TracingEvent
 )
 
-// DefaultLogger is the inner package's, which makes no debug lines for it.
+// DefaultLogger is the inner package's type, for which that package skips formatting debug lines.
 type DefaultLogger = inner.DefaultLogger
 
 // The constants of version 3.6.
@@ -53,7 +53,7 @@ const (
 	StateTraceDeployed  = upstream.StateTraceDeployed
 )
 
-// The errors are the inner package's, so they pass through this one in both directions.
+// The errors are the inner package's values, so they need no conversion in either direction.
 var (
 	ErrCompacted                      = inner.ErrCompacted
 	ErrProposalDropped                = inner.ErrProposalDropped

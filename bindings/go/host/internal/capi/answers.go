@@ -1,6 +1,6 @@
 package capi
 
-// This file passes answers from the threads of the host to their calls.
+// This file delivers results from the host's threads to the waiting calls.
 
 /*
 #cgo nocallback rh_queue_take
@@ -14,11 +14,12 @@ import (
 	"unsafe"
 )
 
-// slots tell C where the answers of a host go. A slot serves one call after the other.
+// slots tell C where to deliver the results of a host's calls. A slot is reused, by one call at a
+// time.
 type slots struct {
 	queue *C.rh_queue
 
-	// mu guards the rest.
+	// mu guards the fields below.
 	mu sync.Mutex
 	// The call that each slot serves, by the slot's number; nil while it is free.
 	calls []*Call
@@ -26,7 +27,7 @@ type slots struct {
 	free  []int
 }
 
-// take returns a slot for a call, with its number. It needs the lock.
+// take assigns a slot to a call, and returns the slot and its number. The caller holds s.mu.
 func (s *slots) take(call *Call) (int, *C.rh_slot) {
 	if last := len(s.free) - 1; last >= 0 {
 		number := s.free[last]
@@ -41,21 +42,22 @@ func (s *slots) take(call *Call) (int, *C.rh_slot) {
 	return len(s.all) - 1, slot
 }
 
-// release frees a slot and returns its call. It needs the lock.
+// release frees a slot and returns its call. The caller holds s.mu.
 func (s *slots) release(number int) *Call {
 	call := s.calls[number]
 	s.calls[number], s.free = nil, append(s.free, number)
 	return call
 }
 
-// answered is a call with its answer, and the session that it has opened, if any.
+// answered is a completed call, with the session that it opened, if any.
 type answered struct {
 	call    *Call
 	session *C.raftcore_session
 }
 
-// deliver passes answers on until the queue is closed and empty. It is the host's only goroutine.
-// It waits in C and not on a pipe, because a busy program polls its files only every 10 ms.
+// deliver passes results to their calls until the queue is closed and empty. It is the host's only
+// goroutine. It waits in C and not on a pipe, because a busy Go program polls its file descriptors
+// only every 10 ms.
 func (h *Host) deliver() {
 	defer C.rh_queue_free(h.slots.queue)
 	var found []answered
@@ -95,7 +97,8 @@ func (h *Host) finishCall(one answered) {
 	one.call.finish()
 }
 
-// read gives the calls their answers from a batch, frees their slots, and appends them to found.
+// read stores the results of a batch in their calls, frees the slots, and appends the calls to
+// found.
 func (s *slots) read(batch unsafe.Pointer, length int, found []answered) []answered {
 	copier := copier{left: length}
 	at := func(offset int) *C.uint8_t { return (*C.uint8_t)(unsafe.Add(batch, offset)) }

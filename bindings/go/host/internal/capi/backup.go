@@ -15,12 +15,13 @@ import (
 	"unsafe"
 )
 
-// stream is the program's side of a backup or a restore, which ends with its context.
+// stream wraps the program's writer or reader for a backup or a restore. It fails once its context
+// is done.
 type stream struct {
 	ctx context.Context
 	// mu is held while the program's writer or reader runs.
 	mu sync.Mutex
-	// err is why the stream has failed.
+	// err is the error that made the stream fail.
 	err error
 }
 
@@ -43,14 +44,14 @@ func (s *stream) use(act func() error) (status C.int32_t) {
 	return C.RAFTCORE_OK
 }
 
-// Wait returns when the program's writer or reader does not run. If the context has ended before
-// this call, it never runs again.
+// Wait blocks while the program's writer or reader is running. If the context was done before this
+// call, the writer or reader is never called again.
 func (s *stream) Wait() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 }
 
-// explain gives an error of the library its cause.
+// explain sets the stream's error as the cause of the library's error.
 func (s *stream) explain(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,7 +60,7 @@ func (s *stream) explain(err error) {
 	}
 }
 
-// Sink takes a backup.
+// Sink writes a backup to the program's writer.
 type Sink struct {
 	stream
 	to io.Writer
@@ -81,7 +82,8 @@ func raftcoreHostSink(sink C.uint64_t, data *C.uint8_t, length C.size_t) C.int32
 		if err == nil && n != len(s.block) {
 			return io.ErrShortWrite
 		}
-		// The library does not say which block is the last, and no error may come after the answer.
+		// Flush every block: the library does not mark the last one, and no error may follow the
+		// result.
 		if buffered, ok := s.to.(interface{ Flush() error }); ok && err == nil {
 			return buffered.Flush()
 		}
@@ -108,7 +110,7 @@ func (g *Group) Backup(locality Locality, sink *Sink) *Call {
 	return call
 }
 
-// source gives a backup.
+// source reads a backup from the program's reader.
 type source struct {
 	stream
 	from *bufio.Reader
@@ -134,7 +136,7 @@ func raftcoreHostSource(handle C.uint64_t, buffer *C.uint8_t, size C.size_t,
 // Restored has the fields of raftcore_restored.
 type Restored struct{ Group, Index uint64 }
 
-// RestoreBackup makes a folder the first member of a new cluster.
+// RestoreBackup initializes a folder as the first member of a new cluster.
 func RestoreBackup(ctx context.Context, from io.Reader, folder string, id uint64,
 	members map[uint64]string) (Restored, error) {
 	if err := checkPath(folder); err != nil {

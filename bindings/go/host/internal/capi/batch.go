@@ -1,11 +1,11 @@
 package capi
 
-// This file lets many commands and queries begin with one call into C.
+// This file submits many commands and queries with one call into C.
 //
-// The callers that get their answers together tend to make their next calls together. If each went
-// to C itself, they would contend for the library's locks from all processors. So for a moment
-// after many answers their calls are queued, and the host's goroutine submits them. Every other
-// call submits the queue first, so calls reach the library in the order in which they were made.
+// Callers that get their results together tend to make their next calls together. If each called C
+// itself, they would contend for the library's locks from all processors. So for a moment after
+// many results their calls are queued, and the host's goroutine submits them. Every other call
+// submits the queue first, so calls reach the library in the order in which they were made.
 
 /*
 #cgo nocallback rh_submit
@@ -25,47 +25,49 @@ import (
 )
 
 const (
-	// minBatchAnswers is the number of answers after which calls are queued.
+	// minBatchAnswers is the number of results in one delivery from which calls are queued.
 	minBatchAnswers = 16
-	// maxQueuedBytes limits a request: it is copied once more, and the queue keeps its memory.
+	// maxQueuedBytes limits the size of a queued request, which costs an extra copy and memory that
+	// the queue keeps.
 	maxQueuedBytes = 2 << 10
-	// maxBatchCalls limits the queue. The call that finds it full submits it.
+	// maxBatchCalls limits the queue's length. A call that finds the queue full submits it.
 	maxBatchCalls = 256
 	// After a yield of slowYield or more, nothing is queued for pauseFactor times as long.
 	slowYield   = 5 * time.Millisecond
 	pauseFactor = 20
 )
 
-// request is a command or a linearizable query that the library does not have yet.
+// request is a command or a linearizable query that is not yet submitted to the library.
 type request struct {
 	call     *Call
 	group    *Group
 	deadline time.Time
-	// offset and length are its place in the bytes of the batch.
+	// offset and length locate the request's data in the bytes of the batch.
 	offset, length      int32
 	isRead, hasDeadline bool
 }
 
-// batch has requests, and their bytes one after the other.
+// batch holds requests and their concatenated data.
 type batch struct {
 	requests []request
 	data     []byte
 }
 
-// batcher queues requests while it is open. Whoever opens it must submit it until it is closed.
+// batcher queues requests while it is open. The goroutine that opens it must keep submitting the
+// queue until the batcher is closed.
 type batcher struct {
 	// mu guards queued and pausedUntil, and is held for changes of isOpen.
 	mu          sync.Mutex
 	isOpen      atomic.Bool
 	queued      batch
 	pausedUntil time.Time
-	// The lock of the slots guards the rest, which is kept for its memory.
+	// The lock of the slots guards the fields below, which are kept to reuse their memory.
 	taken batch
 	forC  []C.rh_request
 }
 
 // enqueue queues a request and returns its call, or nil if the caller must take the general path.
-// That path also has all refusals.
+// Only the general path returns errors.
 func (g *Group) enqueue(ctx context.Context, data []byte, isRead bool) *Call {
 	b := &g.host.batcher
 	if !b.isOpen.Load() || len(data) > maxQueuedBytes || ctx.Err() != nil {
@@ -99,8 +101,9 @@ func (h *Host) markClosed(isClosed *bool) {
 	h.submit()
 }
 
-// yield lets the callers run that have got their answers, so that they queue their next calls. If
-// other goroutines keep the processors busy, those calls would wait behind them each time.
+// yield lets the callers that just got their results run, so that they queue their next calls. A
+// slow yield pauses batching: other goroutines keep the processors busy, and queued calls would
+// wait behind them each time.
 func (b *batcher) yield() {
 	began := time.Now()
 	runtime.Gosched()
@@ -112,7 +115,8 @@ func (b *batcher) yield() {
 	}
 }
 
-// openBatcher says whether it could. A simulation must not depend on timing, so it never can.
+// openBatcher opens the batcher and reports whether it succeeded. It always fails in a simulation,
+// which must not depend on timing.
 func (h *Host) openBatcher() bool {
 	h.batcher.mu.Lock()
 	defer h.batcher.mu.Unlock()
@@ -136,15 +140,15 @@ func (h *Host) submitOrCloseBatcher() bool {
 	return true
 }
 
-// submit begins the queued requests. It needs the host's lock.
+// submit passes the queued requests to the library. The caller holds the host's lock.
 func (h *Host) submit() {
 	h.slots.mu.Lock()
 	defer h.slots.mu.Unlock()
 	h.submitLocked()
 }
 
-// submitLocked also needs the lock of the slots. That keeps later calls behind these, and their
-// answers back until they have their numbers.
+// submitLocked is submit for a caller that also holds the lock of the slots. That lock orders later
+// calls after these, and delays their results until their call numbers are stored.
 func (h *Host) submitLocked() {
 	b := &h.batcher
 	b.mu.Lock()

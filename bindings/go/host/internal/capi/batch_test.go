@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// echo answers a command with its index and its bytes, and a query with its bytes.
+// echo returns the index and the bytes of a command, and the bytes of a query.
 type echo struct{ Machine }
 
 func (echo) Apply(commands []Command, applied []Applied) error {
@@ -31,7 +31,7 @@ func (echo) HasTimers() bool               { return false }
 func (echo) HasStateDigest() bool          { return false }
 func (echo) MachineVersion() uint32        { return 1 }
 
-// The values of Options.FirstStart. A host that waits to be added answers no call.
+// The values of Options.FirstStart. A host that waits to be added completes no call.
 const auto, join = 0, 2
 
 func openEcho(t *testing.T, firstStart int32) (*Host, *Group) {
@@ -51,8 +51,8 @@ func openEcho(t *testing.T, firstStart int32) (*Host, *Group) {
 	return h, groups[0]
 }
 
-// queued makes a call that stays in the queue. The host's goroutine leaves it there, because it has
-// had too few answers.
+// queued starts a call that stays in the queue. The host's goroutine does not submit it, because it
+// has delivered too few results.
 func queued(t *testing.T, h *Host, begin func() *Call) *Call {
 	t.Helper()
 	h.openBatcher()
@@ -97,7 +97,7 @@ func mixedCalls(t *testing.T, g *Group, beforeEach func()) (outcomes []string) {
 	return outcomes
 }
 
-func TestQueuedCallsGetTheAnswersOfTheGeneralPath(t *testing.T) {
+func TestQueuedCallsGetTheSameResultsAsUnqueuedCalls(t *testing.T) {
 	h, g := openEcho(t, auto)
 	batched := mixedCalls(t, g, func() { h.openBatcher() })
 	h, g = openEcho(t, auto)
@@ -129,7 +129,7 @@ func TestAQueuedCallKeepsItsDeadline(t *testing.T) {
 	}
 }
 
-// overdue is a context that has not noticed its deadline yet.
+// overdue is a context whose deadline has passed, but whose Done channel is still open.
 type overdue struct{ context.Context }
 
 func (overdue) Deadline() (time.Time, bool) { return time.Now(), true }

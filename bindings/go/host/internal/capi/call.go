@@ -2,43 +2,43 @@ package capi
 
 import "sync"
 
-// Answer is what a call has returned.
+// Answer is the result of a call.
 type Answer struct {
 	Data []byte
 	// Number is an index, a term, or the number of a member that was added.
 	Number uint64
-	// Silent has the hosts that gave no digest for a comparison.
+	// Silent lists the hosts that returned no digest for a comparison of states.
 	Silent []uint64
 	// Session is the session that the call has opened.
 	Session *Session
 	Err     error
 }
 
-// Call is a call on a group or a session, from its start to its answer. It exports no field,
-// because the public Pending is defined as a Call: so a call needs one allocation.
+// Call is a call on a group or a session, from its start to its result. It exports no field,
+// because the public Pending is defined as a Call, so that a call needs only one allocation.
 type Call struct {
 	answer Answer
-	// These four belong to the caller, except that a queued read gets its number when it is
-	// submitted.
+	// Only the caller uses these four fields, except that submitting a queued read sets its number.
 	converter  any
 	isReadOnly bool
-	// group is nil unless the call can be cancelled. number is the library's name for the call.
+	// group is nil unless the call can be cancelled. number is the library's id for the call.
 	group  *Group
 	number uint64
-	// The session that the call has opened, and whether nobody will take it. The host's lock guards
-	// them, unlike the answer, which nobody may read before the call is done.
+	// The session that the call opened, and whether the caller has stopped waiting for it. The
+	// host's lock guards both fields. The answer has no lock, and must not be read before the call
+	// is done.
 	session     *Session
 	isAbandoned bool
 	// onAnswer, if any, runs before the call is done.
 	onAnswer func(*Answer)
 
-	// mu guards the rest.
+	// mu guards the fields below.
 	mu     sync.Mutex
 	isDone bool
-	// done is made on demand, and closed by finish.
+	// done is created on demand, and closed by finish.
 	done chan struct{}
-	// wake tells the only owner of a call, if hasWaiter. Unlike done it can be used again, so a
-	// call that waits allocates no channel.
+	// wake signals the call's only owner, if hasWaiter is set. Unlike done it is reusable, so a
+	// blocking call allocates no channel.
 	wake      chan struct{}
 	hasWaiter bool
 }
@@ -57,13 +57,13 @@ func (c *Call) SetConverter(converter any) { c.converter = converter }
 // Converter returns what SetConverter has stored.
 func (c *Call) Converter() any { return c.converter }
 
-// ReadOnly notes that the call changes nothing, and returns it.
+// ReadOnly marks the call as one that changes no state, and returns the call.
 func (c *Call) ReadOnly() *Call {
 	c.isReadOnly = true
 	return c
 }
 
-// IsReadOnly says whether ReadOnly was called.
+// IsReadOnly reports whether ReadOnly was called.
 func (c *Call) IsReadOnly() bool { return c.isReadOnly }
 
 func (c *Call) finish() {
@@ -74,20 +74,20 @@ func (c *Call) finish() {
 	}
 	hasWaiter := c.hasWaiter
 	c.mu.Unlock()
-	// An owner that does not wait may have recycled the call by now.
+	// If the owner is not waiting, it may already have recycled the call.
 	if hasWaiter {
 		c.wake <- struct{}{}
 	}
 }
 
-// IsDone says whether the answer is there.
+// IsDone reports whether the call has completed.
 func (c *Call) IsDone() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.isDone
 }
 
-// Done returns a channel that is closed when the answer is there.
+// Done returns a channel that is closed when the call has completed.
 func (c *Call) Done() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,8 +100,8 @@ func (c *Call) Done() <-chan struct{} {
 	return c.done
 }
 
-// WaitAsOwner waits for the answer or for cancel, and says whether the answer came. Only the sole
-// owner of a call may use it, once.
+// WaitAsOwner waits for the result or for cancel, and reports whether the result arrived. Only the
+// sole owner of a call may use it, once.
 func (c *Call) WaitAsOwner(cancel <-chan struct{}) bool {
 	c.mu.Lock()
 	if c.isDone {

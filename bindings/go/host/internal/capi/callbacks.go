@@ -16,28 +16,28 @@ import (
 	"unsafe"
 )
 
-// Command is a command with its place in the history of its group.
+// Command is a command with its position in the group's log.
 type Command struct {
 	Index, TimeMicros uint64
-	// Data belongs to who receives it.
+	// Data is owned by the receiver.
 	Data []byte
 }
 
-// Applied is what became of a command: StatusOK, StatusRejected, or another status that stops this
-// member; and the answer, or why not.
+// Applied is the outcome of a command. The status is StatusOK, StatusRejected, or another status,
+// which stops this member. The data is the result or the error message.
 type Applied struct {
 	Status int32
 	Data   []byte
 }
 
-// Machine is what a host replicates.
+// Machine is the state machine that a host replicates.
 type Machine interface {
 	// Apply returns an error if the batch has failed as a whole: then no result counts.
 	Apply(commands []Command, applied []Applied) error
 	Query(query []byte) []byte
 	Save(io.Writer) error
 	Restore(io.Reader) error
-	// Freeze returns nil when there is no quick way to take a picture.
+	// Freeze returns nil if the state machine cannot capture its state quickly.
 	Freeze() func(io.Writer) error
 	IsDurable() bool
 	Persist(mark []byte) error
@@ -52,26 +52,28 @@ type Machine interface {
 	StateDigest() ([]byte, error)
 }
 
-// replica is a machine and C memory for the answers to its last batch or query.
+// replica is a state machine, plus C memory for the results of its last batch or query.
 type replica struct {
 	Machine
 	memory   unsafe.Pointer
 	capacity int
 	commands []Command
 	applied  []Applied
-	// fault is a panic of NextDeadline, which cannot fail in C. It fails the next batch.
+	// fault records a panic in NextDeadline, whose C callback cannot report errors. The next batch
+	// fails with it.
 	fault error
 }
 
 func replicaOf(handle C.uint64_t) *replica { return cgo.Handle(handle).Value().(*replica) }
 
-// Bytes are copied in blocks, so that a small piece keeps no large one alive.
+// Bytes are copied into blocks of this size, so that a small slice keeps no large allocation alive.
 const blockBytes = 16 << 10
 
-// copier copies pieces of C memory, several into one block.
+// copier copies chunks of C memory into Go memory, several into one block.
 type copier struct {
 	block []byte
-	// left is at least the length of the pieces to come, so that a small batch gets a small block.
+	// left is an upper bound on the bytes still to be copied, so that a small batch gets a small
+	// block.
 	left int
 }
 
@@ -98,7 +100,7 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 	applied *C.raftcore_applied) {
 	r := replicaOf(machine)
 	count := int(commands.count)
-	// The last batch has left both cleared.
+	// The previous batch cleared both slices.
 	r.commands = slices.Grow(r.commands[:0], count)[:count]
 	r.applied = slices.Grow(r.applied[:0], count)[:count]
 	copier := copier{}
@@ -131,7 +133,7 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 	clear(r.applied)
 }
 
-// reserve allocates memory for answers of this size. Earlier ones are lost.
+// reserve allocates size bytes of C memory for results. It invalidates earlier results.
 func (r *replica) reserve(size int) {
 	if size > r.capacity {
 		C.free(r.memory)
@@ -147,7 +149,8 @@ func (r *replica) apply() error {
 	return r.Apply(r.commands, r.applied)
 }
 
-// run calls a method of the state machine. The library gets the text of its error or its panic.
+// run calls a method of the state machine, and passes the message of any error or panic to the
+// library.
 func run(act func() error) (status C.int32_t) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -160,7 +163,8 @@ func run(act func() error) (status C.int32_t) {
 	return C.RAFTCORE_OK
 }
 
-// fail tells the library why the running callback fails. Go keeps a callback on its C thread.
+// fail reports the error of the running callback to the library. The library stores it per thread,
+// and Go keeps a callback on its C thread.
 func fail(reason string) C.int32_t {
 	text := C.CString(strings.ReplaceAll(reason, "\x00", `\x00`))
 	defer C.free(unsafe.Pointer(text))
@@ -172,7 +176,7 @@ func save(to *C.raftcore_output, save func(io.Writer) error) C.int32_t {
 	return run(func() error { return withWriter(to, save) })
 }
 
-// raftcoreHostQuery returns a short answer for the shim to write, which saves a call into C.
+// raftcoreHostQuery returns a short result to the shim, which writes it. That saves a call into C.
 //
 //export raftcoreHostQuery
 func raftcoreHostQuery(machine C.uint64_t, query *C.uint8_t, length C.size_t,
@@ -282,7 +286,7 @@ func raftcoreHostRead(reader C.uint64_t) {
 	})
 }
 
-// Event is what a host tells its program.
+// Event is a notification from a host to its program.
 type Event struct {
 	Kind                int32
 	Group, Host, Number uint64
@@ -292,7 +296,7 @@ type Event struct {
 
 //export raftcoreHostEvent
 func raftcoreHostEvent(events C.uint64_t, event *C.raftcore_event) {
-	// A panic must not unwind into C. The receiver reports those of the program itself.
+	// A panic must not unwind into C. The receiver has already logged any panic of the program.
 	defer func() { _ = recover() }()
 	cgo.Handle(events).Value().(func(Event))(Event{
 		Kind: int32(event.kind), Group: uint64(event.group), Host: uint64(event.host),

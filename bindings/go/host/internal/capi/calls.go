@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// CheckMayWait fails inside a callback of a host.
+// CheckMayWait returns an error inside a callback of a host, where waiting would deadlock.
 func CheckMayWait() error {
 	if C.rh_is_inside() != 0 {
 		return errInside
@@ -20,8 +20,8 @@ func CheckMayWait() error {
 	return nil
 }
 
-// CheckMayWait is the same before a call begins. A closed host has its own error in a callback too,
-// so that a callback that repeats calls can end.
+// CheckMayWait is the same check before a call begins. A closed host returns ErrClosed even inside
+// a callback, so that a callback that retries calls can stop.
 func (h *Host) CheckMayWait() error {
 	err := CheckMayWait()
 	if err != nil {
@@ -34,14 +34,14 @@ func (h *Host) CheckMayWait() error {
 	return err
 }
 
-// start is the general path of calls. begin calls a function of C whose user_data is the slot.
-// then is nil, or gets the answer of a call that has begun, before its caller does.
+// start is the general path for calls. begin calls a C function whose user_data is the slot. If
+// then is not nil, it receives the result of a started call before the caller does.
 func (h *Host) start(ctx context.Context, then func(*Answer),
 	begin func(*C.rh_slot) C.int32_t) *Call {
 	if err := ctx.Err(); err != nil {
 		return FailedCall(err)
 	}
-	// The slots are freed with the host.
+	// Hold the host's lock, because closing the host frees the slots.
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	if h.isClosed {
@@ -53,7 +53,7 @@ func (h *Host) start(ctx context.Context, then func(*Answer),
 	h.submitLocked()
 	number, slot := h.slots.take(call)
 	h.slots.mu.Unlock()
-	// The library keeps the whole text of an error, and the number of a call, for the thread.
+	// The library stores the full error message and the call's number per thread.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if err := failure(begin(slot), &slot.error); err != nil {
@@ -65,7 +65,7 @@ func (h *Host) start(ctx context.Context, then func(*Answer),
 	return call
 }
 
-// milliseconds returns the time until the deadline of a context, for C; 0: it has none.
+// milliseconds returns the time until a context's deadline, or 0 if it has no deadline.
 func milliseconds(ctx context.Context) C.uint32_t {
 	deadline, ok := ctx.Deadline()
 	if !ok {

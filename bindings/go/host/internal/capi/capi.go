@@ -1,8 +1,8 @@
 // Package capi calls the host's part of the C library.
 //
-// C calls Go once for a batch of commands. Go takes a batch of answers with one call, and under
-// load begins a batch of calls with one. What crosses is copied: C keeps no pointer into Go memory,
-// and Go none into C memory. C refers to a Go value by a cgo handle.
+// C calls Go once for a batch of commands. Go fetches a batch of results with one call, and under
+// load starts a batch of calls with one call. All data is copied at the boundary: C keeps no
+// pointer into Go memory, and Go keeps none into C memory. C refers to a Go value by a cgo handle.
 package capi
 
 /*
@@ -23,7 +23,7 @@ import (
 	"unsafe"
 )
 
-// The numbers of the C API that the Go API distinguishes.
+// The status and detail codes of the C API that the Go API distinguishes.
 const (
 	StatusOK             = C.RAFTCORE_OK
 	StatusNotAccepted    = C.RAFTCORE_ERR_NOT_ACCEPTED
@@ -40,7 +40,7 @@ const (
 // Error is the error of a call into the library.
 type Error struct {
 	Status int32
-	// Detail is set only in the answer to a call.
+	// Detail is set only in the result of a call that has started.
 	Detail int32
 	Text   string
 	Silent []uint64
@@ -66,8 +66,8 @@ func failure(status C.int32_t, e *C.raftcore_error) error {
 	return &Error{Status: int32(status), Text: text}
 }
 
-// message returns the whole text of an error. If the struct has only its beginning, the library
-// keeps it for the thread of the call.
+// message returns the full message of an error. If the struct has a truncated message, the full one
+// comes from the library's thread-local last error.
 func message(e *C.raftcore_error) string {
 	text := C.GoString(&e.message[0])
 	if beginning, isCut := strings.CutSuffix(text, "[...]"); isCut {
@@ -78,7 +78,7 @@ func message(e *C.raftcore_error) string {
 	return text
 }
 
-// do calls C with an error to fill.
+// do calls a C function with an error struct, and converts a failure to a Go error.
 func do(act func(e *C.raftcore_error) C.int32_t) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -100,7 +100,7 @@ func ids(list C.raftcore_ids) []uint64 {
 	return out
 }
 
-// text returns what a call put into a buffer, and frees that.
+// text returns the contents of a buffer as a string, and frees the buffer.
 func text(buffer *C.raftcore_buffer) string {
 	defer C.raftcore_buffer_free(buffer)
 	return C.GoStringN((*C.char)(unsafe.Pointer(buffer.data)), C.int(buffer.len))
@@ -139,12 +139,13 @@ func roundedUp(duration time.Duration) int64 {
 	return duration.Milliseconds()
 }
 
-// saturated returns the milliseconds of a duration that is not negative: 49.7 days at most.
+// saturated converts a non-negative duration to milliseconds, capped at 49.7 days.
 func saturated(duration time.Duration) C.uint32_t {
 	return C.uint32_t(min(roundedUp(duration), math.MaxUint32))
 }
 
-// timeoutOption returns the default for less than a millisecond: that is a number without a unit.
+// timeoutOption converts a timeout to milliseconds. Less than a millisecond selects the default,
+// because the caller has probably forgotten the unit.
 func timeoutOption(duration time.Duration) C.uint32_t {
 	if duration < time.Millisecond {
 		return 0
@@ -152,7 +153,7 @@ func timeoutOption(duration time.Duration) C.uint32_t {
 	return saturated(duration)
 }
 
-// arena has C copies of arguments until it is freed.
+// arena owns C copies of arguments until it is freed.
 type arena []unsafe.Pointer
 
 func (a *arena) text(text string) *C.char {
@@ -187,8 +188,8 @@ func (a *arena) addresses(members map[uint64]string) *C.raftcore_address {
 	return unsafe.SliceData(list)
 }
 
-// machine returns the table of a state machine. The library frees the handle in it, also when
-// opening fails.
+// machine returns the callback table of a state machine. The library frees the cgo handle in the
+// table, even if opening fails.
 func (a *arena) machine(machine Machine) *C.raftcore_state_machine {
 	table := &array[C.raftcore_state_machine](a, 1)[0]
 	version := machine.MachineVersion()
@@ -205,10 +206,10 @@ func (a *arena) free() {
 	}
 }
 
-// Host is a raftcore_host. Its groups live as long at most.
+// Host wraps a raftcore_host. Its groups do not outlive it.
 type Host struct {
-	// Held for reading while a call begins. Nobody waits for the library while holding it: a
-	// callback may need it. The order of the locks is this, that of the slots, that of the batcher.
+	// mu is held for reading while a call starts. Never wait for the library while holding it,
+	// because a callback may need it. Lock order: mu, slots.mu, batcher.mu.
 	mu       sync.RWMutex
 	isClosed bool
 	// Counts the groups that are being opened, which use pointer without the lock.
@@ -223,7 +224,7 @@ type Host struct {
 	sessions map[*Session]struct{}
 	// latest has the newest handle of each group that is not deleted.
 	latest map[uint64]*Group
-	// end closes the library's host, or the simulation that takes its place.
+	// end closes the library's host, or the simulation that replaces it.
 	end func() error
 }
 
@@ -234,14 +235,14 @@ func newHost() *Host {
 	return h
 }
 
-// checkPath refuses a path that C would cut, or would get as NULL.
+// checkPath rejects a path that C would truncate or would receive as NULL.
 func checkPath(path string) error {
 	if path == "" {
 		text := "the path of the host's folder is empty: name a folder"
 		return &Error{Status: StatusMisuse, Text: text}
 	}
 	if strings.IndexByte(path, 0) >= 0 {
-		return &Error{Status: StatusMisuse, Text: "a path with a zero byte"}
+		return &Error{Status: StatusMisuse, Text: "the path contains a zero byte"}
 	}
 	return nil
 }
@@ -252,7 +253,7 @@ func Open(path string, o Options) (*Host, error) {
 		return nil, err
 	}
 	if strings.IndexByte(o.Cluster, 0) >= 0 {
-		return nil, &Error{Status: StatusMisuse, Text: "a cluster name with a zero byte"}
+		return nil, &Error{Status: StatusMisuse, Text: "the cluster name contains a zero byte"}
 	}
 	if o.PersistInterval < 0 || o.RequestWindow < 0 {
 		text := "PersistInterval and RequestWindow must not be negative"
@@ -308,8 +309,8 @@ func Open(path string, o Options) (*Host, error) {
 	return h, nil
 }
 
-// openingPatience is how long Close waits for groups that are being opened.
-const openingPatience = 5 * time.Second
+// openingTimeout is how long Close waits for groups that are being opened.
+const openingTimeout = 5 * time.Second
 
 var errInside = &Error{
 	Status: StatusReentry, Text: "a callback of the host cannot wait for the host"}
@@ -347,13 +348,13 @@ func (h *Host) freeAfterOpening() error {
 	select {
 	case <-opened:
 		return <-closed
-	case <-time.After(openingPatience):
+	case <-time.After(openingTimeout):
 		return &Error{Status: StatusCannotContinue, Text: "a state machine is still being " +
 			"restored or hangs: the host closes when that call returns"}
 	}
 }
 
-// free closes the library's host, and frees what belongs to it. No call begins any more.
+// free closes the library's host, and frees its groups and sessions. No new call can start by then.
 func (h *Host) free() error {
 	err := h.end()
 	h.mu.Lock()
@@ -364,14 +365,14 @@ func (h *Host) free() error {
 	for session := range h.sessions {
 		session.free()
 	}
-	// After a failure a thread of the host still runs, and may put answers into the queue.
+	// After a failure a thread of the host still runs, and may put results into the queue.
 	if err == nil {
 		C.rh_queue_close(h.slots.queue)
 	}
 	return err
 }
 
-// call calls a function of C that does not wait, while the host is open.
+// call calls a non-blocking C function, if the host is open.
 func (h *Host) call(act func(e *C.raftcore_error) C.int32_t) error {
 	if err := CheckMayWait(); err != nil {
 		return err
@@ -396,7 +397,7 @@ func (h *Host) Address() (address string, err error) {
 	return address, err
 }
 
-// Metrics returns the text that Prometheus reads.
+// Metrics returns the metrics in Prometheus's text format.
 func (h *Host) Metrics() (metrics string, err error) {
 	err = h.call(func(e *C.raftcore_error) C.int32_t {
 		var buffer C.raftcore_buffer

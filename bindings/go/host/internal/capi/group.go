@@ -18,14 +18,14 @@ import (
 	"unsafe"
 )
 
-// Group is a raftcore_group. It lives until its group is deleted or opened again, or its host is
-// closed: a closed group can still be deleted.
+// Group wraps a raftcore_group. The handle lives until its group is deleted or reopened, or its
+// host is closed, because a closed group can still be deleted.
 type Group struct {
 	host *Host
 	id   uint64
-	// The host's lock guards the rest. pointer is nil when the handle is freed.
+	// The host's lock guards the fields below. pointer is nil when the handle is freed.
 	pointer *C.raftcore_group
-	// Only markClosed sets isClosed. isOutdated says that the group has a newer handle.
+	// Only markClosed sets isClosed. isOutdated is true if the group has a newer handle.
 	isClosed, isOutdated bool
 }
 
@@ -75,7 +75,7 @@ func (h *Host) Open(groups []NewGroup) ([]*Group, error) {
 	return opened, nil
 }
 
-// onClosed gets the answer of Close.
+// onClosed marks the group as closed if Close succeeded.
 func (g *Group) onClosed(answer *Answer) {
 	g.host.mu.Lock()
 	defer g.host.mu.Unlock()
@@ -84,7 +84,7 @@ func (g *Group) onClosed(answer *Answer) {
 	}
 }
 
-// onDeleted gets the answer of Delete.
+// onDeleted frees the handle if Delete succeeded.
 func (g *Group) onDeleted(answer *Answer) {
 	if answer.Err != nil {
 		return
@@ -97,7 +97,7 @@ func (g *Group) onDeleted(answer *Answer) {
 	}
 }
 
-// free needs the host's lock.
+// free destroys the handle. The caller holds the host's lock.
 func (g *Group) free() {
 	g.host.markClosed(&g.isClosed)
 	C.raftcore_group_destroy(g.pointer)
@@ -105,7 +105,7 @@ func (g *Group) free() {
 	delete(g.host.groups, g)
 }
 
-// refuse fails as a function of C does, for a closed group.
+// refuse reports the error for a call on a closed group, as a C function would.
 func (g *Group) refuse(e *C.raftcore_error) C.int32_t {
 	text := "the group is closed on this host: open it again\x00"
 	e.status = StatusCannotContinue
@@ -137,19 +137,20 @@ func (g *Group) startCancellable(ctx context.Context, begin func(*C.rh_slot) C.i
 	return call
 }
 
-// Cancel gives back the place of a call that only reads or waits. Other calls go on.
+// Cancel frees the library's slot of a call that only reads or waits. It has no effect on other
+// calls.
 func (c *Call) Cancel() {
 	if c.group != nil && !c.IsDone() {
 		c.group.notify(func() { C.raftcore_binding_cancel(c.group.pointer, C.uint64_t(c.number)) })
 	}
 }
 
-// ReportFailedTask lets the host warn, and end the term whose leader task has failed.
+// ReportFailedTask makes the host log a warning and end the term whose leader task has failed.
 func (g *Group) ReportFailedTask(term uint64) {
 	g.notify(func() { C.raftcore_binding_report_failed_task(g.pointer, C.uint64_t(term)) })
 }
 
-// notify calls a function of C that has no result. A closed group needs no such call.
+// notify calls a C function that has no result. It does nothing if the group is closed.
 func (g *Group) notify(act func()) {
 	_ = g.call(func(*C.raftcore_error) C.int32_t { act(); return C.RAFTCORE_OK })
 }
@@ -173,7 +174,7 @@ func (g *Group) call(act func(e *C.raftcore_error) C.int32_t) error {
 	})
 }
 
-// The callbacks that put an answer into the queue.
+// The callbacks that put a result into the queue.
 var (
 	onAnswer  = C.raftcore_answer_fn(C.rh_answered)
 	onNumber  = C.raftcore_number_fn(C.rh_number_answered)
@@ -204,12 +205,13 @@ func (g *Group) proposeOnce(ctx context.Context, id string, command []byte,
 	}))
 }
 
-// ProposeOnceInEitherForm is ProposeOnce. If the id had other bytes, it tries those of other.
+// ProposeOnceInEitherForm is like ProposeOnce. If the id was already used with different bytes, it
+// retries with the encoding in other.
 func (g *Group) ProposeOnceInEitherForm(ctx context.Context, id string, command,
 	other []byte) *Call {
 	both := &Call{}
 	repeat := func() {
-		// Only the deadline of a context ends a call that has begun.
+		// A started call ends only at the context's deadline, and not on cancellation.
 		later := context.WithoutCancel(ctx)
 		if deadline, ok := ctx.Deadline(); ok {
 			var cancel func()
@@ -246,7 +248,7 @@ func (l Locality) toC() C.rh_locality {
 	return C.rh_locality{min_index: C.uint64_t(l.MinIndex), is_local: C.int32_t(flag(l.IsLocal))}
 }
 
-// Read asks the state machine.
+// Read sends a query to the state machine.
 func (g *Group) Read(ctx context.Context, locality Locality, query []byte) *Call {
 	if !locality.IsLocal {
 		if call := g.enqueue(ctx, query, true); call != nil {
@@ -292,7 +294,7 @@ func (g *Group) OpenSession(ctx context.Context) *Call {
 	})
 }
 
-// TransferLeadership lets a host lead.
+// TransferLeadership transfers leadership to a host.
 func (g *Group) TransferLeadership(ctx context.Context, host uint64) *Call {
 	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_transfer_leadership_async(g.pointer, C.uint64_t(host),
@@ -300,7 +302,7 @@ func (g *Group) TransferLeadership(ctx context.Context, host uint64) *Call {
 	})
 }
 
-// HandOver lets any other member lead.
+// HandOver transfers leadership to any other member.
 func (g *Group) HandOver(ctx context.Context) *Call {
 	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_hand_over_async(g.pointer, milliseconds(ctx),
@@ -308,7 +310,7 @@ func (g *Group) HandOver(ctx context.Context) *Call {
 	})
 }
 
-// WatchLeadership waits until the term in which this member leads is another.
+// WatchLeadership waits until the term in which this member leads differs from knownTerm.
 func (g *Group) WatchLeadership(ctx context.Context, knownTerm uint64) *Call {
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_watch_leadership_async(g.pointer, C.uint64_t(knownTerm),

@@ -2,7 +2,7 @@
 
 package capi
 
-// A file of its own, since the build cache of Go does not look at what pkg-config is asked for.
+// This is a separate file because Go's build cache ignores the arguments to pkg-config.
 
 // #cgo LDFLAGS: -L${SRCDIR}/../../../internal/lib
 // #cgo pkg-config: ../../../internal/lib/here.pc raftcore-static

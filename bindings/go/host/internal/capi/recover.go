@@ -10,7 +10,7 @@ import "unsafe"
 // Recovered has the fields of raftcore_recovered.
 type Recovered struct{ Group, Folder, Last uint64 }
 
-// RecoverLostQuorum lets groups go on with the survivors in these folders.
+// RecoverLostQuorum recovers groups from the survivors in these folders.
 func RecoverLostQuorum(folders []string) ([]Recovered, error) {
 	var memory arena
 	defer memory.free()
@@ -42,7 +42,7 @@ func InspectSurvivor(folder string) (string, error) {
 	return text(&report), err
 }
 
-// RecoverSurvivor lets groups go on in one folder, with the reports of the other survivors.
+// RecoverSurvivor recovers the groups in one folder, given the reports of the other survivors.
 func RecoverSurvivor(folder string, reports []string) ([]Recovered, error) {
 	if err := checkPath(folder); err != nil {
 		return nil, err

@@ -19,10 +19,11 @@ func (g *Group) Upgrade(ctx context.Context) *Call {
 	})
 }
 
-// Verify compares the members' states. [Answer.Verification] returns what it has found.
+// Verify compares the members' states. [Answer.Verification] returns the result.
 func (g *Group) Verify(ctx context.Context) *Call {
 	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
-		// The library answers at its timeout if a member is silent. That must come before ctx ends.
+		// If a member does not respond, the library returns only at its timeout, which must
+		// therefore expire before ctx does.
 		timeout := milliseconds(ctx)
 		return C.raftcore_group_verify_async(g.pointer, timeout-timeout/4,
 			C.raftcore_verification_fn(C.rh_verified), unsafe.Pointer(slot), &slot.error)
@@ -35,7 +36,7 @@ type Verification struct {
 	Differing, Silent []uint64
 }
 
-// Verification unpacks what rh_verified has packed.
+// Verification decodes the result that rh_verified has encoded.
 func (a *Answer) Verification() Verification {
 	found := Verification{Index: a.Number, Silent: slices.Clone(a.Silent)}
 	for host := range slices.Chunk(a.Data, 8) {
@@ -52,7 +53,7 @@ func (g *Group) FailedCommand(ctx context.Context) *Call {
 	})
 }
 
-// SkipCommand skips that command.
+// SkipCommand skips the command at which this member has stopped.
 func (g *Group) SkipCommand(ctx context.Context, index uint64) *Call {
 	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_skip_command_async(g.pointer, C.uint64_t(index), milliseconds(ctx),

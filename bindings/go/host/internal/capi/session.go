@@ -11,14 +11,15 @@ import "C"
 
 import "context"
 
-// Session is a raftcore_session, which lives as long as its host at most.
+// Session wraps a raftcore_session. It does not outlive its host.
 type Session struct {
 	host *Host
-	// Nil when it is closed: the library refuses that. The host's lock guards it.
+	// pointer is nil when the session is closed. The host's lock guards it.
 	pointer *C.raftcore_session
 }
 
-// adopt makes a new session the answer of its call, or frees it if nobody can use it.
+// adopt stores a new session as the result of its call. It frees the session instead if the host is
+// closed or the call was abandoned.
 func (h *Host) adopt(call *Call, pointer *C.raftcore_session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -67,7 +68,7 @@ func (s *Session) Close() {
 	s.free()
 }
 
-// free needs the host's lock.
+// free destroys the session. The caller holds the host's lock.
 func (s *Session) free() {
 	C.raftcore_session_destroy(s.pointer)
 	s.pointer = nil

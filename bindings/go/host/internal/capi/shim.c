@@ -30,7 +30,7 @@ extern void raftcoreHostRelease(uint64_t handle);
 struct rh_queue {
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    /* What gathers, and what Go reads. */
+    /* One buffer collects new results while Go reads the other. */
     struct buffer {
         uint8_t *data;
         size_t len, capacity;

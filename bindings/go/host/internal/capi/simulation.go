@@ -27,16 +27,16 @@ type Tested struct {
 	Digest func() []byte
 }
 
-// Simulation is a raftcore_simulation. It refuses a call during another one.
+// Simulation wraps a raftcore_simulation. It rejects concurrent and reentrant calls.
 type Simulation struct {
-	// Host has no raftcore_host. It delivers the answers of all members, and owns their handles.
+	// Host has no raftcore_host. It delivers the results of all members, and owns their handles.
 	Host *Host
 	// mu is held while C uses pointer.
 	mu      sync.Mutex
 	pointer *C.raftcore_simulation
 	handle  cgo.Handle
 	make    func(member uint64) Tested
-	// table has the table that make has returned last.
+	// table owns the callback table of the last state machine that make created.
 	table arena
 	// panicked describes the first panic of make.
 	panicked string
@@ -108,7 +108,7 @@ func raftcoreHostDigest(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
 	return run(func() error { return write(to, replicaOf(machine).Machine.(Tested).Digest()) })
 }
 
-// Group makes a handle of the group on a member.
+// Group returns a new handle of the group on a member.
 func (s *Simulation) Group(member uint64) (*Group, error) {
 	var pointer *C.raftcore_group
 	err := s.call(func(e *C.raftcore_error) C.int32_t {
@@ -136,28 +136,28 @@ func (s *Simulation) Leader() (uint64, error) {
 // Advance lets virtual time pass.
 func (s *Simulation) Advance(by time.Duration) error {
 	if by < 0 {
-		return &Error{Status: StatusMisuse, Text: "time cannot go back"}
+		return &Error{Status: StatusMisuse, Text: "the duration is negative"}
 	}
 	return s.call(func(e *C.raftcore_error) C.int32_t {
 		return C.raftcore_simulation_advance(s.pointer, C.uint64_t(roundedUp(by)), e)
 	})
 }
 
-// Cut cuts a member off.
+// Cut disconnects a member from all other members.
 func (s *Simulation) Cut(member uint64) error {
 	return s.call(func(e *C.raftcore_error) C.int32_t {
 		return C.raftcore_simulation_cut(s.pointer, C.uint64_t(member), e)
 	})
 }
 
-// Heal ends all cuts.
+// Heal reconnects all members.
 func (s *Simulation) Heal() error {
 	return s.call(func(e *C.raftcore_error) C.int32_t {
 		return C.raftcore_simulation_heal(s.pointer, e)
 	})
 }
 
-// Crash cuts the power of a member.
+// Crash simulates a power loss on a member.
 func (s *Simulation) Crash(member uint64) error {
 	return s.call(func(e *C.raftcore_error) C.int32_t {
 		return C.raftcore_simulation_crash(s.pointer, C.uint64_t(member), e)
@@ -171,7 +171,7 @@ func (s *Simulation) Restart(member uint64) error {
 	})
 }
 
-// Step lets the seed inject a fault. It returns a member that runs, and a random number.
+// Step may inject a fault, chosen by the seed. It returns a running member and a random number.
 func (s *Simulation) Step() (uint64, uint64, error) {
 	var member, number C.uint64_t
 	err := s.call(func(e *C.raftcore_error) C.int32_t {
@@ -180,14 +180,14 @@ func (s *Simulation) Step() (uint64, uint64, error) {
 	return uint64(member), uint64(number), err
 }
 
-// Check makes the last comparison.
+// Check runs the final comparison of the members.
 func (s *Simulation) Check() error {
 	return s.call(func(e *C.raftcore_error) C.int32_t {
 		return C.raftcore_simulation_check(s.pointer, e)
 	})
 }
 
-// Report returns what Step or Check has found in the members. The text is empty if that is nothing.
+// Report returns the failure that Step or Check found. The string is empty if there is none.
 func (s *Simulation) Report() (uint64, string) {
 	var index C.uint64_t
 	var report C.raftcore_buffer

@@ -1,7 +1,7 @@
 package capi
 
-// This file has the writer of Save and the reader of Restore. A program can keep them, or pass them
-// to another goroutine, so they must outlive the streams of C that are behind them.
+// This file has the writer for Save and the reader for Restore. A program can keep them, or pass
+// them to another goroutine, so they must stay safe to use after the underlying C streams are gone.
 //
 // They are a *bufio.Writer and a *bufio.Reader, which bufio.NewWriter and bufio.NewReader return
 // unchanged. With another type, a program that wraps the writer and does not flush would lose the
@@ -21,7 +21,8 @@ import (
 
 const streamBufferBytes = 64 << 10
 
-// endedError is the error of a stream whose method has returned. It is used as a nil pointer.
+// endedError is the error of a stream that is used after Save or Restore has returned. Its only
+// value is a nil pointer.
 type endedError struct{}
 
 func (*endedError) Error() string {
@@ -38,7 +39,7 @@ func write(to *C.raftcore_output, data []byte) error {
 	})
 }
 
-// output is a raftcore_output until it is ended. mu is held while C uses it.
+// output wraps a raftcore_output until end is called. mu is held while C uses the output.
 type output struct {
 	mu sync.Mutex
 	to *C.raftcore_output
@@ -56,7 +57,7 @@ func (o *output) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// end waits for a Write that is running, and lets later ones fail.
+// end waits for a running Write, and makes later writes fail.
 func (o *output) end() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -83,7 +84,7 @@ func withWriter(to *C.raftcore_output, save func(io.Writer) error) error {
 	return write(to, buffer[:buffered])
 }
 
-// seal lets all later calls of a writer fail, and returns the number of bytes in its buffer.
+// seal makes all later calls on a writer fail, and returns the number of bytes in its buffer.
 //
 // Another goroutine may be inside the writer, and would panic if Flush or Reset moved its position.
 // So seal only sets the writer's error, for which bufio has no method. That changes one word,
@@ -100,7 +101,7 @@ func seal(writer *bufio.Writer) int {
 	return writer.Buffered()
 }
 
-// input is a raftcore_input until it is ended. mu is held while C uses it.
+// input wraps a raftcore_input until end is called. mu is held while C uses the input.
 type input struct {
 	mu   sync.Mutex
 	from *C.raftcore_input
@@ -122,14 +123,15 @@ func (i *input) Read(data []byte) (int, error) {
 	return int(length), err
 }
 
-// end waits for a Read that is running, and lets later ones fail.
+// end waits for a running Read, and makes later reads fail.
 func (i *input) end() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	i.from = nil
 }
 
-// withReader lends a reader to restore. Afterwards it gives what it has buffered, and then fails.
+// withReader lends a reader to restore. Afterwards the reader returns its buffered bytes, and then
+// fails.
 func withReader(from *C.raftcore_input, restore func(io.Reader) error) error {
 	in := &input{from: from}
 	defer in.end()

@@ -2,5 +2,6 @@
 
 package capi
 
-// The library is C: set CGO_ENABLED=1 and have a C compiler. What follows says so to who has not.
+// This package needs cgo: set CGO_ENABLED=1 and install a C compiler. The undefined name below puts
+// that hint into the compiler's error.
 const _ = raftcore_needs_cgo
