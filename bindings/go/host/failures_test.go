@@ -218,7 +218,7 @@ func TestCloseFailsPendingCallsAndCallsFromCallbacks(t *testing.T) {
 	}
 }
 
-func TestAClosedSessionRefusesCalls(t *testing.T) {
+func TestCallOnAClosedSessionReportsThatItIsClosed(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	session, err := group.Session(context.Background())
 	if err != nil {
@@ -226,9 +226,10 @@ func TestAClosedSessionRefusesCalls(t *testing.T) {
 	}
 	session.Close()
 	session.Close()
-	if _, _, err := session.Propose(context.Background(), nil); !errors.Is(err, ErrMisuse) {
-		t.Errorf("%v", err)
-	}
+	_, _, err = session.Propose(context.Background(), nil)
+	fails(t, err, ErrMisuse, "the session is closed")
+	_, err = session.Repeat(context.Background(), 1, nil)
+	fails(t, err, ErrMisuse, "the session is closed")
 }
 
 func TestConcurrentCloseWaitsForTheFirstAndSucceeds(t *testing.T) {

@@ -78,6 +78,13 @@ func message(e *C.raftcore_error) string {
 	return text
 }
 
+// setError fills e as a failing C function would, and returns the status.
+func setError(e *C.raftcore_error, status C.int32_t, text string) C.int32_t {
+	e.status = status
+	copy(unsafe.Slice((*byte)(unsafe.Pointer(&e.message[0])), len(e.message)), text+"\x00")
+	return status
+}
+
 // do calls a C function with an error struct, and converts a failure to a Go error.
 func do(act func(e *C.raftcore_error) C.int32_t) error {
 	runtime.LockOSThread()

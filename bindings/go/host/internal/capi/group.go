@@ -107,14 +107,11 @@ func (g *Group) free() {
 
 // refuse reports the error for a call on a closed group, as a C function would.
 func (g *Group) refuse(e *C.raftcore_error) C.int32_t {
-	text := "the group is closed on this host: open it again\x00"
-	e.status = StatusCannotContinue
 	if g.isOutdated {
-		text = "the group was closed and opened again: use its new handle\x00"
-		e.status = StatusMisuse
+		return setError(e, StatusMisuse,
+			"the group was closed and opened again: use its new handle")
 	}
-	copy(unsafe.Slice((*byte)(unsafe.Pointer(&e.message[0])), len(e.message)), text)
-	return e.status
+	return setError(e, StatusCannotContinue, "the group is closed on this host: open it again")
 }
 
 // start is [Host.start] for a call that needs the group's handle.

@@ -43,10 +43,20 @@ func (g *Group) AbandonSession(call *Call) {
 	}
 }
 
+// start is [Host.start] for a call that needs an open session.
+func (s *Session) start(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *Call {
+	return s.host.start(ctx, nil, func(slot *C.rh_slot) C.int32_t {
+		if s.pointer == nil {
+			return setError(&slot.error, StatusMisuse, "the session is closed: open a new session")
+		}
+		return begin(slot)
+	})
+}
+
 // Propose replicates a command, and returns its number in the session.
 func (s *Session) Propose(ctx context.Context, command []byte) (uint64, *Call) {
 	var number C.uint64_t
-	call := s.host.start(ctx, nil, func(slot *C.rh_slot) C.int32_t {
+	call := s.start(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.rh_session_propose(s.pointer, bytes(command), C.size_t(len(command)), &number,
 			slot)
 	})
@@ -55,7 +65,7 @@ func (s *Session) Propose(ctx context.Context, command []byte) (uint64, *Call) {
 
 // Repeat sends a command again.
 func (s *Session) Repeat(ctx context.Context, number uint64, command []byte) *Call {
-	return s.host.start(ctx, nil, func(slot *C.rh_slot) C.int32_t {
+	return s.start(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.rh_session_repeat(s.pointer, C.uint64_t(number), bytes(command),
 			C.size_t(len(command)), slot)
 	})
