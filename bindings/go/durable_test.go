@@ -417,7 +417,8 @@ func TestAsyncStorageWritesOnADurableStorage(t *testing.T) {
 }
 
 // settleAsync collects all Readies first, and then does the work of the storage threads.
-func (l *soleMember) settleAsync(t *testing.T, store func(*DurableStorage, Ready, *pb.Message) error) {
+func (l *soleMember) settleAsync(t *testing.T,
+	store func(*DurableStorage, Ready, *pb.Message) error) {
 	t.Helper()
 	for l.HasReady() {
 		var readies []Ready

@@ -30,7 +30,7 @@ func (s *server) run(ctx context.Context) {
 			s.node.Tick()
 		case rd := <-s.node.Ready():
 			if err := s.storage.Persist(rd); err != nil {
-				log.Fatal(err) // Nothing of this Ready may be sent.
+				log.Fatal(err) // No message of this Ready may be sent.
 			}
 			s.send(rd.Messages)
 			for _, entry := range rd.CommittedEntries {

@@ -107,17 +107,17 @@ func TestOverwrittenEntriesHaveTheNewPayloads(t *testing.T) {
 		must(t, node.Err())
 	}
 	must(t, node.Step(appended(1, 0, 0, "a", "b", "c")))
-	must(t, node.Step(appended(1, 1, 1, "b", "c", "d"))) // what overlaps is there already
-	must(t, node.Step(appended(1, 1, 9, "lost")))        // does not follow
+	must(t, node.Step(appended(1, 1, 1, "b", "c", "d"))) // overlaps the log
+	must(t, node.Step(appended(1, 1, 9, "lost")))        // leaves a gap
 	persist("a", "b", "c", "d")
-	must(t, node.Step(appended(2, 1, 2, "C"))) // of a new leader
+	must(t, node.Step(appended(2, 1, 2, "C"))) // from a new leader
 	persist("a", "b", "C")
-	must(t, node.Step(appended(1, 1, 2, "old"))) // of the old one
+	must(t, node.Step(appended(1, 1, 2, "old"))) // from the old leader
 	must(t, node.Step(appended(2, 2, 3, "D", "E")))
 	must(t, node.Step(appended(3, 2, 4, "F")))
 	persist("a", "b", "C", "D", "F")
 	change := appended(4, 1, 2, "", "H")
-	change.Entries[0].Type = pb.EntryConfChangeV2.Enum() // one that goes in as bytes
+	change.Entries[0].Type = pb.EntryConfChangeV2.Enum() // this type is passed to C encoded
 	must(t, node.Step(change))
 	must(t, node.Step(appended(4, 4, 4, "I")))
 	persist("a", "b", "", "H", "I")
@@ -196,7 +196,7 @@ func TestConcurrentCompactionIsSafe(t *testing.T) {
 		g.settle()
 	}
 	compacting.Wait()
-	for range 50 { // what was not sent is asked for again
+	for range 50 { // dropped messages are sent again
 		leader.Tick()
 		g.settle()
 	}

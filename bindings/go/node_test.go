@@ -95,7 +95,7 @@ func TestNodeProposesOnlyWithALeader(t *testing.T) {
 	}
 }
 
-func TestNodeReads(t *testing.T) {
+func TestNodeAnswersReadIndexRequests(t *testing.T) {
 	storage := NewMemoryStorage()
 	n := StartNode(testConfig(1, storage), []Peer{{ID: 1}})
 	defer n.Stop()
@@ -142,7 +142,7 @@ func TestNodeReportsWhyAConfChangeWasReplaced(t *testing.T) {
 }
 
 // Every method of a stopped node returns at once.
-func TestStoppedNode(t *testing.T) {
+func TestCallsOnAStoppedNodeReturnAtOnce(t *testing.T) {
 	stopped := RestartNode(testConfig(1, NewMemoryStorage()))
 	stopped.Stop()
 	stopped.Stop()
@@ -257,7 +257,7 @@ func TestNodeWhoseStorageBreaksStops(t *testing.T) {
 	_ = n.Status()
 }
 
-func TestNothingLeaks(t *testing.T) {
+func TestNodesLeakNoGoroutinesOrCObjects(t *testing.T) {
 	settle := func() (int, int64) {
 		for range 20 {
 			runtime.GC()

@@ -76,7 +76,7 @@ func newFirstEntries(peers []Peer) (firstEntries, error) {
 		change := &pb.ConfChange{
 			Type: pb.ConfChangeAddNode.Enum(), NodeId: ref(peer.ID), Context: peer.Context,
 		}
-		if replaces == "3.6" { // It encodes every number.
+		if replaces == "3.6" { // 3.6 encodes zero fields too.
 			change.Id = ref(uint64(0))
 		}
 		data, err := proto.Marshal(change)

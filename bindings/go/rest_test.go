@@ -12,7 +12,7 @@ import (
 func heapOfNodesAtRest(t *testing.T, lib library) uint64 {
 	t.Helper()
 	const groups = 100
-	var all []*crowd
+	var all []*testGroup
 	before := heapInUse()
 	for range groups {
 		c := newCrowd(t, lib, 3, false)

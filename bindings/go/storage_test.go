@@ -229,7 +229,7 @@ func TestStorageThatFailsIsContained(t *testing.T) {
 	}
 }
 
-func TestStorageThatFailsAtStart(t *testing.T) {
+func TestStorageErrorFailsTheStart(t *testing.T) {
 	w := &wrapped{MemoryStorage: NewMemoryStorage()}
 	must(t, w.Append([]*pb.Entry{entry(1, 1, "")}))
 	w.term = func(uint64) (uint64, error) { panic("no disk") }

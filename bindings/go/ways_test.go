@@ -59,7 +59,7 @@ func TestLeaderSendsBeforeItWrites(t *testing.T) {
 
 // etcd's transport replaces a snapshot message by one whose data comes from another source, and the
 // sender reports the outcome.
-func TestSnapshotsOutOfBand(t *testing.T) {
+func TestSnapshotDataMayBeSentOutOfBand(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	leader, late := g.members[1], g.members[3]
 	must(t, leader.Campaign())

@@ -102,10 +102,10 @@ func (b *broken) Query(query []byte) []byte { _ = b.pass("Query"); return b.list
 func (b *broken) Save(w io.Writer) error    { return errors.Join(b.pass("Save"), b.list.Save(w)) }
 func (b *broken) Restore(io.Reader) error   { return b.pass("Restore") }
 func (b *broken) Freeze() func(io.Writer) error {
-	if _ = b.pass("Freeze"); b.method != "picture" {
+	if _ = b.pass("Freeze"); b.method != "SaveFrozen" {
 		return nil
 	}
-	return func(io.Writer) error { return b.pass("picture") }
+	return func(io.Writer) error { return b.pass("SaveFrozen") }
 }
 
 // brokenDurable is broken with a durable state.
@@ -126,7 +126,7 @@ func TestAPanicInAReadReachesTheCaller(t *testing.T) {
 
 func TestFailedSnapshotLogsItsErrorMessage(t *testing.T) {
 	for _, panics := range []bool{false, true} {
-		for _, method := range []string{"Save", "picture"} {
+		for _, method := range []string{"Save", "SaveFrozen"} {
 			fillUntil(t, t.TempDir(), &broken{method: method, panics: panics}, "is out of order")
 		}
 	}
@@ -261,7 +261,7 @@ func TestAReadWithoutAQuerierIsABarrierAndWarnsOfAQuery(t *testing.T) {
 	_, group := open(t, t.TempDir(), options, struct{ StateMachine }{&list{}})
 	for _, query := range []string{"", "count"} {
 		answer, err := group.Read(context.Background(), []byte(query))
-		if err != nil || len(answer) > 0 || log.has("no host.Querier") != (query != "") {
+		if err != nil || len(answer) > 0 || log.has("not a host.Querier") != (query != "") {
 			t.Errorf("%q: %q, %v", query, answer, err)
 		}
 	}

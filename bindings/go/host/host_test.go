@@ -253,13 +253,13 @@ func TestASessionAppliesACommandOnce(t *testing.T) {
 // frozen implements Freezer.
 type frozen struct {
 	list
-	pictures atomic.Int32
+	saves atomic.Int32
 }
 
 func (f *frozen) Freeze() func(io.Writer) error {
 	copied := list{lines: append([]string(nil), f.lines...)}
 	return func(w io.Writer) error {
-		f.pictures.Add(1)
+		f.saves.Add(1)
 		return copied.Save(w)
 	}
 }
@@ -267,8 +267,8 @@ func (f *frozen) Freeze() func(io.Writer) error {
 func TestRestartRestoresTheStateFromASnapshot(t *testing.T) {
 	options := alone()
 	options.SnapshotEntries = 10
-	pictures := &frozen{}
-	for _, machine := range []StateMachine{&list{}, pictures} {
+	freezer := &frozen{}
+	for _, machine := range []StateMachine{&list{}, freezer} {
 		path, stored := t.TempDir(), make(chan Event, 100)
 		options.OnEvent = func(event Event) {
 			if event.Kind == EventSnapshot {
@@ -293,7 +293,7 @@ func TestRestartRestoresTheStateFromASnapshot(t *testing.T) {
 			t.Error("the state was not restored")
 		}
 	}
-	if pictures.pictures.Load() == 0 {
+	if freezer.saves.Load() == 0 {
 		t.Error("the frozen state was not written")
 	}
 }

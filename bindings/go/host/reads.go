@@ -42,7 +42,7 @@ type queryWarning struct {
 func (w *queryWarning) log() {
 	w.once.Do(func() {
 		w.logger.Warn("Read ignores its query, because the state machine is not a host.Querier: "+
-			"give it the method Query([]byte) []byte, and pass a pointer if the receiver is a pointer",
+			"give it the method Query([]byte) []byte, and pass a pointer for a pointer receiver",
 			"group", w.group)
 	})
 }

@@ -148,7 +148,7 @@ func usePrivateRegistries(files tree) error {
 	const name, builder = "raftpb/raft.pb.go", "\t\tFile: protoimpl.DescBuilder{\n"
 	before, after, found := bytes.Cut(files[name], []byte(builder))
 	if !found {
-		return fmt.Errorf("%s of %s has an unexpected format: please report this", name, upstreamPath)
+		return fmt.Errorf("%s of %s has an unknown format: please report this", name, upstreamPath)
 	}
 	files[name] = slices.Concat(before, []byte("\t\tTypeRegistry: &privateTypes, // added\n"+
 		builder+"\t\t\tFileRegistry: &privateFiles, // added\n"), after)

@@ -82,7 +82,7 @@ type Work struct {
 	Snapshot  *pb.Snapshot
 }
 
-// isOf reports whether this work comes from the Ready h.
+// isOf reports whether w is the data of the Ready h.
 func (w *Work) isOf(h *handed) bool {
 	switch {
 	case len(w.Entries) > 0:
@@ -90,7 +90,7 @@ func (w *Work) isOf(h *handed) bool {
 	case w.Snapshot != nil:
 		return h.snapshot == w.Snapshot
 	case w.HardState != nil && h.hardState != nil:
-		// The append thread of the application gets the fields in a message.
+		// Compare by value: the application's append thread gets the fields in a message.
 		return h.hardState.Term == w.HardState.Term
 	}
 	return false

@@ -82,7 +82,7 @@ func ownDurable(pointer *C.raftcore_storage) *Storage {
 	return s
 }
 
-// CreateGroup creates a group. A nil cs is no membership.
+// CreateGroup creates a group. If cs is nil, the group has no membership yet.
 func (f *Folder) CreateGroup(group uint64, cs *pb.ConfState) (*Storage, error) {
 	var out *C.raftcore_storage
 	conf, ids := members(cs)

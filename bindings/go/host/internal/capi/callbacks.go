@@ -206,19 +206,19 @@ func raftcoreHostRestore(machine C.uint64_t, from *C.raftcore_input) C.int32_t {
 }
 
 //export raftcoreHostFreeze
-func raftcoreHostFreeze(machine C.uint64_t) (picture C.uint64_t) {
+func raftcoreHostFreeze(machine C.uint64_t) (frozen C.uint64_t) {
 	run(func() error {
 		if write := replicaOf(machine).Freeze(); write != nil {
-			picture = C.uint64_t(cgo.NewHandle(write))
+			frozen = C.uint64_t(cgo.NewHandle(write))
 		}
 		return nil
 	})
-	return picture
+	return frozen
 }
 
 //export raftcoreHostSaveFrozen
-func raftcoreHostSaveFrozen(picture C.uint64_t, to *C.raftcore_output) C.int32_t {
-	return save(to, cgo.Handle(picture).Value().(func(io.Writer) error))
+func raftcoreHostSaveFrozen(frozen C.uint64_t, to *C.raftcore_output) C.int32_t {
+	return save(to, cgo.Handle(frozen).Value().(func(io.Writer) error))
 }
 
 //export raftcoreHostPersist

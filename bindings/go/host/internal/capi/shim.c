@@ -12,7 +12,7 @@ extern raftcore_slice raftcoreHostQuery(uint64_t machine, uint8_t *query, size_t
 extern int32_t raftcoreHostSave(uint64_t machine, raftcore_output *output);
 extern int32_t raftcoreHostRestore(uint64_t machine, raftcore_input *input);
 extern uint64_t raftcoreHostFreeze(uint64_t machine);
-extern int32_t raftcoreHostSaveFrozen(uint64_t picture, raftcore_output *output);
+extern int32_t raftcoreHostSaveFrozen(uint64_t frozen, raftcore_output *output);
 extern int32_t raftcoreHostPersist(uint64_t machine, uint8_t *mark, size_t len);
 extern int32_t raftcoreHostPersisted(uint64_t machine, raftcore_output *mark);
 extern uint64_t raftcoreHostNextDeadline(uint64_t machine);
@@ -265,15 +265,15 @@ static raftcore_status restore(void *user_data, raftcore_input *input)
 static void *freeze(void *user_data)
 {
     inside++;
-    void *picture = (void *)(uintptr_t)raftcoreHostFreeze(HANDLE(user_data));
+    void *frozen = (void *)(uintptr_t)raftcoreHostFreeze(HANDLE(user_data));
     inside--;
-    return picture;
+    return frozen;
 }
 
-static raftcore_status save_frozen(void *picture, raftcore_output *output)
+static raftcore_status save_frozen(void *frozen, raftcore_output *output)
 {
     inside++;
-    raftcore_status status = raftcoreHostSaveFrozen(HANDLE(picture), output);
+    raftcore_status status = raftcoreHostSaveFrozen(HANDLE(frozen), output);
     inside--;
     return status;
 }
