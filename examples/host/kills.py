@@ -4,12 +4,12 @@
 usage: kills.py [--rounds N] [--seed S] [--tls AUTHORITY CERTIFICATE KEY]
                 COMMAND... [-- COMMAND... [-- COMMAND...]]
 
-COMMAND is the queue of any language; it gets the number of the member as one more argument. Three
-of them run in a new folder; with several commands the members take turns. In each round some or all
-are killed with SIGKILL while clients push and pop, and started again. At the end every job whose
-push was answered must be in the list, unless a pop has returned it, or a pop was killed before its
-answer came. No member may end by itself. With --tls the three files follow the number, and each
-member must answer a TLS handshake.
+COMMAND is the queue in any language; it gets the member's number as one more argument. Three
+members run in a new folder; with several commands the members take turns. In each round some or all
+are killed with SIGKILL while clients push and pop, and are then restarted. At the end every job
+whose push was acknowledged must be in the list, unless a pop has returned it, or a pop was killed
+before it responded. No member may exit by itself. With --tls the three files follow the number, and
+each member must complete a TLS handshake.
 """
 
 import argparse
@@ -27,7 +27,7 @@ from pathlib import Path
 MEMBERS = (1, 2, 3)
 # Member N of the queues listens on this port plus N.
 BASE_PORT = 7100
-# So long a member may take to answer: an election, or two.
+# The seconds that a member may take to respond, which allows for an election or two.
 PATIENCE = 60
 
 
@@ -53,7 +53,7 @@ class Member:
         self.process.wait()
 
     def check_tls(self, authority: str, certificate: str, key: str) -> None:
-        """Notes an error unless the member proves who it is with a certificate."""
+        """Records an error unless the member presents a valid certificate."""
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.load_verify_locations(authority)
         context.load_cert_chain(certificate, key)
@@ -64,7 +64,7 @@ class Member:
             self.log.errors.append(f"member {self.number} does not speak TLS: {error}")
 
     def ask(self, command: str) -> list[str] | None:
-        """The lines of the answer; none if the process was killed."""
+        """The lines of the response, or None if the process was killed."""
         assert self.process and self.process.stdin and self.process.stdout
         try:
             self.process.stdin.write(command + "\n")
@@ -95,7 +95,7 @@ class Member:
 
 
 class Log:
-    """What the clients know."""
+    """The results that the clients have seen."""
 
     def __init__(self) -> None:
         self.lock = threading.Lock()
@@ -172,7 +172,7 @@ def main() -> int:
         if word == "--":
             commands.append([])
         else:
-            # A path that stays right in the new folder. A link may stand for its own folder.
+            # Make paths absolute for the new folder. Keep symlinks, whose location may matter.
             commands[-1].append(str(Path(word).absolute()) if Path(word).exists() else word)
     folder = Path(tempfile.mkdtemp(prefix="queue-"))
     log = Log()
@@ -192,7 +192,7 @@ def main() -> int:
         pairs = (line.split(" ", 1) for line in answer or [] if line[:1].isdecimal())
         log.check({int(number): job for number, job in pairs})
         for member in members if tls else []:
-            # It listens once it has answered.
+            # A member that has responded is listening.
             member.ask("list")
             member.check_tls(*tls)
     finally:

@@ -1,9 +1,9 @@
 //! Measures a group of three hosts: `load ID FOLDER [PORT]`, three times. Host N listens at
 //! PORT + N; the default PORT is 7200.
 //!
-//! It takes orders from standard input, as the drivers of other libraries do: `leader`,
-//! `write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS`, `fill COUNT` and `quit`. Calls are started
-//! from the callbacks of others, so that FLIGHT of them are always under way.
+//! It reads commands from standard input, as the drivers of other libraries do: `leader`,
+//! `write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS`, `fill COUNT` and `quit`. Each call's
+//! callback starts the next call, so that FLIGHT calls are always in flight.
 
 use raftcore_host::{Answer, ApplyError, At, Group, Host, Options, StateMachine};
 use std::io::{self, BufRead, Read, Write};
@@ -48,7 +48,7 @@ struct State {
     is_counting: bool,
     count: u64,
     failed: u64,
-    /// How many calls took so many microseconds.
+    /// A latency histogram: the number of calls for each latency in microseconds.
     took: Vec<u32>,
     done: Sender<()>,
 }
@@ -82,7 +82,7 @@ fn finish(load: &Arc<Load>, began: Instant, has_failed: bool) {
     }
 }
 
-/// The time that this share of the calls took at most.
+/// The latency, in microseconds, at this rank of the histogram.
 fn rank(took: &[u32], rank: u64) -> usize {
     let mut sum = 0;
     let is_reached = |count: &u32| {
@@ -92,7 +92,8 @@ fn rank(took: &[u32], rank: u64) -> usize {
     took.iter().position(is_reached).unwrap_or_default()
 }
 
-/// Runs a load for a time after a warm-up of half of it, or until so many calls are answered.
+/// Runs a load for `seconds`, after a warm-up of half that time, or until a given number of calls
+/// have completed.
 fn measure(group: &Group, flight: u32, bytes: Option<usize>, seconds: f64, total: u64) {
     let (done, is_done) = channel();
     let left = if total > 0 { total - u64::from(flight) } else { u64::MAX };

@@ -74,7 +74,7 @@ def service(host: aio.Host, group: aio.Group[Locks]) -> FastAPI:
 
     @app.get("/locks/{name}")
     async def watch(name: str, after: Index = None) -> dict[str, int | Lease | None]:
-        """Show a lock. With the index of an earlier answer, first wait for a command after it."""
+        """Show a lock. Given the index of an earlier response, first wait for a later command."""
         if after is not None:
             with suppress(raftcore.NotAccepted):
                 await group.wait_for_newer(after, timeout=30)

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A line with number and text for each job. */
+/* The queue as text: one line per job, with its number. */
 struct jobs {
     size_t len;
     char text[1 << 24];
@@ -93,7 +93,7 @@ int main(int argc, char **argv)
     }
     while (fgets(line, sizeof line, stdin) != NULL) {
         raftcore_buffer answer = RAFTCORE_BUFFER_INIT;
-        if (strchr(line, '\n') == NULL && !feof(stdin)) { /* Its rest is no command. */
+        if (strchr(line, '\n') == NULL && !feof(stdin)) { /* Skip the rest of the line. */
             while (fgets(line, sizeof line, stdin) != NULL && strchr(line, '\n') == NULL) continue;
             puts("the line is too long");
             fflush(stdout);

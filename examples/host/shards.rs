@@ -12,7 +12,7 @@ use raftcore_host::typed::{ApplyError, Group, NewGroup, StateMachine};
 use raftcore_host::{At, Host, Options};
 use serde::{Deserialize, Serialize};
 
-/// It decides where a key is stored, so it must never change.
+/// The number of shards decides where a key is stored, so it must never change.
 const SHARDS: u32 = 16;
 
 /// The keys of one group.
@@ -64,7 +64,7 @@ impl Store {
         Ok(self.shard_of(key).read(move |shard| shard.values.get(&wanted).cloned())?)
     }
 
-    /// Asks all groups at once. Each answers for its own moment.
+    /// Reads all groups concurrently. The total is not an atomic view across groups.
     fn count(&self) -> Result<usize, Box<dyn Error>> {
         let ask = |group: &Group<Shard>| group.read_async(|shard| shard.values.len());
         let counts: Vec<_> = self.shards.iter().map(ask).collect();

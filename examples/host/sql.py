@@ -20,7 +20,7 @@ import raftcore
 
 Rows = list[tuple[Any, ...]]
 
-# These functions can give each member another result.
+# These functions can return different results on different members.
 UNREPEATABLE = """random randomblob changes total_changes last_insert_rowid date time datetime
     julianday unixepoch strftime timediff current_date current_time current_timestamp"""
 READS = {
@@ -36,7 +36,7 @@ FORBIDDEN = {
     sqlite3.SQLITE_ATTACH,
     sqlite3.SQLITE_PRAGMA,
 }
-# The statement is to blame for these errors. Others, such as a full disk, stop this member.
+# These errors are the statement's fault. Any other, such as a full disk, stops this member.
 BAD_STATEMENT = {
     sqlite3.SQLITE_ERROR,
     sqlite3.SQLITE_AUTH,
@@ -56,7 +56,7 @@ def connect(path: Path) -> sqlite3.Connection:
 
 
 class Database(raftcore.StateMachine):
-    """Commands gather in one transaction, which only `persist` commits."""
+    """Commands accumulate in one transaction, which only `persist` commits."""
 
     def __init__(self, path: Path) -> None:
         self.path, self.time = path, 0.0
@@ -116,7 +116,7 @@ class Database(raftcore.StateMachine):
         return row[0] if row else None
 
     def freeze(self) -> Callable[[BinaryIO], None]:
-        # persist has just committed. The reader keeps seeing that state while commands go on.
+        # persist has just committed. The reader keeps seeing that state during later commands.
         reader = connect(self.path)
         reader.execute("BEGIN")
         reader.execute("SELECT count(*) FROM raft_mark").fetchall()
@@ -125,7 +125,7 @@ class Database(raftcore.StateMachine):
             with closing(reader), tempfile.TemporaryDirectory() as folder:
                 with closing(connect(path := Path(folder, "copy"))) as copy:
                     reader.backup(copy)
-                    # The mark belongs to this member.
+                    # The mark records this member's progress, so it does not belong in a snapshot.
                     copy.execute("DELETE FROM raft_mark")
                 with path.open("rb") as pages:
                     shutil.copyfileobj(pages, file)

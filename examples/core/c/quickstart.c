@@ -4,18 +4,18 @@
 
 static raftcore_node *nodes[3];
 
-/* The network: a message goes to the member that it is for. */
+/* The network: steps each message into the node that it is addressed to. */
 static void deliver(const raftcore_messages *messages) {
     for (const raftcore_message *m = NULL; (m = raftcore_message_next(messages, m));)
         raftcore_node_step(nodes[m->to - 1], m->encoded.data, m->encoded.len, NULL);
 }
 
-/* The loop: do what the node says is to be done, in this order. */
+/* The Ready loop: send, persist, send, apply and advance, in this order. */
 static void drive(int n) {
     const raftcore_ready *ready;
     while (raftcore_node_ready(nodes[n], &ready, NULL) == RAFTCORE_OK && ready != NULL) {
         deliver(&ready->messages);
-        raftcore_node_persist(nodes[n], ready, NULL); /* memory stands in for your disk */
+        raftcore_node_persist(nodes[n], ready, NULL); /* stores it in memory, not on disk */
         deliver(&ready->messages_after_sync);
         for (const raftcore_entry *e = NULL; (e = raftcore_entry_next(&ready->committed, e));)
             if (e->kind != RAFTCORE_ENTRY_NORMAL)
@@ -35,9 +35,9 @@ int main(void) {
         raftcore_node_create(&config, NULL, &nodes[n], NULL);
         raftcore_node_bootstrap(nodes[n], members, 3, NULL);
     }
-    for (int turn = 0, n = 0, said = 0; turn < 300; n = ++turn % 3) {
-        raftcore_node_tick(nodes[n], NULL); /* time passes, and one of them is elected */
-        said = said || raftcore_node_propose(nodes[n], "hello", 5, NULL, NULL) == RAFTCORE_OK;
+    for (int turn = 0, n = 0, sent = 0; turn < 300; n = ++turn % 3) {
+        raftcore_node_tick(nodes[n], NULL); /* ticks lead to an election */
+        sent = sent || raftcore_node_propose(nodes[n], "hello", 5, NULL, NULL) == RAFTCORE_OK;
         drive(n);
     }
     for (int n = 0; n < 3; n++) raftcore_node_destroy(nodes[n]);

@@ -1,7 +1,7 @@
 """A cluster of key-value nodes as local processes. Standard library only.
 
-The nodes are started with the command line that all services share and spoken to over the HTTP API
-of PROTOCOL.md, so it does not matter in which language a node is written.
+The nodes are started with the command line that all services share, and are called through the HTTP
+API of PROTOCOL.md, so the language of a node does not matter.
 """
 
 import atexit
@@ -115,7 +115,7 @@ class Node:
 
     @property
     def running(self):
-        """Whether its process runs."""
+        """Whether the node's process is running."""
         return self.process is not None and self.process.poll() is None
 
     def kill(self, number=signal.SIGKILL):
@@ -157,7 +157,7 @@ class Node:
         return status
 
     def log_tail(self, lines=15):
-        """The end of its log."""
+        """The last lines of the node's log."""
         try:
             with open(self.log_path, encoding="utf-8", errors="replace") as log:
                 return "".join(log.readlines()[-lines:])
@@ -166,7 +166,7 @@ class Node:
 
 
 class Cluster:
-    """The nodes of one cluster. Unless `keep` is set, nothing is left of them at exit."""
+    """The nodes of one cluster. Unless `keep` is set, they are killed and deleted at exit."""
 
     def __init__(self, commands, size=3, arguments=(), directory=None):
         self.commands = commands
@@ -188,7 +188,7 @@ class Cluster:
         return node
 
     def start(self, node, *extra, **popen):
-        """Starts or restarts a first member."""
+        """Starts or restarts one of the initial members."""
         node.start(["--cluster", self.members, *self.arguments, *extra], **popen)
 
     def join(self, node):
@@ -241,7 +241,7 @@ class Cluster:
         return wait_until(look, seconds, f"node {node.id} to apply index {index}", self)
 
     def clean_up(self):
-        """Kills what runs and removes what was written, unless it is kept."""
+        """Kills the running nodes and deletes their files, unless `keep` is set."""
         if self.keep:
             return
         for node in self.nodes.values():
@@ -256,8 +256,8 @@ class Cluster:
 
 
 def _own_ports():
-    """A hundred ports belong to the process that holds the first of them for UDP, until it ends."""
-    # Ports from 32768 on are given to whatever connects, also while a node is down.
+    """Reserves blocks of 100 ports by binding the first port of each block for UDP."""
+    # Avoid the ephemeral ports from 32768 on, which can be taken while a node is down.
     starts = range(10000, 30000, 100)
     for start in random.sample(starts, len(starts)):
         with socket.socket(type=socket.SOCK_DGRAM) as reservation:
@@ -275,7 +275,7 @@ _ports_lock = threading.Lock()
 
 
 def free_port():
-    """A port on the loopback interface that is free, and stays so until a node takes it."""
+    """A free loopback port that stays reserved until a node binds it."""
     while True:
         with _ports_lock, socket.socket() as probe:
             port = next(_ports)
@@ -287,7 +287,7 @@ def free_port():
 
 
 def wait_until(look, seconds, what, cluster=None, pause=0.05):
-    """Calls `look` until it returns something true, and returns that."""
+    """Calls `look` until it returns a true value, and returns that value."""
     end = time.monotonic() + seconds
     while True:
         found = look()
@@ -301,5 +301,5 @@ def wait_until(look, seconds, what, cluster=None, pause=0.05):
                 if cluster
                 else ""
             )
-            raise Failure(f"waited {seconds:g} s in vain for {what}{logs}")
+            raise Failure(f"timed out after {seconds:g} s waiting for {what}{logs}")
         time.sleep(pause)

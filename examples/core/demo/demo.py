@@ -37,10 +37,10 @@ def parse_arguments():
     )
     parser.add_argument("--keep", action="store_true", help="leave the cluster up at the end")
     parser.add_argument(
-        "--kills", type=int, default=0, help="play the soak with that many kills instead"
+        "--kills", type=int, default=0, help="run the soak test with this many kills instead"
     )
     parser.add_argument(
-        "--seed", type=int, default=None, help="the soak's random choices (default: a new one)"
+        "--seed", type=int, default=None, help="the seed of the soak test (default: a new one)"
     )
     parser.add_argument("--plot", type=pathlib.Path, help="where to draw the timeline, an SVG file")
     return parser.parse_args()
@@ -62,7 +62,7 @@ def keep(demo):
 
 
 def report(demo, path):
-    """Prints a summary in two lines and draws the picture."""
+    """Prints a summary in two lines and draws the plot."""
     end = demo.line.now()
     times = demo.seconds_of(demo.times)
     leaderships = demo.elections.leaderships(demo.line)

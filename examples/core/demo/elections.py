@@ -1,4 +1,4 @@
-"""Records who led when. It polls the nodes, since a node forgets its elections when it dies."""
+"""Records which node led when. It polls, since a killed node loses its election history."""
 
 import threading
 import time

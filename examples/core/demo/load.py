@@ -14,9 +14,10 @@ AVOIDED = 1.0  # seconds
 class Writer(threading.Thread):
     """One client. It writes each key once, and every few keys it increments a counter of its own.
 
-    A write that was not acknowledged is repeated, at another node, under the same Request-Id, until
-    it is. Nobody else writes its counter. So reading the counter linearizably must give exactly the
-    last acknowledged number: less is a lost write or a stale read, more is one applied twice.
+    An unacknowledged write is retried at another node, with the same Request-Id, until it is
+    acknowledged. Only this client writes its counter, so a linearizable read must return exactly
+    the last acknowledged number: less is a lost write or a stale read, more is a write applied
+    twice.
     """
 
     def __init__(self, load, number):
@@ -79,7 +80,7 @@ class Writer(threading.Thread):
             )
 
     def persist(self, method, path, body):
-        """Repeats a write until it is acknowledged; returns the node that did."""
+        """Retries a write until it is acknowledged; returns the node that acknowledged it."""
         request_id = str(uuid.UUID(int=self.random.getrandbits(128)))
         while True:
             if self.load.problems:
@@ -108,11 +109,11 @@ class Writer(threading.Thread):
 
 
 class Stopped(Exception):
-    """A check has failed already. Otherwise a writer repeats its last write until it succeeds."""
+    """Ends a writer after a failed check. Otherwise it retries its last write until success."""
 
 
 class Load:
-    """Some writers, for a number of keys or until they are stopped."""
+    """A set of writers, which run for a number of keys or until they are stopped."""
 
     def __init__(self, nodes, name, writers=12, writes=None, seed=1, pause=0.0, patience=8.0):
         self.name = name  # part of every key, so that no two loads write the same
@@ -146,7 +147,7 @@ class Load:
         return self.stopping.is_set() or bool(self.problems)
 
     def take_ticket(self):
-        """Whether one more key is to be written."""
+        """Claims the next key to write. Returns false if the writers are done."""
         with self.lock:
             if self.tickets is None:
                 return True
@@ -183,6 +184,6 @@ class Load:
         return together
 
     def longest_pause(self, since):
-        """The longest time without an acknowledgement since then, in seconds."""
+        """The longest time without an acknowledgement after `since`, in seconds."""
         times = [since, *(t for t in self.times if t >= since)]
         return max((b - a for a, b in zip(times, times[1:])), default=float("inf"))

@@ -1,4 +1,4 @@
-"""Draws the demo as SVG: acknowledged writes per second, who led, and the faults."""
+"""Draws the demo as SVG: acknowledged writes per second, the leaders, and the faults."""
 
 from xml.sax.saxutils import escape
 
@@ -29,7 +29,7 @@ text { fill: #e8ebf2; } .ground { fill: #0d1017; } .soft { fill: #9aa5b8; }
 
 
 def style():
-    """The colours, for light and for dark."""
+    """The colours for the light and the dark theme."""
 
     def of_nodes(colours):
         return "".join(f".n{i} {{ fill: #{c}; stroke: #{c}; }}" for i, c in enumerate(colours))
@@ -39,7 +39,7 @@ def style():
 
 
 class Plot:
-    """One picture. All times are seconds since the start of the demo."""
+    """One plot. All times are seconds since the start of the demo."""
 
     def __init__(self, nodes, times, leaderships, events, end):
         self.nodes, self.times, self.events, self.end = nodes, times, events, end
@@ -74,7 +74,7 @@ class Plot:
         self.parts.append(f'<line x1="{x1}" y1="{y1}" x2="{x2}" y2="{y2}" class="{kind}"/>')
 
     def chart(self):
-        """The writes, in the colour of who led."""
+        """Draws the write rate, in the colour of the leader at each time."""
         rates = self.rates()
         most = max((rate for _, rate in rates), default=0) or 1
         step = next(s for s in (20, 50, 100, 200, 500, 1000, 2000, 5000, 10**9) if most / s <= 5)
@@ -154,7 +154,7 @@ class Plot:
                 )
 
     def draw(self, title, subtitle):
-        """The whole picture as text."""
+        """Returns the whole plot as SVG."""
         lanes = self.bottom + LANE * (len(self.nodes) + 1)
         height = lanes + 46
         self.text(24, 40, title, "title")

@@ -62,7 +62,7 @@ class Demo:
         return [at - self.line.started for at in times]
 
     def read_back(self, node, workers=8):
-        """Compares every acknowledged key with a node's own state."""
+        """Compares every acknowledged key with a node's local state."""
         items = list(self.acknowledged.items())
 
         def read_slice(start):
@@ -126,7 +126,7 @@ class Demo:
             found = self.cluster.find_leader()
             if found and found[0] is node:
                 return found
-            # A new leader may ignore the request, and so may one whose target lags.
+            # A new leader may ignore the request, and so may a leader whose target lags.
             if time.monotonic() > asked + 2:
                 asked = time.monotonic()
                 self.ask_any("PUT", "/_/leader", str(node.id))
@@ -149,21 +149,21 @@ class Demo:
         return new, status
 
     def wait_for_cut(self, index):
-        """Waits until the log is cut behind an index, so that a node which stopped there
-        needs a snapshot."""
+        """Waits until the log is compacted past an index, so that a node at that index needs a
+        snapshot."""
 
         def cut():
             found = self.cluster.find_leader()
             return found and found[1]["first_index"] > index and found
 
-        return self.wait(cut, 30, f"the log to be cut behind index {index}")
+        return self.wait(cut, 30, f"the log to be compacted past index {index}")
 
     def wait_for_snapshot(self, node, maker, at):
         """Waits until a node has caught up by a snapshot."""
         _, status = self.cluster.wait_for_leader()
         now = self.cluster.wait_caught_up(node, status["commit"])
         if now["snapshots"]["installed"] == 0:
-            raise Failure(f"node {node.id} was to be caught up by a snapshot: none was installed")
+            raise Failure(f"node {node.id} should have caught up by a snapshot, but installed none")
         self.line.note("snapshot", node)
         self.line.say(
             f"caught up in {time.monotonic() - at:.2f} s: a snapshot of index "
@@ -187,7 +187,7 @@ class Demo:
         self.step_last_check()
 
     def step_start(self):
-        """The first members form a cluster."""
+        """The initial members form a cluster."""
         self.line.title("Three nodes, one cluster")
         for node in self.cluster.nodes.values():
             self.cluster.start(node)
@@ -306,7 +306,7 @@ class Demo:
 
 
 def read_patiently(client, path, seconds=20.0):
-    """A read, repeated while no answer or a 503 comes."""
+    """Reads a key, and retries after no response or a 503."""
     end = time.monotonic() + seconds
     while True:
         try:

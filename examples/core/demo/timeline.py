@@ -54,7 +54,7 @@ class Timeline:
         print(f"\n{word}  {text}", flush=True)
 
     def summary(self, times, leaderships, columns=80):
-        """Prints acknowledged writes over time and who led, in two lines."""
+        """Prints the acknowledged writes and the leader over time, in two lines."""
         end = max(times, default=0.0)
         step = max(end / columns, 0.01)
         counts, leaders = [0] * columns, ["·"] * columns

@@ -38,7 +38,7 @@ func main() {
 			node.Tick()
 		case rd := <-node.Ready():
 			if err := storage.Persist(rd); err != nil {
-				log.Fatal(err) // Nothing of this Ready may be sent.
+				log.Fatal(err) // No message of this Ready may be sent.
 			}
 			send(rd.Messages)
 			for _, entry := range rd.CommittedEntries {

@@ -1,4 +1,4 @@
-# kv-c on an installed raftcore: `make`. Inside the raftcore repository, on what was built there:
+# With raftcore installed, run `make`. To use the library built inside the raftcore repository:
 #   make RAFTCORE_CFLAGS=-I../../../include \
 #        RAFTCORE_LIBS="../../../target/release/libraftcore.a -lpthread -ldl -lm"
 RAFTCORE_CFLAGS ?= $(shell pkg-config --cflags raftcore)
@@ -18,7 +18,7 @@ $(BUILD)/kv-c: $(OBJECTS)
 $(BUILD)/%.o: %.c | $(BUILD)
 	$(CC) $(CPPFLAGS) -I$(BUILD) $(CFLAGS) -c -o $@ $<
 
-# The page as the bytes of a C array.
+# Converts page.html to the bytes of a C array.
 $(BUILD)/page.o: $(BUILD)/page.inc
 $(BUILD)/page.inc: page.html | $(BUILD)
 	od -An -v -tu1 $< | sed 's/[0-9][0-9]*/&,/g' > $@

@@ -77,7 +77,7 @@ void put_bytes(struct buffer *b, struct view bytes)
 
 struct reader reader_of(struct view bytes)
 {
-	/* A pointer is needed even for no bytes, so that the arithmetic below is defined. */
+	/* Empty input needs a non-NULL pointer too, so that the arithmetic below is defined. */
 	const uint8_t *start = bytes.data ? bytes.data : (const uint8_t *)"";
 	return (struct reader){ start, start + bytes.len, false };
 }

@@ -13,8 +13,8 @@ struct view {
 	size_t len;
 };
 
-/* Owned bytes that grow; all zeros is an empty buffer. Memory that runs out ends the process: what
- * was acknowledged is on disk. */
+/* A growable, owned byte buffer; all zeros is an empty buffer. Running out of memory ends the
+ * process, which is safe because all acknowledged writes are on disk. */
 struct buffer {
 	uint8_t *data;
 	size_t len;
@@ -52,7 +52,7 @@ struct view take_rest(struct reader *r);
 struct view view_of(const char *text);
 bool view_equal(struct view a, struct view b);
 uint32_t crc32_of(struct view bytes);
-uint32_t crc32_add(uint32_t crc, struct view bytes); /* of what `crc` is of, and these bytes */
+uint32_t crc32_add(uint32_t crc, struct view bytes); /* extends `crc` by these bytes */
 bool parse_u64(const char *text, size_t len,
 	uint64_t *out); /* decimal digits alone, no sign, no overflow */
 bool is_visible(const char *text, size_t min,

@@ -14,7 +14,7 @@
 void reply(struct evhttp_request *http, int code)
 {
 	if (evhttp_request_get_command(http) == EVHTTP_REQ_HEAD) {
-		/* libevent would send the body, which the client takes for the next response. */
+		/* libevent would send a body, which the client would parse as the next response. */
 		struct evbuffer *body = evhttp_request_get_output_buffer(http);
 		char length[24];
 		snprintf(length, sizeof length, "%zu", evbuffer_get_length(body));
@@ -102,7 +102,7 @@ static bool has_body(struct evhttp_request *http)
 		evhttp_find_header(headers, "Transfer-Encoding");
 }
 
-/* True if no change can be accepted now. Then the request has been answered. */
+/* Responds with an error and returns true if the node cannot accept the request now. */
 static bool refused_for_now(struct kv *kv, struct evhttp_request *http, const char *outcome)
 {
 	const char *reason = node_unavailable(kv->node);
@@ -196,7 +196,7 @@ static void on_key(struct kv *kv, struct parsed *a, struct view key, bool long_f
 		on_write(kv, a, OP_DELETE, key);
 	} else {
 		reply_method(a->http, long_form ? "GET, HEAD, PUT, DELETE" : "GET, HEAD, PUT, POST, DELETE",
-			"that method means nothing for a key");
+			"method not allowed for a key");
 	}
 }
 
@@ -213,7 +213,7 @@ static struct view body_text(struct evhttp_request *http)
 	return text;
 }
 
-/* The body as a URL; NULL when it is none. */
+/* The body as a URL; NULL if it is not a valid URL. */
 static char *body_url(struct evhttp_request *http)
 {
 	struct view text = body_text(http);
@@ -261,9 +261,9 @@ static void on_leader(struct kv *kv, struct parsed *a)
 	uint64_t id = 0;
 	char why[200];
 	if (a->method != EVHTTP_REQ_PUT) {
-		reply_method(a->http, "PUT", "leadership is handed over by PUT");
+		reply_method(a->http, "PUT", "use PUT to transfer leadership");
 	} else if (!has_body(a->http)) {
-		reply_text(a->http, 411, "the id of the member that is to lead is needed in the body");
+		reply_text(a->http, 411, "the id of the new leader is needed in the body");
 	} else if (text.len == 0 || !parse_u64((const char *)text.data, text.len, &id) || id == 0) {
 		reply_text(a->http, 400, "the body is not a member's id");
 	} else if (!refused_for_now(kv, a->http, NULL)) {
@@ -302,7 +302,7 @@ static void route(struct kv *kv, struct parsed *a)
 		else
 			reply_method(a->http, "GET, HEAD", "the page can only be read");
 	} else if (starts_with(a, "_/")) {
-		reply_text(a->http, 404, "nothing is there; a key that begins with _/ is at /_/kv/_/...");
+		reply_text(a->http, 404, "no such path; a key that begins with _/ is at /_/kv/_/...");
 	} else if (a->method == EVHTTP_REQ_POST || a->method == EVHTTP_REQ_DELETE) {
 		on_member(kv, a);
 	} else {
@@ -321,7 +321,7 @@ void clients_on_request(struct evhttp_request *http, void *arg)
 		return;
 	}
 	if (query && evhttp_parse_query_str(query, &a.query) != 0) {
-		reply_text(http, 400, "the query cannot be understood");
+		reply_text(http, 400, "the query cannot be parsed");
 		return;
 	}
 	if (!query)

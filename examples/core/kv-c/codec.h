@@ -35,7 +35,7 @@ struct change {
 void change_encode(struct buffer *out, const struct change *c);
 bool change_decode(struct view bytes, struct change *c);
 
-/* What a snapshot's data is made of, in this order. */
+/* The parts of a snapshot's data, in this order. */
 struct member {
 	uint64_t id;
 	bool removed;
@@ -54,7 +54,7 @@ size_t snapshot_begin(struct buffer *out); /* returns where the first count goes
 void snapshot_put_member(struct buffer *out, const struct member *m);
 void snapshot_put_request(struct buffer *out, const struct request_seen *s);
 void snapshot_put_pair(struct buffer *out, const struct pair *p);
-void snapshot_end(struct buffer *out, uint32_t crc); /* of all that is in `out` */
+void snapshot_end(struct buffer *out, uint32_t crc); /* crc covers all of `out` */
 
 /* True if the data is valid. Then the snapshot_take_ functions cannot fail, if they are called as
  * often as the counts say. */

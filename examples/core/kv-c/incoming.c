@@ -32,8 +32,7 @@ static bool header_id(struct evhttp_request *http, const char *name, uint64_t *i
 	return text && parse_u64(text, strlen(text), id) && *id != 0 && *id <= NODE_ID_MAX;
 }
 
-/* Whether the sender has the secret. The time that this takes does not depend on how much of it was
- * right. */
+/* Whether the sender has the secret. The comparison takes constant time. */
 static bool has_secret(const char *secret, const char *given)
 {
 	size_t len = strlen(secret), given_len = given ? strlen(given) : 0;
@@ -52,14 +51,15 @@ static bool admit_member(struct kv *kv, struct evhttp_request *http, struct send
 		return false;
 	}
 	if (row && *row->url && strcmp(row->url, sender->url) != 0) {
-		reply_text(http, 403, "node %" PRIu64 " is at %s: is another one running with the same id?",
+		reply_text(http, 403,
+			"node %" PRIu64 " is at %s: is another node running with the same id?",
 			sender->id, row->url);
 		return false;
 	}
 	return true;
 }
 
-/* Identifies the sender and checks whether it may send. If not, the request has been answered. */
+/* Identifies the sender and checks whether it may send. If not, responds with the error. */
 static bool admit(struct kv *kv, struct evhttp_request *http, struct sender *sender)
 {
 	const char *cluster = header(http, "Raft-Cluster");
@@ -76,7 +76,7 @@ static bool admit(struct kv *kv, struct evhttp_request *http, struct sender *sen
 	} else if (to != kv->options.id) {
 		reply_text(http, 421, "this is node %" PRIu64 ", not %" PRIu64, kv->options.id, to);
 	} else if (sender->id == kv->options.id) {
-		reply_text(http, 403, "node %" PRIu64 " is this one: two are running with the same id",
+		reply_text(http, 403, "node %" PRIu64 " is the receiver too: two nodes have the same id",
 			sender->id);
 	} else {
 		return admit_member(kv, http, sender);
@@ -85,7 +85,7 @@ static bool admit(struct kv *kv, struct evhttp_request *http, struct sender *sen
 }
 
 /* A node that was down does not know the newest members, and one of them may be the leader. */
-static bool speaks_as_leader_or_candidate(raftcore_message_kind kind)
+static bool is_from_leader_or_candidate(raftcore_message_kind kind)
 {
 	return kind == RAFTCORE_MESSAGE_APPEND || kind == RAFTCORE_MESSAGE_HEARTBEAT ||
 		kind == RAFTCORE_MESSAGE_SNAPSHOT || kind == RAFTCORE_MESSAGE_VOTE ||
@@ -126,8 +126,8 @@ static bool admit_message(const struct sender *sender, struct view bytes, size_t
 {
 	raftcore_message_kind kind;
 	if (raftcore_message_kind_of(bytes.data, bytes.len, &kind, NULL) != RAFTCORE_OK)
-		return refuse(refusal, 400, "frame %zu is no message", number);
-	if (!sender->is_member && !speaks_as_leader_or_candidate(kind))
+		return refuse(refusal, 400, "frame %zu is not a message", number);
+	if (!sender->is_member && !is_from_leader_or_candidate(kind))
 		return refuse(refusal, 403, "node %" PRIu64 " is not a member", sender->id);
 	if (kind == RAFTCORE_MESSAGE_SNAPSHOT && !snapshot_is_whole(bytes))
 		return refuse(refusal, 400, "the data of the snapshot does not decode");
@@ -157,7 +157,7 @@ static bool collect(const struct sender *sender, struct view body, struct frames
 		if (r.bad)
 			return refuse(refusal, 400, "the body ends within frame %zu", number);
 		if (bytes.len == 0)
-			continue; /* says nothing */
+			continue; /* an empty frame is a keep-alive */
 		if (!admit_message(sender, bytes, number, refusal))
 			return false;
 		add_frame(frames, bytes);
@@ -172,7 +172,7 @@ static bool step_messages(struct kv *kv, const struct sender *sender, const stru
 		peers_learn(kv->peers, sender->id, sender->url);
 	raftcore_status status = raftcore_node_step_many(kv->node->raft, frames->items, frames->count,
 		NULL, NULL);
-	/* A proposal is dropped while there is no leader. That is no error of the sender. */
+	/* A proposal is dropped while there is no leader. That is not the sender's fault. */
 	if (status == RAFTCORE_OK || status / 100 == RAFTCORE_ERR_DROPPED / 100)
 		return true;
 	return refuse(refusal, 400, "a message is refused: %s", raftcore_last_error());
@@ -260,7 +260,7 @@ void incoming_on_request(struct evhttp_request *http, void *arg)
 			"only /raft, /stream and /status are here; clients are served at another address");
 	} else if (evhttp_request_get_command(http) != route->method) {
 		evhttp_add_header(evhttp_request_get_output_headers(http), "Allow", route->allowed);
-		reply_text(http, 405, "%s is asked for by %s", route->path, route->allowed);
+		reply_text(http, 405, "%s requires the method %s", route->path, route->allowed);
 	} else {
 		route->handle(kv, http);
 	}

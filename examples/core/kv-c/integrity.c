@@ -1,12 +1,13 @@
 /* Is everything on the disk what was written there?
  *
- * SQLite notices damage to its own structure, but not to the stored values. So each row has a CRC
+ * SQLite detects damage to its own structure, but not to the stored values. So each row has a CRC
  * over its other columns, as a constraint, and `PRAGMA integrity_check` checks all of them at the
  * start.
  *
- * SQLite takes the first invalid frame of its write-ahead log for the end of the log. After a power
- * loss that is right: what follows was never synced. But synced transactions are dropped in the
- * same way when one of their bits has flipped. So the mark says what the database must contain. */
+ * SQLite treats the first invalid frame of its write-ahead log as the end of the log. After a power
+ * loss that is right: the later frames were never synced. But a flipped bit drops synced
+ * transactions in the same way. So a separate file, the sync mark, records what the database must
+ * contain. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -57,7 +58,7 @@ enum store_open_result mark_open(struct mark *m, const char *path, char *why, si
 			snprintf(why, why_size, "%s: %s", path, strerror(errno));
 		return in_use ? STORE_REFUSED : STORE_BROKEN;
 	}
-	/* Older releases have no mark. */
+	/* A directory from an older release has no sync mark. */
 	if (pread(m->file, bytes, sizeof bytes, 0) == sizeof bytes) {
 		struct reader r = reader_of((struct view){ bytes, sizeof bytes });
 		uint64_t term = take_u64(&r), vote = take_u64(&r);

@@ -20,7 +20,7 @@
 
 enum {
 	EXIT_STOPPED = 0, /* as asked, or removed from the cluster */
-	EXIT_BROKEN = 1,  /* it cannot go on */
+	EXIT_BROKEN = 1,  /* a fatal error */
 	EXIT_USAGE = 2,
 	EXIT_REFUSED = 3, /* it may not use this data directory */
 };
@@ -37,7 +37,7 @@ struct options {
 	const char *data;
 	const char *cluster_id;
 	const char *secret_file;
-	char *secret; /* what stands in it; NULL without */
+	char *secret; /* the content of the secret file, or NULL */
 	bool join;
 	bool force_new_cluster;
 	bool verbose;
@@ -76,7 +76,7 @@ struct kv {
 
 /* ---- options.c, main.c */
 
-/* False: the process must end with this exit code. The reason has been printed. */
+/* Returns false if the process must exit with *exit_code. The reason has been printed. */
 bool options_parse(struct options *o, int argc, char **argv, int *exit_code);
 
 void options_free(struct options *o);
@@ -94,7 +94,7 @@ void clients_on_request(struct evhttp_request *http, void *kv);
 
 /* Sends the headers and the body that were added to the request. */
 void reply(struct evhttp_request *http, int code);
-/* Answers with a one-line text. The connection stays open. */
+/* Responds with a one-line text. The connection stays open. */
 void reply_text(struct evhttp_request *http, int code, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 /* 503 with Retry-After and, if it is known, the leader. `outcome` is for requests that change
@@ -107,27 +107,26 @@ void requests_free(struct requests *r); /* all requests must have been answered 
 bool requests_full(const struct requests *r);
 void requests_count(const struct requests *r, size_t *writes, size_t *reads);
 uint64_t requests_next_serial(struct requests *r);
-/* Keeps an HTTP request until the log entry with this serial is applied here. `entry` is given if
- * it may be proposed again, because a request id prevents that it is applied twice; otherwise it is
- * empty. */
+/* Holds an HTTP request until the log entry with this serial is applied here. `entry` is given if
+ * it may be proposed again, which is safe only with a request id; otherwise it is empty. */
 void requests_await_write(struct requests *r, struct evhttp_request *http, uint64_t serial,
 	struct view entry);
 /* Keeps an HTTP request until the read index is confirmed and applied. */
 void requests_await_read(struct requests *r, struct evhttp_request *http, struct view key);
 void requests_write_applied(struct requests *r, uint64_t serial, uint64_t index);
 void requests_read_confirmed(struct requests *r, struct view context, uint64_t index);
-/* Proposals that were forwarded to the previous leader may be lost. Proposes those again that have
- * a request id. */
+/* Proposals that were forwarded to the previous leader may be lost. Proposes the pending writes
+ * that have a request id again. */
 void requests_new_leader(struct requests *r);
-/* An entry of this term is applied. All surviving proposals of earlier terms stand before it in the
- * log, so the others are lost: their requests are answered. */
+/* Call this when an entry of this term is applied. All surviving proposals of earlier terms precede
+ * it in the log, so any that are still pending are lost: their requests fail. */
 void requests_term_applied(struct requests *r, uint64_t term);
 void requests_applied(struct requests *r,
 	uint64_t index); /* everything up to index is applied and durable */
 void requests_tick(struct requests *r);
 void requests_answer_all(struct requests *r, const char *why); /* the process stops */
 
-/* The answer to a read, linearizable or not. */
+/* Responds to a read, linearizable or not, with the key's value. */
 void reply_value(struct kv *kv, struct evhttp_request *http, struct view key);
 void status_reply(struct kv *kv, struct evhttp_request *http);
 
@@ -136,7 +135,7 @@ void status_reply(struct kv *kv, struct evhttp_request *http);
 void page_reply(struct evhttp_request *http);
 struct relays *relays_new(void);
 void relays_free(struct relays *r); /* after the HTTP server whose requests wait for them */
-/* The status of the member with this id; NULL is this node. */
+/* Responds with the status of the member with this id; NULL is this node. */
 void status_reply_of(struct kv *kv, struct evhttp_request *http, const char *of);
 
 /* ---- peers.c, incoming.c */
@@ -145,7 +144,7 @@ struct peers *peers_new(struct kv *kv);
 void peers_free(struct peers *p);
 /* Connects to new members, and disconnects from removed ones. */
 void peers_follow(struct peers *p, const struct members *members);
-/* A sender that is not a member yet, as far as this node knows. */
+/* Adds a sender that is not a member yet, as far as this node knows. */
 void peers_learn(struct peers *p, uint64_t id, const char *url);
 void peers_send(struct peers *p, uint64_t to, bool is_snapshot,
 	struct view message);          /* queues a copy */
@@ -157,13 +156,13 @@ void peers_add_headers(const struct kv *kv, struct evhttp_request *request, uint
 uint64_t peers_snapshots_sent(const struct peers *p);
 /* Stops this node if the response says that it was removed. */
 void peers_check_removed(struct kv *kv, struct evhttp_request *answer, const char *url);
-/* Sends all further messages for this peer as the response to its request. False: there is no such
- * peer. */
+/* Streams all further messages for this peer as the response to its request. Returns false if there
+ * is no such peer. */
 bool peers_stream(struct peers *p, uint64_t to, struct evhttp_request *http);
 
 void incoming_on_request(struct evhttp_request *http, void *kv);
-/* Handles complete frames from a stream. False: they are malformed, or the sender is not a
- * member. */
+/* Handles complete frames from a stream. Returns false if they are malformed, or the sender is not
+ * a member. */
 bool incoming_on_frames(struct kv *kv, uint64_t from, struct view frames);
 
 #endif

@@ -188,7 +188,7 @@ int main(int argc, char **argv)
 		options_free(&kv.options);
 		return exit_code;
 	}
-	/* A closed connection and a file size limit must be errors of the call, not end the process. */
+	/* A closed connection or a file size limit must fail the call, not kill the process. */
 	signal(SIGPIPE, SIG_IGN);
 #ifdef SIGXFSZ
 	signal(SIGXFSZ, SIG_IGN);

@@ -66,7 +66,7 @@ bool url_parse(const char *url, char **host, uint16_t *port)
 		number <= 65535 && (!path || !*path) && !evhttp_uri_get_query(uri) &&
 		!evhttp_uri_get_fragment(uri) && !evhttp_uri_get_userinfo(uri);
 	if (ok && host) {
-		size_t bracket = name[0] == '['; /* an IPv6 address stands in brackets */
+		size_t bracket = name[0] == '['; /* an IPv6 address is in brackets */
 		*host = xstrndup(name + bracket, strlen(name) - 2 * bracket);
 	}
 	if (ok && port)
@@ -130,7 +130,7 @@ static bool in_conf_state(const raftcore_conf_state *c, uint64_t id)
 	return contains(c->voters, id) || contains(c->learners, id) || contains(c->voters_outgoing, id);
 }
 
-/* Keeps the encoded form, which is stored and read at the next start. */
+/* Keeps the encoded ConfState, which is stored and then read at the next start. */
 static bool keep_conf_state(struct node *n, const raftcore_conf_state *conf_state)
 {
 	raftcore_buffer encoded = { 0 };
@@ -241,7 +241,7 @@ static bool has_learner(const struct members *m)
 	return false;
 }
 
-/* The first learner that has caught up; NULL when there is none. */
+/* Returns the first learner that has caught up, or NULL. */
 static const struct member_row *find_caught_up(const struct node *n,
 	const raftcore_progresses *progress)
 {
@@ -261,7 +261,8 @@ void node_promote_learner(struct node *n)
 		n->promotion_ticks = 0;
 		return;
 	}
-	/* Under load a learner is always a little behind, so it has some ticks to reach this index. */
+	/* Under load a learner is always a little behind, so it gets some ticks to reach a fixed
+	 * index. */
 	if (n->promotion_ticks == 0) {
 		n->promotion_ticks = ELECTION_TICKS;
 		n->promotion_index = n->commit;
@@ -272,7 +273,7 @@ void node_promote_learner(struct node *n)
 		return;
 	const struct member_row *learner = find_caught_up(n, &details->progress);
 	if (learner) {
-		/* If the proposal is dropped, it is repeated when the index is set again. */
+		/* A dropped proposal is repeated when promotion_index is set again. */
 		node_propose_step(n, learner->id, RAFTCORE_CONF_CHANGE_ADD_VOTER, learner->url,
 			requests_next_serial(n->kv->requests), NULL);
 		n->promotion_proposed = true;
@@ -280,8 +281,8 @@ void node_promote_learner(struct node *n)
 	raftcore_details_destroy(details);
 }
 
-/* Does not wait for the election timeout when the leader was removed: all members forget it, so
- * that they may vote, and the first voter campaigns at once. */
+/* Skips the election timeout after the leader was removed: all members forget the leader, so that
+ * they may vote, and the first voter campaigns at once. */
 void node_replace_removed_leader(struct node *n)
 {
 	const struct member_row *leader = members_find(&n->members, n->leader);

@@ -22,8 +22,8 @@ struct member_row *members_find(const struct members *m, uint64_t id); /* NULL: 
 void members_set(struct members *m, uint64_t id, bool removed, struct view url);
 void members_clear(struct members *m);
 
-/* `http://host:port`, nothing behind it. On success host (to be freed) and port are written; both
- * may be NULL. */
+/* Parses `http://host:port`, without a path. On success host (to be freed) and port are written;
+ * both may be NULL. */
 bool url_parse(const char *url, char **host, uint16_t *port);
 
 #endif

@@ -35,9 +35,9 @@ static void load_member(void *arg, const struct member *m)
 	members_set(arg, m->id, m->removed, m->url);
 }
 
-/* Fills the log in memory from the file: a snapshot in place of the entries that were cut off, then
- * the log, then a snapshot of the applied state. The library starts from that one, and sends it to
- * members that are far behind. */
+/* Fills the in-memory log from the file: a snapshot in place of the compacted entries, then the
+ * log, then a snapshot of the applied state. The library starts from that last snapshot, and sends
+ * it to members that are far behind. */
 static bool load_log(struct node *n, const struct stored_state *state)
 {
 	raftcore_hard_state hard = { state->term, state->vote, state->commit };
@@ -79,7 +79,7 @@ static bool load_log(struct node *n, const struct stored_state *state)
 	return ok;
 }
 
-/* All first members create the same entries, sorted by id, so their logs are equal. */
+/* All initial members create the same entries, sorted by id, so their logs are equal. */
 static bool bootstrap(struct node *n)
 {
 	const struct members *cluster = &n->kv->options.cluster;
@@ -166,8 +166,8 @@ static bool make_raft(struct node *n, const struct stored_state *state)
 		!node_must(n, raftcore_node_ready_fd(n->raft, &fd, NULL), "the raft node's descriptor"))
 		return false;
 
-	/* The library's descriptor is readable while there is a Ready, so the loop waits for it as for
-	 * any socket. */
+	/* The library's file descriptor is readable while there is a Ready, so the loop polls it like a
+	 * socket. */
 	n->ready_event = event_new(kv->base, fd, EV_READ | EV_PERSIST, node_on_ready, n);
 	n->tick_event = event_new(kv->base, -1, EV_PERSIST, on_tick, n);
 	n->commit_event = evtimer_new(kv->base, node_on_commit, n);
@@ -258,7 +258,7 @@ const char *node_unavailable(const struct node *n)
 
 static const char *why_not_taken(const struct node *n)
 {
-	return n->leader == 0 ? "no leader is known" : "the leader takes nothing new for now";
+	return n->leader == 0 ? "no leader is known" : "the leader accepts no proposals now";
 }
 
 bool node_propose(struct node *n, struct view entry, char *why, size_t why_size)
@@ -341,11 +341,11 @@ void node_report_snapshot(struct node *n, uint64_t peer, bool arrived)
 		arrived ? RAFTCORE_SNAPSHOT_FINISHED : RAFTCORE_SNAPSHOT_FAILED, NULL);
 }
 
-void node_leave(struct node *n, const char *who_says_so)
+void node_leave(struct node *n, const char *source)
 {
 	if (evtimer_pending(n->leave_event, NULL) || n->kv->stopping)
 		return;
-	kv_log(n->kv, "removed from the cluster, says %s: stopping", who_says_so);
+	kv_log(n->kv, "removed from the cluster, according to %s: stopping", source);
 	struct timeval delay = timeval_of_ms(n->kv->options.tick_ms * ELECTION_TICKS);
 	evtimer_add(n->leave_event, &delay);
 }

@@ -6,7 +6,7 @@
 
 #include "kv.h"
 
-/* A write or change of members that this node proposed and that the current Ready applies. */
+/* A write or membership change that this node proposed and that the current Ready applies. */
 struct answer {
 	uint64_t serial;
 	uint64_t index;
@@ -29,7 +29,7 @@ struct node {
 	struct event *leave_event;
 	struct event *snapshot_event;
 
-	/* What this node knows as of the last applied entry. */
+	/* The membership as of the last applied entry. */
 	struct members members;
 	struct buffer conf_state; /* encoded */
 	uint64_t commit, applied, applied_term;
@@ -41,15 +41,15 @@ struct node {
 	struct election elections[ELECTIONS_KEPT]; /* oldest first */
 	size_t election_count;
 
-	/* The snapshot that is being made, and the log that can be cut after it. */
+	/* The snapshot in progress, and the log compaction that follows it. */
 	struct dump *dump; /* NULL: none */
 	uint64_t dump_index;
 	struct buffer dump_conf_state;
 	uint64_t log_bytes; /* applied since the last snapshot began */
 	uint64_t postponed; /* no snapshot could be made at this index */
-	uint64_t cut_index; /* the log is cut up to here, step by step */
+	uint64_t cut_index; /* the log is compacted up to here, in steps */
 
-	/* While this node leads and there are learners. */
+	/* The state of learner promotion, used while this node leads. */
 	unsigned promotion_ticks; /* until promotion_index is set again */
 	uint64_t promotion_index; /* a learner that has the log up to here becomes a voter */
 	bool promotion_proposed;  /* since promotion_index was set */
@@ -71,54 +71,54 @@ struct node {
 struct node *node_start(struct kv *kv);
 void node_free(struct node *n);
 
-/* Proposes an entry with a serial of this node's own. False: it was dropped and will not be
+/* Proposes an entry that has a serial of this node. Returns false if it was dropped and will not be
  * applied. `why` gets the reason and may be NULL. */
 bool node_propose(struct node *n, struct view entry, char *why, size_t why_size);
-/* Proposes to add (url) or remove (NULL) a member. 0, or the HTTP status that refuses it. A new
- * member is a learner until the leader promotes it. */
+/* Proposes to add (url) or remove (NULL) a member. Returns 0, or the HTTP status of the error. A
+ * new member is a learner until the leader promotes it. */
 int node_propose_change(struct node *n, uint64_t id, const char *url, uint64_t serial, char *why,
 	size_t why_size);
-/* Asks the leader to transfer its leadership. 0, or the HTTP status that refuses it. */
+/* Asks the leader to transfer its leadership. Returns 0, or the HTTP status of the error. */
 int node_transfer(struct node *n, uint64_t id, char *why, size_t why_size);
 bool node_read_index(struct node *n, struct view context);
 
-/* Why this node cannot store anything at the moment; NULL when it can. */
+/* Returns the reason why this node cannot store anything at the moment, or NULL if it can. */
 const char *node_unavailable(const struct node *n);
 
 void node_report_unreachable(struct node *n, uint64_t peer);
 void node_report_snapshot(struct node *n, uint64_t peer, bool arrived);
 /* This node is no longer a member: it stops after its last messages are sent. */
-void node_leave(struct node *n, const char *who_says_so);
+void node_leave(struct node *n, const char *source);
 
 /* ---- between node.c, ready.c and membership.c */
 
 #define NODE_RETRY_MS_FIRST 100
 
-/* recover.c: makes this node, which was just started, the only member of its cluster. False on
- * failure: the reason is logged and kv->exit_code set. */
+/* recover.c: makes this node, which was just started, the only member of its cluster. Returns false
+ * on failure: the reason is logged and kv->exit_code set. */
 bool node_force_new_cluster(struct node *n, const struct stored_state *state, bool is_new);
-/* The library's descriptor is readable. */
+/* Called when the library's file descriptor is readable, which means that there is a Ready. */
 void node_on_ready(evutil_socket_t fd, short what, void *node);
-/* Commits the current Ready. */
+/* Commits the current Ready's SQLite transaction. */
 void node_on_commit(evutil_socket_t fd, short what, void *node);
-/* Proposes one step of a change of members. `proposed` may be NULL. */
+/* Proposes one step of a membership change. `proposed` may be NULL. */
 bool node_propose_step(struct node *n, uint64_t id, raftcore_conf_change_kind kind, const char *url,
 	uint64_t serial, raftcore_proposed *proposed);
-/* Does the next step of making a snapshot or of cutting the log. */
+/* Does the next step of creating a snapshot or of compacting the log. */
 void node_on_snapshot(evutil_socket_t fd, short what, void *node);
-/* Checks a change against this node's table: 0, or the HTTP status that refuses it. */
+/* Checks a change against this node's member table. Returns 0, or the HTTP status of the error. */
 int node_check_change(const struct node *n, uint64_t id, const char *url, char *why,
 	size_t why_size);
-/* Applies the changes of members in the current Ready, to the library and to this node's table. */
+/* Applies the current Ready's membership changes to the library and to the member table. */
 bool node_apply_membership(struct node *n);
-/* Updates who votes in the table of members. */
+/* Updates the voter flags in the member table. */
 void node_note_voters(struct node *n, const raftcore_conf_state *membership);
-/* With each tick: the leader makes a learner that has caught up a voter, as in PROTOCOL.md. */
+/* Called on each tick: the leader promotes a learner that has caught up, as in PROTOCOL.md. */
 void node_promote_learner(struct node *n);
 void node_replace_removed_leader(struct node *n);
 void node_add_answer(struct node *n, uint64_t serial, uint64_t index);
-/* Checks the status of a call that must succeed. False on failure: it is logged, and the process
- * stops. */
+/* Checks the status of a call that must succeed. On failure it logs the error, stops the process
+ * and returns false. */
 bool node_must(struct node *n, raftcore_status status, const char *what);
 
 static inline struct view view_of_slice(raftcore_slice s) { return (struct view){ s.data, s.len }; }

@@ -18,30 +18,30 @@ static const char USAGE[] =
 	"  --listen URL           where clients are served, for example http://127.0.0.1:12380\n"
 	"  --listen-peers URL     where peers are served, when they reach this node's own URL through\n"
 	"                         something: a proxy, a container's port\n"
-	"  --data DIR             this node's directory; made if it is not there\n"
+	"  --data DIR             this node's directory; created if it does not exist\n"
 	"  --join                 wait for a running cluster, to which this node was added by POST /N\n"
-	"  --cluster-id NAME      the cluster's name; nodes of others are refused (kv)\n"
+	"  --cluster-id NAME      the cluster's name; other clusters are refused (kv)\n"
 	"  --secret-file FILE     a secret that all nodes share; without one, any sender is accepted\n"
 	"  --force-new-cluster    after a permanently lost quorum: continue alone, with this data\n"
-	"  --tick-ms N            a tick: a heartbeat each, an election after 10 to 19 without (100)\n"
+	"  --tick-ms N            the heartbeat interval; election timeout: 10 to 19 ticks (100)\n"
 	"  --timeout-ms N         how long a request may wait for its answer (5000)\n"
-	"  --snapshot-entries N   make a snapshot and cut the log every N applied entries (10000)\n"
+	"  --snapshot-entries N   snapshot and compact the log every N applied entries (10000)\n"
 	"  --catch-up-entries N   how many entries before a snapshot stay for slow members (5000)\n"
 	"  --max-key N            the longest key in bytes (1024)\n"
 	"  --max-value N          the longest value in bytes (1048576)\n"
 	"  --max-pending N        how many requests may wait at once (4096)\n"
-	"  --max-gap N            take no write with more entries committed and not applied (5000)\n"
+	"  --max-gap N            refuse writes above N committed but unapplied entries (5000)\n"
 	"  --max-peer-body N      the longest body from a peer; a snapshot must fit (268435456)\n"
 	"  --peer-queue N         how many bytes may wait for one peer (16777216)\n"
 	"  --verbose              log what the library does\n"
 	"  --version, --help\n"
 	"\n"
-	"Exit codes: 0 stopped as asked or removed from the cluster, 1 cannot go on, 2 wrong usage,\n"
+	"Exit codes: 0 stopped as asked or removed from the cluster, 1 fatal error, 2 wrong usage,\n"
 	"3 this data directory is refused.\n";
 
 enum { NUMBERS = 256 };
 
-/* The options that are numbers; getopt_long gives NUMBERS + the place in this table. */
+/* The numeric options; getopt_long returns NUMBERS + the index in this table. */
 static const struct number_option {
 	const char *name;
 	size_t offset;
@@ -81,7 +81,7 @@ static bool set_number(struct options *o, const struct number_option *number, co
 	return true;
 }
 
-/* 1=http://127.0.0.1:12379,2=... */
+/* Parses the value of --cluster: 1=http://127.0.0.1:12379,2=... */
 static bool set_cluster(struct options *o, const char *text)
 {
 	members_clear(&o->cluster);

@@ -1,4 +1,4 @@
-/* GET /_/: the page, and the status of other members for it. This node fetches it from them for the
+/* GET /_/: the page, and the status of other members for it. This node fetches their status for the
  * browser. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #define STATUS_TIMEOUT_MS 1000
 #define STATUS_BYTES (1 << 20)
 
-/* page.html, as the Makefile writes it. */
+/* The bytes of page.html, which the Makefile generates. */
 static const uint8_t page[] = {
 #include "page.inc"
 };
@@ -81,8 +81,8 @@ static void on_status(struct evhttp_request *answer, void *arg)
 		snprintf(why, sizeof why, "node %" PRIu64 " answers %s", r->to, number);
 		reply_not_now(r->kv, r->http, NULL, why);
 	}
-	/* libevent still uses the connection after this callback, so it is freed a moment later. Its
-	 * evhttp_connection_free_on_completion never frees one that could not connect. */
+	/* libevent still uses the connection after this callback, so it is freed a moment later.
+	 * evhttp_connection_free_on_completion would leak a connection that failed to connect. */
 	struct timeval at_once = { 0, 0 };
 	event_base_once(r->kv->base, -1, EV_TIMEOUT, drop, r, &at_once);
 }
@@ -117,7 +117,7 @@ void status_reply_of(struct kv *kv, struct evhttp_request *http, const char *of)
 {
 	uint64_t id = kv->options.id;
 	if (of && !parse_u64(of, strlen(of), &id)) {
-		reply_text(http, 400, "of is not a node's id");
+		reply_text(http, 400, "of= is not a node id");
 		return;
 	}
 	const struct member_row *member = members_find(&kv->node->members, id);

@@ -1,9 +1,10 @@
 /* Messages to the other nodes.
  *
- * A member that has opened a stream gets them there. To the others they are posted. Each peer has
- * two kept-alive connections, one for messages and one for snapshots, so that a heartbeat need not
- * wait behind a snapshot. A connection has one request at a time. Messages that are added meanwhile
- * are sent together in the next request, so that a slow peer gets larger batches. */
+ * A member that has opened a stream gets its messages on the stream; other members get them by
+ * POST. Each peer has two kept-alive connections, one for messages and one for snapshots, so that a
+ * heartbeat need not wait behind a snapshot. A connection has one request at a time. Messages that
+ * are added meanwhile are sent together in the next request, so that a slow peer gets larger
+ * batches. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,8 +52,8 @@ struct peer {
 struct peers {
 	struct kv *kv;
 	TAILQ_HEAD(, peer) list;
-	/* How many peers were added because they sent messages. Limited, since anybody can send
-	 * them. */
+	/* The number of non-members added as peers because they sent messages. It is limited, since any
+	 * process can send messages. */
 	unsigned unknown_senders;
 	uint64_t snapshots_sent;
 };
@@ -91,7 +92,7 @@ static void channel_close(struct channel *c)
 {
 	while (!TAILQ_EMPTY(&c->queue))
 		drop_oldest(c);
-	/* This also frees a request that is under way, without calling its callback. */
+	/* This also frees a request in flight, without calling its callback. */
 	if (c->connection)
 		evhttp_connection_free(c->connection);
 	c->connection = NULL;
@@ -200,8 +201,8 @@ static void on_writer_broken(void *arg)
 		report_lost(&p->messages);
 }
 
-/* Moves messages from the queue into the body, each after its length: as many as fit into a batch,
- * but at least one. */
+/* Moves length-prefixed messages from the queue into the body: as many as fit into a batch, but at
+ * least one. */
 static void fill_body(struct channel *c, struct evbuffer *body)
 {
 	size_t limit = c->carries_snapshots ? 0 : BATCH_BYTES;
@@ -314,7 +315,7 @@ void peers_follow(struct peers *p, const struct members *members)
 		if (row->id == p->kv->options.id)
 			continue;
 		if (row->removed) {
-			/* It is kept for a while, so that it learns from a response that it was removed. */
+			/* A removed peer is kept for a while, so that a response can tell it of its removal. */
 			if (peer && peer->retire_in == 0) {
 				peer->retire_in = RETIRE_TICKS;
 				stream_reader_free(peer->reader);
@@ -380,7 +381,7 @@ void peers_send(struct peers *p, uint64_t to, bool is_snapshot, struct view byte
 		dropped = true;
 	}
 	if (dropped) {
-		note_reachable(peer, false, "takes messages too slowly; the oldest are dropped");
+		note_reachable(peer, false, "reads messages too slowly; the oldest are dropped");
 		node_report_unreachable(p->kv->node, to);
 		if (is_snapshot)
 			node_report_snapshot(p->kv->node, to, false);

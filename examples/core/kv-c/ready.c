@@ -60,7 +60,7 @@ static void store_write_of(struct node *n, const raftcore_entry *entry)
 		return;
 	if (!write_decode(view_of_slice(entry->data), &w)) {
 		kv_log(n->kv,
-			"the entry at index %" PRIu64 " is no write: it changes nothing, here as elsewhere",
+			"the entry at index %" PRIu64 " is not a valid write: all nodes ignore it",
 			entry->index);
 		return;
 	}
@@ -106,7 +106,8 @@ static void send_all(struct node *n, const raftcore_messages *messages)
 	for (size_t i = 0; i < messages->count; i++) {
 		const raftcore_message *m = raftcore_message_at(messages, i);
 		bool is_snapshot = m->kind == RAFTCORE_MESSAGE_SNAPSHOT;
-		/* A new member ignores a snapshot from before it was added. A newer one is being made. */
+		/* A new member ignores a snapshot from before it was added. A newer snapshot is in
+		 * progress. */
 		if (is_snapshot && n->members_changed_at > n->snapshot_index)
 			node_report_snapshot(n, m->to, false);
 		else
@@ -151,10 +152,10 @@ static void stop_broken(struct node *n)
 
 /* ---- snapshots, for members that are too far behind for the log, and cutting the log
  *
- * A large store takes long to read, and a large log long to cut. Both are done in steps, and the
+ * Reading a large store and compacting a large log take long. Both are done in steps, and the
  * clients and peers are served in between. */
 
-/* By the rules of PROTOCOL.md. */
+/* Whether to create a snapshot now, by the rules of PROTOCOL.md. */
 static bool snapshot_is_due(const struct node *n)
 {
 	uint64_t last = n->postponed > n->snapshot_index ? n->postponed : n->snapshot_index;
@@ -172,7 +173,7 @@ static void drop_dump(struct node *n)
 	n->dump = NULL;
 }
 
-/* The old snapshot serves until the next one is due. */
+/* Abandons this snapshot. The old snapshot stays in use until the next one is due. */
 static void postpone_snapshot(struct node *n, const char *why)
 {
 	kv_log(n->kv, "no snapshot at index %" PRIu64 ": %s", n->applied, why);
@@ -217,7 +218,7 @@ static void finish_snapshot(struct node *n)
 	drop_dump(n);
 }
 
-/* Cuts some entries off the log, in the file and then in memory. A power loss may take this back.
+/* Compacts some entries, in the file and then in memory. A power loss may undo this.
  */
 static void cut_log(struct node *n)
 {
@@ -238,7 +239,7 @@ static void cut_log(struct node *n)
 		node_must(n, raftcore_storage_compact(n->log, cut, NULL), "cutting the log");
 		break;
 	case STORE_ROLLED_BACK:
-		kv_log(n->kv, "the log was not cut: %s; it will be with the next snapshot",
+		kv_log(n->kv, "log compaction failed: %s; retrying at the next snapshot",
 			store_error(n->kv->store));
 		n->cut_index = 0;
 		break;
@@ -266,7 +267,7 @@ void node_on_snapshot(evutil_socket_t fd, short what, void *arg)
 {
 	struct node *n = arg;
 	(void)fd, (void)what;
-	/* The current Ready may refer to the log in memory. finish_ready continues. */
+	/* The current Ready may refer to the in-memory log, so finish_ready resumes the work later. */
 	if (!n->ready && !n->kv->stopping)
 		snapshot_step(n);
 }
@@ -278,7 +279,7 @@ static void note_applied_term(struct node *n, uint64_t term)
 	n->applied_term = term;
 }
 
-/* The Ready is durable. Does everything that had to wait for that. */
+/* Does the work that had to wait until the Ready was durable. */
 static void finish_ready(struct node *n)
 {
 	const raftcore_ready *ready = n->ready;
@@ -335,7 +336,8 @@ static void finish_ready(struct node *n)
 }
 
 /* If the commit fails, nothing has changed. The same Ready is committed again later, and nothing
- * that depends on it is sent or answered before. Meanwhile the others may elect another leader. */
+ * that depends on it is sent or answered before. Meanwhile the other nodes may elect another
+ * leader. */
 static void commit_and_finish(struct node *n)
 {
 	enum store_commit_result result = commit_ready(n);

@@ -44,7 +44,7 @@ bool node_force_new_cluster(struct node *n, const struct stored_state *state, bo
 		return false;
 	}
 	if (search.removes_this) /* and its id cannot be used again */
-		return refuse(kv, "the log removes this node; take another");
+		return refuse(kv, "the log removes this node; use another");
 	for (size_t i = 0; i < n->members.count; i++)
 		if (!n->members.rows[i].removed && n->members.rows[i].id != kv->options.id)
 			kv_log(kv, "node %" PRIu64 " is removed by force", n->members.rows[i].id);

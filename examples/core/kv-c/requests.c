@@ -30,14 +30,14 @@ TAILQ_HEAD(request_list, request);
 
 struct requests {
 	struct kv *kv;
-	/* Both in order of arrival. This is the order of their deadlines, and nearly that of their
-	 * responses. */
+	/* Both lists are in order of arrival, which is the order of their deadlines and nearly the
+	 * order of their responses. */
 	struct request_list writes, reads;
 	size_t write_count, read_count;
 	uint64_t next_serial;
 	/* The number of the next read index request, and of the last one that was sent. */
 	uint64_t next_read_request, last_read_request;
-	bool is_requested; /* the last one has no response yet */
+	bool is_requested; /* the last read index request has no response yet */
 	unsigned read_request_ticks;
 };
 
@@ -147,8 +147,8 @@ void requests_term_applied(struct requests *r, uint64_t term)
 
 /* ---- reads */
 
-/* A request may get lost with a leader. Then the next one is sent after some ticks, and its
- * response also confirms the earlier reads. */
+/* A read index request may be lost when the leader changes. Then another is sent after some ticks,
+ * and its response also confirms the earlier reads. */
 static void request_read_index(struct requests *r)
 {
 	struct buffer context = { 0 };
@@ -176,7 +176,8 @@ void requests_read_confirmed(struct requests *r, struct view context, uint64_t i
 	uint64_t number = take_u64(&reader);
 	struct request *q;
 	bool more = false;
-	/* Not sent yet: this is the response to a request from before a restart, with an old index. */
+	/* This number was not sent yet, so the response is from before a restart and its index is
+	 * stale. */
 	if (number > r->last_read_request)
 		return;
 	TAILQ_FOREACH(q, &r->reads, link)

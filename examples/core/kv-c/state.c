@@ -104,7 +104,7 @@ enum dump_result dump_step(struct dump *d, size_t bytes)
 	if (d->left > 0 && d->data.len - start >= bytes)
 		return DUMP_MORE;
 	if (d->left > 0 || store_row(d->reader, READ_PAIRS)) {
-		store_contradiction(d->reader, "the database has another number of keys than counted");
+		store_contradiction(d->reader, "the database's key count is not the expected one");
 		return DUMP_FAILED;
 	}
 	snapshot_end(&d->data, d->crc);
@@ -172,8 +172,8 @@ bool state_seen_before(struct store *s, struct view request_id, uint64_t index, 
 {
 	if (s->failed || request_id.len == 0)
 		return false;
-	/* Also forgotten here, not only at the end of the transaction: the result must not depend on
-	 * how the entries are divided into transactions. */
+	/* Expire old request ids here too, not only at the end of the transaction: the result must not
+	 * depend on how the entries are divided into transactions. */
 	if (index > REQUEST_ID_WINDOW) {
 		store_bind_number(s, FORGET, 1, index - REQUEST_ID_WINDOW);
 		store_run(s, FORGET);

@@ -1,9 +1,8 @@
 /* What is on the disk: the log, Raft's hard state, and the applied state.
  *
  * The log and the applied state share a file, so one COMMIT, one fsync, makes a whole Ready
- * durable: the entries, the hard state, and what was applied. That also means that the key-value
- * tables always stand at `applied` exactly; there is no copy of a snapshot in the file, since the
- * tables are one. */
+ * durable: the entries, the hard state, and the applied changes. The key-value tables are therefore
+ * always exactly at `applied`. They serve as the snapshot, so the file has no separate copy. */
 #include "store_impl.h"
 
 #include <errno.h>
@@ -15,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The row's CRC, of its columns as they are or as they are about to be. */
+/* The CRC of the state row, over its current or its new column values. */
 #define STATE_CRC(hard_state, applied, compacted, conf_state)               \
 	"crc = crc32(node_id, cluster_id, joined, " hard_state ", " applied ", " \
 		compacted ", " conf_state ")"
@@ -67,7 +66,7 @@ static const char *const SQL[STATEMENTS] = {
 	[UPDATE] = "UPDATE kv SET value = ?2, crc = crc32(?1, ?2) WHERE key = ?1",
 	[INSERT] = "INSERT INTO kv VALUES(?1, ?2, crc32(?1, ?2))",
 	[DELETE] = "DELETE FROM kv WHERE key = ?1",
-	/* Is what the mark names there: the term, the vote, and the last entry? */
+	/* Whether the database has the term, the vote and the last entry that the sync mark records. */
 	[CHECK_MARK] = "SELECT 1 FROM state WHERE (term > ?1 OR term = ?1 AND ?2 IN (0, vote))"
 		"  AND (compacted_index >= ?3 OR EXISTS(SELECT 1 FROM log WHERE idx = ?3 AND term = ?4))",
 	[SEEN] = "SELECT idx FROM request WHERE id = ?1",
@@ -113,8 +112,8 @@ void store_bind_number(struct store *s, enum statement which, int at, uint64_t v
 
 void store_bind_bytes(struct store *s, enum statement which, int at, struct view bytes)
 {
-	/* SQLITE_STATIC: every statement runs to its end before its bytes go away. No bytes is an empty
-	 * blob, not NULL. */
+	/* SQLITE_STATIC is safe: every statement finishes before its bytes are freed. Empty bytes are
+	 * bound as an empty blob, not as NULL. */
 	sqlite3_bind_blob64(s->statements[which], at, bytes.len ? (const void *)bytes.data : "",
 		bytes.len, SQLITE_STATIC);
 }
@@ -259,7 +258,7 @@ static bool make_directory(const char *dir)
 		close(fd);
 	free(parent);
 	errno = error;
-	/* This process may not be allowed to read the parent of a directory that existed. */
+	/* If the directory already existed, this process may lack permission to read its parent. */
 	return synced || !is_new;
 }
 
@@ -313,7 +312,7 @@ enum store_open_result store_open(struct store **out, const char *dir,
 	}
 	struct store *s = xmalloc(sizeof *s);
 	s->path = file_in(dir, "kv.sqlite");
-	/* SQLite would let two processes write in turns. */
+	/* Lock the directory, because SQLite would let two processes write in turns. */
 	char *mark = file_in(dir, "lock");
 	enum store_open_result locked = mark_open(&s->mark, mark, why, why_size);
 	free(mark);
@@ -343,7 +342,7 @@ enum store_open_result store_open(struct store **out, const char *dir,
 	if (!prepare(s, BEGIN, STATEMENTS))
 		return open_failed(s, why, why_size);
 	if (!has_marked_state(s) && !s->failed)
-		store_contradiction(s, "the database is damaged: what was synced is missing");
+		store_contradiction(s, "the database is damaged: synced data is missing");
 	s->keys = store_row(s, COUNT) ? store_column_number(s->statements[COUNT], 0) : 0;
 	store_finish(s, COUNT);
 	if (s->failed)
@@ -426,7 +425,7 @@ bool store_read_log(struct store *s, const struct stored_state *state, store_ent
 	while (!s->failed && store_row(s, READ_LOG)) {
 		uint64_t index = store_column_number(st, 0), term = store_column_number(st, 1);
 		if (index != last + 1 || term < last_term)
-			store_contradiction(s, "the log in the database has a gap or a term that falls");
+			store_contradiction(s, "the log in the database has a gap or a decreasing term");
 		else if (!fn(arg, index, term, (uint32_t)sqlite3_column_int(st, 2),
 					 store_column_bytes(st, 3)))
 			store_contradiction(s,
@@ -530,7 +529,7 @@ void store_compact(struct store *s, uint64_t index, uint64_t term)
 
 /* After a failed fsync it is unknown what is on the disk, and a damaged file stays damaged: these
  * end the process. A full disk, a quota or a read-only file system may be temporary. */
-static bool may_pass(int code)
+static bool is_temporary(int code)
 {
 	switch (code & 0xff) {
 	case SQLITE_FULL:
@@ -563,7 +562,7 @@ enum store_commit_result store_commit(struct store *s)
 		sqlite3_step(s->statements[ROLLBACK]);
 		sqlite3_reset(s->statements[ROLLBACK]);
 	}
-	return may_pass(code) && sqlite3_get_autocommit(s->db) ? STORE_ROLLED_BACK : STORE_UNUSABLE;
+	return is_temporary(code) && sqlite3_get_autocommit(s->db) ? STORE_ROLLED_BACK : STORE_UNUSABLE;
 }
 
 const char *store_error(const struct store *s) { return s->error; }

@@ -10,7 +10,8 @@ struct store;
 
 enum store_open_result { STORE_OPENED, STORE_REFUSED, STORE_BROKEN };
 
-/* Written into a new file; an existing one must agree, except in `joined`. */
+/* The owner of a database. It is written into a new file; an existing file must match, except in
+ * `joined`. */
 struct store_identity {
 	uint64_t node_id;
 	const char *cluster_id;
@@ -26,7 +27,7 @@ void store_close(struct store *s);
 
 struct stored_state {
 	uint64_t term, vote, commit;              /* Raft's hard state */
-	uint64_t applied;                         /* the key-value state is that at this index */
+	uint64_t applied;                         /* the last entry applied to the key-value state */
 	uint64_t compacted_index, compacted_term; /* the entry just before the first one in the log */
 	struct view conf_state; /* the membership at `applied`, encoded; lives until the next call */
 	bool joined;
@@ -35,7 +36,7 @@ typedef bool (
 	*store_entry_fn)(void *arg, uint64_t index, uint64_t term, uint32_t type, struct view data);
 typedef void (*store_member_fn)(void *arg, const struct member *m);
 
-/* What begins with state_ is in state.c. */
+/* The state_ functions are in state.c. */
 
 /* All three return false when the file cannot be read or is inconsistent; store_error() has the
  * reason. */
@@ -48,12 +49,12 @@ enum store_found { STORE_FOUND, STORE_ABSENT, STORE_UNREADABLE };
 enum store_found state_get(struct store *s, struct view key, struct buffer *value);
 uint64_t state_count(const struct store *s);
 
-/* The key-value state as it is now, in the form of a snapshot's data. It is read in steps, between
- * which the store may change: these changes are not in it. */
+/* A point-in-time dump of the key-value state, in the format of a snapshot's data. It is read in
+ * steps, and does not include changes made between the steps. */
 struct dump;
 enum dump_result { DUMP_MORE, DUMP_DONE, DUMP_FAILED };
 struct dump *dump_new(struct store *s);                   /* NULL: store_error() says why */
-enum dump_result dump_step(struct dump *d, size_t bytes); /* about so many */
+enum dump_result dump_step(struct dump *d, size_t bytes); /* reads about `bytes` bytes */
 struct view dump_data(const struct dump *d);
 const char *dump_error(const struct dump *d);
 void dump_free(struct dump *d);
@@ -62,23 +63,23 @@ void dump_free(struct dump *d);
  *
  * Everything between store_begin and store_commit is one transaction. An operation that fails turns
  * the rest into no-ops, and the commit rolls all of it back: callers check only the commit. Without
- * `sync` a power loss may take it back. */
+ * `sync`, a power loss may undo the transaction. */
 void store_begin(struct store *s, bool sync);
 void store_append(struct store *s, uint64_t index, uint64_t term, uint32_t type, struct view data);
-void store_truncate(struct store *s, uint64_t from_index); /* forgets the log from this index on */
+void store_truncate(struct store *s, uint64_t from_index); /* deletes the log from this index on */
 void store_set_hard_state(struct store *s, uint64_t term, uint64_t vote, uint64_t commit);
 void store_set_applied(struct store *s, uint64_t index);
 void store_set_conf_state(struct store *s, struct view conf_state);
 void state_set_member(struct store *s, const struct member *m);
 void state_put(struct store *s, struct view key, struct view value);
 void state_delete(struct store *s, struct view key);
-/* True if this request id was applied within the window before `index`, and then where; else
- * remembers it at `index`. */
+/* Returns true, and the earlier index, if this request id was applied within the window before
+ * `index`. Otherwise records the id at `index`. */
 bool state_seen_before(struct store *s, struct view request_id, uint64_t index, uint64_t *seen_at);
 void state_restore(struct store *s,
 	struct view snapshot_data); /* replaces members, request ids and keys; checked data */
 void store_compact(struct store *s, uint64_t index,
-	uint64_t term); /* forgets the log up to and including index */
+	uint64_t term); /* deletes the log up to and including index */
 
 enum store_commit_result {
 	STORE_COMMITTED,

@@ -38,13 +38,13 @@ enum statement {
 	STATEMENTS
 };
 
-/* What the last sync made durable, in a file beside the database. It is written after the sync and
- * not synced itself: after a power loss it may be older than the database, but not newer. The file
- * is locked while the directory is in use. */
+/* The sync mark: what the last sync made durable, in a file beside the database. It is written
+ * after the sync and not synced itself: after a power loss it may be older than the database, but
+ * not newer. The file is locked while the directory is in use. */
 struct mark {
 	int file; /* -1: none */
 	uint64_t term, vote;
-	uint64_t last_index, last_term; /* of the log; 0: nothing is known of it */
+	uint64_t last_index, last_term; /* of the last log entry; 0: unknown */
 };
 
 struct store {
@@ -67,8 +67,7 @@ struct store {
 void store_contradiction(struct store *s,
 	const char *what); /* the content of the file is inconsistent */
 
-/* Outside a transaction, forgets earlier failures. Inside one, a failure is kept until the
- * commit. */
+/* Clears earlier failures outside a transaction. Inside one, a failure is kept until the commit. */
 void store_fresh(struct store *s);
 
 void store_bind_number(struct store *s, enum statement which, int at, uint64_t value);
@@ -87,11 +86,11 @@ struct store *store_open_reader(struct store *s);
 /* ---- integrity.c */
 
 bool integrity_add_crc32(struct store *s); /* crc32() in SQL */
-/* Locks the directory and reads its mark. */
+/* Locks the directory and reads its sync mark. */
 enum store_open_result mark_open(struct mark *m, const char *path, char *why, size_t why_size);
-/* Call it after a sync. A failure does no harm: an older mark is valid too. */
+/* Writes the sync mark; call it after a sync. A failure is harmless: an older mark is valid too. */
 bool mark_write(const struct mark *m);
-/* Call it before a part of the log is replaced: a mark must not name what is gone. */
+/* Call this before a part of the log is replaced: the sync mark must not name a deleted entry. */
 bool mark_forget_log(struct mark *m);
 
 #endif

@@ -40,7 +40,7 @@ struct stream_writer *stream_writer_new(struct evhttp_request *http, stream_brok
 	struct stream_writer *s = xmalloc(sizeof *s);
 	int yes = 1;
 	*s = (struct stream_writer){ http, on_broken, arg, false };
-	/* Small messages must not wait for the acknowledgement of earlier ones. */
+	/* Disable Nagle's algorithm, which would delay small messages. */
 	setsockopt(bufferevent_getfd(evhttp_connection_get_bufferevent(connection)), IPPROTO_TCP,
 		TCP_NODELAY, &yes, sizeof yes);
 	evhttp_connection_set_timeout(connection, NO_TIMEOUT_S); /* the other end sends nothing */
@@ -100,7 +100,7 @@ static void close_stream(struct stream_reader *s)
 	evbuffer_drain(s->received, evbuffer_get_length(s->received));
 }
 
-/* The length of the complete frames. */
+/* Returns the total length of the complete frames received. */
 static size_t whole_frames(const struct stream_reader *s, bool *too_long)
 {
 	size_t end = 0, have = evbuffer_get_length(s->received);
@@ -119,7 +119,7 @@ static size_t whole_frames(const struct stream_reader *s, bool *too_long)
 	return end;
 }
 
-/* Log it once. This node may never post a message, which would show the reason too. */
+/* Logs a 403 once. This node may never POST a message, which would show the reason too. */
 static void note_forbidden(struct stream_reader *s, struct evhttp_request *answer)
 {
 	bool forbidden = evhttp_request_get_response_code(answer) == 403;
@@ -189,7 +189,7 @@ struct stream_reader *stream_reader_new(struct kv *kv, uint64_t from, const char
 		return NULL;
 	}
 	evhttp_connection_set_timeout_tv(s->connection, &timeout);
-	evhttp_connection_set_max_body_size(s->connection, -1); /* it has no end */
+	evhttp_connection_set_max_body_size(s->connection, -1); /* the response is endless */
 	open_stream(s);
 	return s;
 }

@@ -1,6 +1,6 @@
-/* streams.h: GET /stream, whose response has no end: one node sends its messages to another in it.
- * So a batch of messages needs a write, and not a request with its response. While there is no
- * stream, messages are posted. */
+/* streams.h: GET /stream, an endless response in which one node sends its messages to another. A
+ * batch of messages then costs one write instead of a request and a response. While there is no
+ * stream, messages are sent by POST. */
 #ifndef STREAMS_H
 #define STREAMS_H
 

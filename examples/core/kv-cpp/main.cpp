@@ -33,7 +33,7 @@ public:
     // ANCHOR_END: member
 
     // ANCHOR: put
-    /// Whether the write was applied. Only a leader can tell.
+    /// Returns whether the write was applied. It works only on the leader.
     bool put(const std::string &key, const std::string &value)
     {
         std::unique_lock lock(mutex_);
@@ -41,13 +41,13 @@ public:
         if (!taken || taken->outcome != RAFTCORE_OUTCOME_APPENDED) return false;
         const auto is_applied = [&] { return applied_index_ >= taken->first; };
         if (!changed_.wait_for(lock, 2s, is_applied)) return false;
-        // With another term, another leader has written another entry at this index.
+        // A different term means that another leader has overwritten this index.
         return terms_[taken->first] == taken->term;
     }
     // ANCHOR_END: put
 
     // ANCHOR: get
-    /// The value as of some moment after the call, or nothing if no leader confirms it in time.
+    /// A linearizable read. Returns nothing if no leader confirms it in time.
     std::optional<std::string> get(const std::string &key)
     {
         std::unique_lock lock(mutex_);
@@ -98,8 +98,8 @@ private:
     std::map<std::string, std::string> map_;
     std::map<uint64_t, uint64_t> terms_;
     uint64_t applied_index_ = 0;
-    // Begins at a random number: a late response to a read from before a restart must not answer a
-    // new one.
+    // The counter of reads starts at a random number, so that a late response to a read from before
+    // a restart cannot match a new read.
     uint64_t reads_ = uint64_t{std::random_device{}()} << 32;
     std::string confirmed_;
 };
@@ -110,7 +110,7 @@ int main()
     for (uint64_t id = 1; id <= 3; ++id) group[id - 1] = std::make_unique<member>(id, group);
     for (auto &one : group) one->start();
 
-    // Repeats until there is a leader, and when it lost its leadership meanwhile.
+    // Retries while there is no leader, and after a change of leader.
     const auto eventually = [](auto attempt) {
         auto got = attempt();
         for (int n = 0; n < 500 && !got; ++n, got = attempt()) std::this_thread::sleep_for(10ms);

@@ -1,4 +1,4 @@
-// The clients' API. PROTOCOL.md has the table of requests; each has a function here.
+// The clients' API. Each request in PROTOCOL.md's table has a function here.
 
 package main
 
@@ -23,7 +23,7 @@ func replyText(w http.ResponseWriter, status int, format string, args ...any) {
 }
 
 // replyNotNow responds with 503, with the leader if it is known, and with the outcome if the
-// request was a write or a change of members.
+// request was a write or a membership change.
 func (n *node) replyNotNow(w http.ResponseWriter, outcome, why string) {
 	leader := raft.None
 	n.now(func() { leader = n.leader })
@@ -59,7 +59,7 @@ func replyValue(w http.ResponseWriter, value []byte, isFound bool) {
 	_, _ = w.Write(value)
 }
 
-// replyApplied responds to a write or a change of members.
+// replyApplied responds to a write or a membership change.
 func (n *node) replyApplied(w http.ResponseWriter, a answer) {
 	if a.refused != nil {
 		n.replyRefusal(w, a.refused, a.outcome)
@@ -78,7 +78,7 @@ func hasBody(r *http.Request) bool {
 // A body that is too long is read up to this limit, so that the client gets the response.
 const discardBytes = 64 << 20
 
-// How long it may take to receive a body. A snapshot is the longest.
+// The time limit for receiving a body. The largest bodies are snapshots.
 const bodyTimeout = 2 * snapshotTimeout
 
 // readBody reads a body. isWhole is false if the connection broke or the body is above the limit.
@@ -114,8 +114,8 @@ func (n *node) refusedForNow() *refusal {
 	return nil
 }
 
-// ask starts a request in the node's goroutine, unless it must be refused now, and waits for the
-// answer.
+// ask starts a request in the node's goroutine, unless it must be refused now, and waits for its
+// result.
 func (n *node) ask(start func(q *request) *refusal) answer {
 	q := n.requests.newRequest()
 	n.do(func() {
@@ -226,7 +226,7 @@ func (n *node) onKey(w http.ResponseWriter, r *http.Request, key string, isLong 
 	case r.Method == http.MethodDelete && isLong:
 		n.onWrite(w, r, opDelete, key)
 	default:
-		replyMethod(w, allowed, "that method means nothing for a key")
+		replyMethod(w, allowed, "method not allowed for a key")
 	}
 }
 
@@ -271,13 +271,13 @@ func (n *node) onMember(w http.ResponseWriter, r *http.Request, path string) {
 // onLeader transfers the leadership to the member whose id is the body.
 func (n *node) onLeader(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodPut {
-		replyMethod(w, "PUT", "leadership is handed over by PUT")
+		replyMethod(w, "PUT", "use PUT to transfer leadership")
 		return
 	}
 	id, err := strconv.ParseUint(bodyText(w, r), 10, 64)
 	switch {
 	case !hasBody(r):
-		replyText(w, 411, "the id of the member that is to lead is needed in the body")
+		replyText(w, 411, "the id of the new leader is needed in the body")
 		return
 	case err != nil || id == 0:
 		replyText(w, 400, "the body is not a member's id")
@@ -315,7 +315,7 @@ func (n *node) route(w http.ResponseWriter, r *http.Request, path string) {
 	case path == "_/":
 		replyMethod(w, "GET, HEAD", "the page can only be read")
 	case strings.HasPrefix(path, "_/"):
-		replyText(w, 404, "nothing is there; a key that begins with _/ is at /_/kv/_/...")
+		replyText(w, 404, "no such path; a key that begins with _/ is at /_/kv/_/...")
 	case r.Method == http.MethodPost || r.Method == http.MethodDelete:
 		n.onMember(w, r, path)
 	default:
@@ -330,7 +330,7 @@ func (n *node) onClientRequest(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if _, err := url.ParseQuery(r.URL.RawQuery); err != nil {
-		replyText(w, 400, "the query cannot be understood")
+		replyText(w, 400, "the query cannot be parsed")
 		return
 	}
 	path, err := url.PathUnescape(escaped)

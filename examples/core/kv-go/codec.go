@@ -16,7 +16,7 @@ const (
 	urlMax       = 512
 )
 
-var errForm = errors.New("not in the form of the protocol")
+var errForm = errors.New("malformed data")
 
 // The operations of a write.
 const (
@@ -83,8 +83,8 @@ func decodeChange(data []byte) *change {
 
 var magic = []byte("RKV1")
 
-// The bytes of a snapshot beside its texts and values: the magic, the counts and the checksum, and
-// the numbers of each member, request id and key.
+// The fixed overhead of a snapshot in bytes: the magic, the counts and the checksum, and the
+// numeric fields of each member, request id and key.
 const (
 	snapshotOverhead = 4 + 4 + 4 + 8 + 4
 	memberOverhead   = 8 + 1 + 2
@@ -123,14 +123,14 @@ func endSnapshot(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
 }
 
-// readSnapshot checks a snapshot and returns a reader that is at the first count.
+// readSnapshot checks a snapshot and returns a reader positioned at the first count.
 func readSnapshot(data []byte) (*reader, error) {
 	if len(data) < len(magic)+4 || !bytes.HasPrefix(data, magic) {
 		return nil, errForm
 	}
 	body, sum := data[:len(data)-4], binary.BigEndian.Uint32(data[len(data)-4:])
 	if crc32.ChecksumIEEE(body) != sum {
-		return nil, errors.New("a snapshot whose checksum is wrong")
+		return nil, errors.New("the snapshot's checksum is wrong")
 	}
 	return &reader{data: body[len(magic):]}, nil
 }

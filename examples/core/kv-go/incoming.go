@@ -1,6 +1,6 @@
-// Messages from the other nodes and what they ask for: POST /raft, GET /stream, GET /status.
-// Anybody may have sent them: the headers are checked first, then the frames, and the library
-// checks the messages.
+// Messages from the other nodes and what they ask for: POST /raft, GET /stream, GET /status. The
+// input is untrusted: the headers are checked first, then the frames, and the library checks the
+// messages.
 
 package main
 
@@ -42,7 +42,7 @@ func (n *node) admitMember(s *sender) *refusal {
 	case m.isRemoved:
 		return refuse(410, "node %d was removed from the cluster", s.id)
 	case m.url != "" && m.url != s.url:
-		return refuse(403, "node %d is at %s: is another one running with the same id?", s.id,
+		return refuse(403, "node %d is at %s: is another node running with the same id?", s.id,
 			m.url)
 	}
 	return nil
@@ -64,7 +64,7 @@ func (n *node) admit(r *http.Request) (s sender, refused *refusal) {
 	case to != o.id:
 		return s, refuse(421, "this is node %d, not %d", o.id, to)
 	case s.id == o.id:
-		return s, refuse(403, "node %d is this one: two are running with the same id", s.id)
+		return s, refuse(403, "node %d is the receiver too: two nodes have the same id", s.id)
 	}
 	if !n.now(func() { refused = n.admitMember(&s) }) {
 		return s, refuse(503, stopping)
@@ -72,8 +72,8 @@ func (n *node) admit(r *http.Request) (s sender, refused *refusal) {
 	return s, refused
 }
 
-// A node that was down does not know the newest members, and one of them may be the leader. So
-// anybody may send messages of leaders and candidates.
+// A node that was down does not know the newest members, and one of them may be the leader. So a
+// non-member may send the messages of leaders and candidates.
 func isFromLeaderOrCandidate(kind raftpb.MessageType) bool {
 	switch kind {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap, raftpb.MsgVote, raftpb.MsgPreVote:
@@ -97,7 +97,7 @@ func admitMessage(s sender, frame []byte, number int) (*raftpb.Message, *refusal
 	m := new(raftpb.Message)
 	if err := proto.Unmarshal(frame, m); err != nil || m.Type == nil ||
 		!comesFromNode(m.GetType()) {
-		return nil, refuse(400, "frame %d is no message", number)
+		return nil, refuse(400, "frame %d is not a message", number)
 	}
 	if !s.isMember && !isFromLeaderOrCandidate(m.GetType()) {
 		return nil, refuse(403, "node %d is not a member", s.id)
@@ -134,7 +134,7 @@ func (n *node) stepAll(s sender, messages []*raftpb.Message) (refused *refusal) 
 		n.peers.learn(s.id, s.url)
 	}
 	for _, err := range n.raw.StepMany(messages) {
-		// A proposal that is dropped because there is no leader is no error.
+		// A proposal that is dropped because there is no leader is not an error.
 		if _, isRefused := err.(*raft.RefusedError); isRefused {
 			refused = refuse(400, "a message is refused: %v", err)
 		}
@@ -233,7 +233,7 @@ func (n *node) onPeerRequest(w http.ResponseWriter, r *http.Request) {
 		replyText(w, 404,
 			"only /raft, /stream and /status are here; clients are served at another address")
 	case r.Method != route.method:
-		replyMethod(w, route.method, r.URL.Path+" is asked for by "+route.method)
+		replyMethod(w, route.method, r.URL.Path+" requires the method "+route.method)
 	default:
 		route.handle(w, r)
 	}

@@ -1,7 +1,7 @@
-// Is everything on the disk what was written there? Each record of etcd's log has a checksum
-// over itself and those before it, so damage in the middle is found. The last record may be torn,
-// by a power loss or by a write that failed, and is cut off then. A damaged record can look the
-// same, so the mark says what the log must contain.
+// Is everything on the disk what was written there? Each record of etcd's log has a checksum over
+// itself and all earlier records, so damage in the middle is detected. The last record may be torn
+// by a power loss or a failed write, and is then truncated. A damaged record can look the same, so
+// a separate file, the sync mark, records what the log must contain.
 
 package main
 
@@ -23,13 +23,13 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// mark is what the last sync made durable, in a file of its own. It is written after the sync and
-// is not synced itself: after a power loss it may be older than the log, but not newer. Its file is
-// locked while the process runs.
+// mark is the sync mark: what the last sync made durable, in a file of its own. It is written after
+// the sync and is not synced itself: after a power loss it may be older than the log, but not
+// newer. Its file is locked while the process runs.
 type mark struct {
 	file                *fileutil.LockedFile
 	term, vote          uint64
-	lastIndex, lastTerm uint64 // of the log; 0: nothing is known of it
+	lastIndex, lastTerm uint64 // of the last log entry; 0: unknown
 }
 
 const markBytes = 4*8 + 4
@@ -44,7 +44,7 @@ func openMark(path string) (*mark, error) {
 	}
 	m := &mark{file: file}
 	b := make([]byte, markBytes)
-	// Older releases have no mark.
+	// A directory from an older release has no sync mark.
 	if _, err := io.ReadFull(file, b); err == nil {
 		r := &reader{data: b}
 		found := mark{file, r.u64(), r.u64(), r.u64(), r.u64()}
@@ -65,7 +65,7 @@ func (m *mark) write() error {
 }
 
 // prepare must be called before a Ready is saved. If the Ready replaces a part of the log, the mark
-// must not name what is gone.
+// must not name a deleted entry.
 func (m *mark) prepare(rd *raft.Ready) error {
 	isReplaced := !raft.IsEmptySnap(rd.Snapshot) ||
 		len(rd.Entries) > 0 && rd.Entries[0].GetIndex() <= m.lastIndex
@@ -96,7 +96,8 @@ func (m *mark) set(rd *raft.Ready) {
 	}
 }
 
-// isKeptBy reports whether what the mark names is in a log that was read from a snapshot on.
+// isKeptBy reports whether a log, read from a snapshot on, contains the state that the mark
+// records.
 func (m *mark) isKeptBy(hard *raftpb.HardState, from *walpb.Snapshot, log []*raftpb.Entry) bool {
 	hasVote := hard.GetTerm() > m.term ||
 		hard.GetTerm() == m.term && (m.vote == raft.None || m.vote == hard.GetVote())
@@ -107,7 +108,7 @@ func (m *mark) isKeptBy(hard *raftpb.HardState, from *walpb.Snapshot, log []*raf
 	return hasVote && place < uint64(len(log)) && log[place].GetTerm() == m.lastTerm
 }
 
-// repair cuts off a torn record.
+// repair truncates a torn record.
 func (s *store) repair() error {
 	if err := s.closeLog(); err != nil {
 		return err
@@ -118,9 +119,8 @@ func (s *store) repair() error {
 	return nil
 }
 
-// reopen opens the log again after a Ready could not be saved. It removes what was written of the
-// Ready, and checks that everything is there that the storage contains. It fails while the disk is
-// full.
+// reopen reopens the log after a Ready could not be saved. It removes the partly written Ready, and
+// checks that the log still has everything in the memory storage. It fails while the disk is full.
 func (s *store) reopen(ms *raft.MemoryStorage, failed *raft.Ready) error {
 	// Closing writes the rest of the buffer. cutTail removes it.
 	if err := s.closeLog(); err != nil {
@@ -147,7 +147,7 @@ func (s *store) reopen(ms *raft.MemoryStorage, failed *raft.Ready) error {
 	}
 	last, err := ms.LastIndex()
 	if err != nil || end < last || hard.GetTerm() < known.GetTerm() {
-		return errors.Join(err, errors.New("the log has lost what was in it"))
+		return errors.Join(err, errors.New("the reopened log has lost entries"))
 	}
 	s.isBroken = false
 	return nil
@@ -196,7 +196,8 @@ func isPartOf(record *walpb.Record, rd *raft.Ready) bool {
 	case wal.StateType:
 		return proto.Equal(wal.MustUnmarshalState(record.GetData()), rd.HardState)
 	case wal.SnapshotType:
-		// Perhaps this record could not be written. A start uses the snapshot before it.
+		// This may be the record that could not be written. A restart then uses the previous
+		// snapshot.
 		return true
 	}
 	return false

@@ -1,6 +1,6 @@
-// Command kv-go is a node of a replicated key-value service: etcd's raftexample, finished, on
-// raftcore's Go module and etcd's own wal and snap packages. PROTOCOL.md, one folder up, says what
-// it shares with kv-c and kv-python; README.md there describes the files.
+// Command kv-go is a node of a replicated key-value service: a completed version of etcd's
+// raftexample, on raftcore's Go module and etcd's own wal and snap packages. ../PROTOCOL.md
+// specifies what it shares with kv-c and kv-python, and ../SERVICES.md describes the files.
 package main
 
 // Start, signals, stop.
@@ -23,7 +23,7 @@ import (
 
 // Exit codes. They are the same in all kv services.
 const (
-	exitBroken  = 1 // it cannot go on
+	exitBroken  = 1 // a fatal error
 	exitUsage   = 2
 	exitRefused = 3 // it may not use this data directory
 )
@@ -105,7 +105,7 @@ func main() {
 	}
 	log.SetFlags(log.Ltime | log.Lmicroseconds | log.LUTC | log.Lmsgprefix)
 	log.SetPrefix(fmt.Sprintf("node %d: ", o.id))
-	// Without this a limit on the size of files ends the process. Now the write returns an error.
+	// Otherwise a file size limit would kill the process instead of failing the write.
 	signal.Ignore(syscall.SIGXFSZ)
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()

@@ -26,7 +26,7 @@ func isURL(text string) bool {
 // ---- changes of members
 
 // checkChange returns the reason why a change is not allowed, or nil. A change without a URL
-// removes the member. This node's membership may be old: the leader and the log decide.
+// removes the member. This node's membership may be stale: the leader and the log decide.
 func (n *node) checkChange(id uint64, url string) *refusal {
 	m, known := n.state.members[id]
 	for other, at := range n.state.members {
@@ -70,7 +70,7 @@ func inConfState(c *raftpb.ConfState, id uint64) bool {
 	return isVoter(c, id) || slices.Contains(c.GetLearners(), id)
 }
 
-// followChange updates a member from the present membership.
+// followChange updates an entry of the member table from the current membership.
 func (n *node) followChange(id uint64, url string) {
 	known, exists := n.state.members[id]
 	switch {
@@ -109,17 +109,17 @@ func (n *node) applyChange(e *raftpb.Entry) {
 	}
 }
 
-// promotion is the state that a leader needs to make learners voters.
+// promotion is the state that a leader needs to promote learners to voters.
 type promotion struct {
-	// The commit index at the last note. A learner that has acknowledged it has caught up.
+	// The last recorded commit index. A learner that has acknowledged it has caught up.
 	commit  uint64
 	ticks   int
-	isAsked bool // a change was proposed since
+	isAsked bool // a promotion was proposed since commit was recorded
 }
 
 const promotionTicks = 10
 
-// promoteLearner proposes to make a learner a voter: the first one that has caught up.
+// promoteLearner proposes to promote the first learner that has caught up.
 func (n *node) promoteLearner() {
 	if n.role != raft.StateLeader || len(n.conf.GetLearners()) == 0 {
 		n.promotion = promotion{}

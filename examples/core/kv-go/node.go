@@ -40,7 +40,7 @@ type node struct {
 	started  time.Time
 	leaving  <-chan time.Time // when to stop after the node was removed, or nil
 
-	// As of the last Ready.
+	// The node's state as of the last Ready.
 	term          uint64
 	leader        uint64
 	role          raft.StateType
@@ -65,7 +65,7 @@ type node struct {
 	membersChanged              bool
 	isWritingSnapshot           bool
 	noSnapshotBefore            time.Time
-	// The error of a function in calls that ends the node.
+	// A fatal error from a function in calls. It stops the node.
 	fatal error
 }
 
@@ -95,7 +95,7 @@ func (n *node) loadLog(stored *stored) error {
 	return n.memory.Append(stored.entries)
 }
 
-// bootstrap starts the cluster. Its entries are sorted by id, so that all first members have the
+// bootstrap starts the cluster. Its entries are sorted by id, so that all initial members have the
 // same log.
 func (n *node) bootstrap() error {
 	var founders []raft.Peer
@@ -217,7 +217,7 @@ func (n *node) run(ctx context.Context) (err error) {
 		select {
 		case f := <-n.calls:
 			f()
-			// Everything that is pending shares the next write to the disk.
+			// Run all pending calls first, so that they share the next disk write.
 			for range len(n.calls) {
 				(<-n.calls)()
 			}
@@ -272,7 +272,7 @@ func (n *node) whyNotTaken() *refusal {
 	if n.leader == raft.None {
 		return refuse(503, "no leader is known")
 	}
-	return refuse(503, "the leader takes nothing new for now")
+	return refuse(503, "the leader accepts no proposals now")
 }
 
 func (n *node) propose(entry []byte) *refusal {
@@ -340,9 +340,9 @@ func (n *node) reportSnapshot(peer uint64, hasArrived bool) {
 }
 
 // leave stops this node after it was removed. Its last messages are sent before.
-func (n *node) leave(whoSaysSo string) {
+func (n *node) leave(source string) {
 	if n.leaving == nil {
-		log.Printf("removed from the cluster, says %s: stopping", whoSaysSo)
+		log.Printf("removed from the cluster, according to %s: stopping", source)
 		n.leaving = time.After(electionTicks * n.options.tick())
 	}
 }

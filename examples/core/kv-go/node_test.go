@@ -26,7 +26,7 @@ func quiet(t *testing.T) {
 	t.Cleanup(func() { log.SetOutput(before) })
 }
 
-// stateOf is a state with so many keys.
+// stateOf returns a state with the given number of keys.
 func stateOf(keys int) *state {
 	s := newState()
 	s.members[1] = member{url: "http://127.0.0.1:1"}
@@ -36,7 +36,7 @@ func stateOf(keys int) *state {
 	return s
 }
 
-// alone starts a cluster of one whose store begins with a state.
+// alone starts a single-member cluster whose store begins with the state s.
 func alone(t *testing.T, s *state, arguments ...string) *node {
 	t.Helper()
 	quiet(t)
@@ -81,10 +81,11 @@ func (n *node) put(t *testing.T, key string, value []byte) {
 	}
 }
 
-// A node answers while it writes a snapshot. The snapshot's file is a pipe that nobody empties.
+// A node serves requests while it writes a snapshot. The snapshot's file is a pipe that is never
+// read, so the write blocks.
 func TestWritesDoNotWaitForASnapshot(t *testing.T) {
 	var pipe *os.File
-	// This ends the write with an error, after the node has stopped.
+	// Closing the pipe fails the blocked write, after the node has stopped.
 	t.Cleanup(func() { pipe.Close() })
 	n := alone(t, stateOf(200_000))
 	var err error
@@ -111,8 +112,8 @@ func TestWritesDoNotWaitForASnapshot(t *testing.T) {
 	}
 }
 
-// stackOfDump returns the functions that have allocated the data of a node's snapshot. The memory
-// profile samples twice in each MiB, so it has every allocation of 20 MiB.
+// stackOfDump returns the call stack that allocated the data of a node's snapshot. The memory
+// profile samples twice per MiB, so it includes every allocation of 20 MiB.
 func stackOfDump() (stack string) {
 	// The profile is up to two collections old.
 	runtime.GC()
@@ -141,9 +142,9 @@ func cpuTime(t *testing.T) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// Ten times the work takes ten times the CPU time, and up to three times as much where it no longer
-// fits into the caches. What grows with the square of the work takes a hundred times as much.
-func TestCostGrowsWithTheWork(t *testing.T) {
+// Ten times the work takes ten times the CPU time, or up to 30 times once it no longer fits into
+// the caches. Quadratic work would take a hundred times as much.
+func TestCostGrowsLinearlyWithTheWork(t *testing.T) {
 	quiet(t)
 	for _, operation := range []struct {
 		name    string

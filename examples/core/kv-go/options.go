@@ -25,7 +25,7 @@ type options struct {
 	data                     string
 	clusterID                string
 	secretFile               string
-	secret                   string // what stands in it; empty without
+	secret                   string // the content of the secret file, or empty
 	join                     bool
 	forceNewCluster          bool
 	verbose                  bool
@@ -49,25 +49,25 @@ const usage = `kv-go: a node of a replicated key-value service
   --listen URL           where clients are served, for example http://127.0.0.1:12380
   --listen-peers URL     where peers are served, when they reach this node's own URL through
                          something: a proxy, a container's port
-  --data DIR             this node's directory; made if it is not there
+  --data DIR             this node's directory; created if it does not exist
   --join                 wait for a running cluster, to which this node was added by POST /N
-  --cluster-id NAME      the cluster's name; nodes of others are refused (kv)
+  --cluster-id NAME      the cluster's name; other clusters are refused (kv)
   --secret-file FILE     a secret that all nodes share; without one, any sender is accepted
   --force-new-cluster    after a permanently lost quorum: continue alone, with this data
-  --tick-ms N            a tick: a heartbeat each, an election after 10 to 19 without (100)
+  --tick-ms N            the heartbeat interval; election timeout: 10 to 19 ticks (100)
   --timeout-ms N         how long a request may wait for its answer (5000)
-  --snapshot-entries N   make a snapshot and cut the log every N applied entries (10000)
+  --snapshot-entries N   snapshot and compact the log every N applied entries (10000)
   --catch-up-entries N   how many entries before a snapshot stay for slow members (5000)
   --max-key N            the longest key in bytes (1024)
   --max-value N          the longest value in bytes (1048576)
   --max-pending N        how many requests may wait at once (4096)
-  --max-gap N            take no write with more entries committed and not applied (5000)
+  --max-gap N            refuse writes above N committed but unapplied entries (5000)
   --max-peer-body N      the longest body from a peer; a snapshot must fit (268435456)
   --peer-queue N         how many bytes may wait for one peer (16777216)
   --verbose              log what the library does
   --help
 
-Exit codes: 0 stopped as asked or removed from the cluster, 1 cannot go on, 2 wrong usage,
+Exit codes: 0 stopped as asked or removed from the cluster, 1 fatal error, 2 wrong usage,
 3 this data directory is refused.
 `
 
@@ -137,7 +137,7 @@ func (o *options) readSecret() error {
 func parseOptions(arguments []string) (*options, error) {
 	o := new(options)
 	f := flag.NewFlagSet("kv-go", flag.ContinueOnError)
-	f.SetOutput(io.Discard) // what is wrong is said once, by main
+	f.SetOutput(io.Discard) // main prints the error
 	setNumber(f, "id", &o.id, 0, 1, maxID)
 	setNumber(f, "tick-ms", &o.tickMS, 100, 1, 60_000)
 	setNumber(f, "timeout-ms", &o.timeoutMS, 5000, 1, 3_600_000)

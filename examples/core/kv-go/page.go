@@ -1,5 +1,5 @@
-// GET /_/: the page, and the status of other members for it. The browser asks this node for them,
-// and this node asks them.
+// GET /_/: the page, and the status of other members for it. This node fetches their status for the
+// browser.
 
 package main
 
@@ -48,7 +48,7 @@ func (n *node) replyStatusOf(w http.ResponseWriter, r *http.Request) {
 	if of := r.URL.Query(); of.Has("of") {
 		var err error
 		if id, err = strconv.ParseUint(of.Get("of"), 10, 64); err != nil {
-			replyText(w, 400, "of is not a node's id")
+			replyText(w, 400, "of= is not a node id")
 			return
 		}
 	}

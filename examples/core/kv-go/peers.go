@@ -1,7 +1,7 @@
-// Messages to the other nodes. A member that has asked for a stream gets them there. To the others
-// they are posted, one request at a time. Messages that are queued meanwhile share the next
-// request, so a slow peer gets larger batches. A snapshot has a request of its own, so that
-// nothing waits for it.
+// Messages to the other nodes. A member that has opened a stream gets its messages on the stream;
+// other members get them by POST, one request at a time. Messages that are queued meanwhile share
+// the next request, so a slow peer gets larger batches. A snapshot has a request of its own, so
+// that nothing waits for it.
 
 package main
 
@@ -38,7 +38,7 @@ type peer struct {
 	size   uint64
 	isBusy bool    // its queue is being delivered
 	stream *stream // on which it reads messages of this node, or nil
-	// Ends reading its stream; nil if it is no member.
+	// Stops reading the peer's stream; nil if the peer is not a member.
 	stopReading context.CancelFunc
 	isReachable bool
 	retireIn    int // ticks until a removed member is deleted; 0 if it was not removed
@@ -52,8 +52,8 @@ type peers struct {
 
 	mu   sync.Mutex
 	list map[uint64]*peer
-	// The number of nodes learned from their requests. It is limited, because anybody can send
-	// them.
+	// The number of non-members added as peers because they sent requests. It is limited, since any
+	// process can send requests.
 	unknownSenders int
 }
 
@@ -87,8 +87,8 @@ func (p *peers) reportLost(to *peer) {
 	p.node.do(func() { p.node.reportUnreachable(to.id) })
 }
 
-// noteReachable logs a change. why is the reason why the peer cannot be reached, or empty. The
-// lock must be held.
+// noteReachable logs when a peer's reachability changes. why is the reason why it is unreachable,
+// or empty. The lock must be held.
 func (p *peers) noteReachable(to *peer, why string) {
 	if to.isReachable == (why == "") {
 		return
@@ -120,7 +120,7 @@ func (p *peers) addHeaders(r *http.Request, to uint64) {
 	}
 }
 
-// post reports whether frames were delivered.
+// post sends frames by POST, and reports whether they were delivered.
 func (p *peers) post(to *peer, frames []byte, timeout time.Duration) bool {
 	why := "cannot be reached"
 	answer, err := p.ask(to, http.MethodPost, "/raft", frames, timeout)
@@ -198,8 +198,9 @@ func (p *peers) flush(to *peer) {
 	}
 }
 
-// sendSnapshot puts the contents of the snapshot's file into its message. One that does not name
-// its receiver is not sent: the receiver would ignore it, and a newer one is being made.
+// sendSnapshot sends a snapshot message with the contents of the snapshot's file. It skips a
+// snapshot whose membership lacks the receiver: the receiver would ignore it, and a newer snapshot
+// is in progress.
 func (p *peers) sendSnapshot(to *peer, m *raftpb.Message) {
 	hasArrived := false
 	if meta := m.GetSnapshot().GetMetadata(); inConfState(meta.GetConfState(), to.id) {
@@ -217,7 +218,7 @@ func (p *peers) sendSnapshot(to *peer, m *raftpb.Message) {
 	p.node.do(func() { p.node.reportSnapshot(to.id, hasArrived) })
 }
 
-// frameOf encodes a message with its length before it.
+// frameOf encodes a message with a length prefix.
 func frameOf(m *raftpb.Message) ([]byte, error) {
 	size := proto.Size(m)
 	frame := binary.BigEndian.AppendUint32(make([]byte, 0, 4+size), uint32(size))
@@ -266,7 +267,7 @@ func (p *peers) follow() {
 			continue
 		}
 		if m.isRemoved {
-			// Its next request must still be answered: it says that the peer was removed.
+			// Keep a removed peer for a while, so that a response can tell it of its removal.
 			if to != nil && to.retireIn == 0 {
 				to.retireIn = retireTicks
 				if to.stopReading != nil {
@@ -290,7 +291,7 @@ func (p *peers) follow() {
 	}
 }
 
-// tick sends an empty frame on each stream. Without it the receiver would take the stream for
+// tick sends an empty frame on each stream. Otherwise the receiver would consider the stream
 // broken.
 func (p *peers) tick() {
 	p.mu.Lock()
@@ -307,7 +308,7 @@ func (p *peers) tick() {
 	}
 }
 
-// setStream sends all messages for a peer on this stream from now on. It ends the peer's last
+// setStream sends all messages for a peer on this stream from now on. It closes the peer's previous
 // stream.
 func (p *peers) setStream(to uint64, s *stream) bool {
 	p.mu.Lock()
@@ -360,7 +361,7 @@ func (p *peers) send(m *raftpb.Message) {
 		if isSnapshot {
 			go p.sendSnapshot(to, m)
 		} else if !p.enqueue(to, frame) {
-			p.noteReachable(to, "takes messages too slowly; the oldest are dropped")
+			p.noteReachable(to, "reads messages too slowly; the oldest are dropped")
 			isLost = true
 		}
 	}

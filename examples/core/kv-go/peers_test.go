@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// What goes to a peer bears the cluster's secret: it goes to nobody else.
+// Requests to a peer carry the cluster's secret, so they must not follow redirects or use proxies.
 func TestSecretGoesOnlyToThePeer(t *testing.T) {
 	p := newPeers(&node{options: &options{id: 1, clusterID: "kv", secret: "the secret"}})
 	for name, client := range map[string]*http.Client{"posts": p.posts, "streams": p.streams} {

@@ -14,14 +14,15 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// applyWrite applies an entry to the state. The state is not stored, because the log is.
+// applyWrite applies an entry to the in-memory state. The state need not be stored, because the log
+// is.
 func (n *node) applyWrite(e *raftpb.Entry) {
 	if len(e.GetData()) == 0 {
 		return
 	}
 	w, err := decodeWrite(e.GetData())
 	if err != nil {
-		log.Printf("the entry at index %d is no write: all nodes ignore it",
+		log.Printf("the entry at index %d is not a valid write: all nodes ignore it",
 			e.GetIndex())
 		return
 	}
@@ -90,16 +91,16 @@ func (n *node) noteRoles(soft *raft.SoftState) {
 	}
 }
 
-// A snapshot is made when the data that was applied since the last one, plus this many bytes, is as
-// large as the last one.
+// A snapshot is due when the data applied since the last snapshot, plus this many bytes, is as
+// large as that snapshot.
 const snapshotSlack = 4 << 20
 
 // The pause after a snapshot could not be written.
 const snapshotPause = 10 * time.Second
 
-// snapshotIsDue reports whether to make a snapshot. After a change of members it is due at once if
-// the log was compacted: a new member needs a snapshot then, and ignores one that does not name
-// it.
+// snapshotIsDue reports whether to create a snapshot. After a membership change it is due at once
+// if the log was compacted: a new member then needs a snapshot, and ignores a snapshot whose
+// membership lacks it.
 func (n *node) snapshotIsDue() bool {
 	since := n.state.index - n.snapshotIndex
 	if since == 0 || n.isWritingSnapshot || time.Now().Before(n.noSnapshotBefore) {
@@ -143,7 +144,7 @@ func (n *node) endSnapshot(meta *raftpb.SnapshotMetadata, size uint64, err error
 		n.noSnapshotBefore, n.membersChanged = time.Now().Add(snapshotPause), true
 		return n.noteFailure(err)
 	}
-	// The log in memory has no data of the snapshot: sendSnapshot reads it from the file.
+	// The in-memory log keeps no snapshot data: sendSnapshot reads the data from the file.
 	if _, err := n.memory.CreateSnapshot(meta.GetIndex(), meta.GetConfState(), nil); err != nil {
 		return fmt.Errorf("making a snapshot: %w", err)
 	}
@@ -186,7 +187,7 @@ func (n *node) restore(snapshot *raftpb.Snapshot) error {
 	return n.memory.ApplySnapshot(&raftpb.Snapshot{Metadata: meta})
 }
 
-// persist adds to the log in memory what is now on the disk.
+// persist adds the Ready, which is now on disk, to the in-memory log.
 func (n *node) persist() error {
 	if s := n.ready.Snapshot; !raft.IsEmptySnap(s) {
 		if err := n.restore(s); err != nil {
@@ -252,8 +253,8 @@ func (n *node) finishReady() error {
 }
 
 // commitAndFinish stores and finishes the Ready. While the disk is full the Ready stays pending:
-// each tick tries again, and nothing that depends on it is sent or answered. Meanwhile the others
-// may elect another leader.
+// each tick tries again, and nothing that depends on it is sent or answered. Meanwhile the other
+// nodes may elect another leader.
 func (n *node) commitAndFinish() error {
 	if err := n.commitReady(); err != nil {
 		return n.noteFailure(err)
@@ -265,7 +266,7 @@ func (n *node) commitAndFinish() error {
 	return n.finishReady()
 }
 
-// noteFailure notes an error of the disk. It returns the error if trying again is useless.
+// noteFailure records a disk error. It returns the error if a retry cannot succeed.
 func (n *node) noteFailure(err error) error {
 	if err == nil {
 		return nil
@@ -273,7 +274,7 @@ func (n *node) noteFailure(err error) error {
 	text := fmt.Sprintf("the disk cannot be written: %v", err)
 	n.storageErrors++
 	n.storageError = &text
-	if !mayPass(err) {
+	if !isTemporary(err) {
 		return fmt.Errorf("the disk cannot be used any more: %w", err)
 	}
 	if n.stalled == "" {

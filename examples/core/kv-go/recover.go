@@ -18,8 +18,8 @@ func (n *node) forceNewCluster(stored *stored) error {
 		_, change := changeOf(e)
 		for _, step := range change.GetChanges() {
 			if step.GetNodeId() == n.options.id && step.GetType() == raftpb.ConfChangeRemoveNode {
-				// Its id cannot be used again.
-				return refusedData("--force-new-cluster: the log removes this node; take another")
+				// A removed id cannot be used again.
+				return refusedData("--force-new-cluster: the log removes this node; use another")
 			}
 		}
 	}

@@ -44,15 +44,15 @@ type requests struct {
 	serial uint64
 	// The numbers of the next read request, and of the last one that was sent.
 	nextRead, sentRead uint64
-	isReadPending      bool // the last one has no response yet
+	isReadPending      bool // the last read index request has no response yet
 	sentTicksAgo       int
 }
 
 func newRequests(n *node) *requests {
 	return &requests{
 		node: n, writes: map[uint64]*request{},
-		// Numbers that this node has not used before it was restarted: see PROTOCOL.md. Those of
-		// read requests are compared by size, so they must not wrap.
+		// Start at random numbers, which this node did not use before a restart: see PROTOCOL.md.
+		// Read request numbers are compared by size, so they must not wrap.
 		serial: rand.Uint64(), nextRead: rand.Uint64() >> 1,
 	}
 }
@@ -73,8 +73,8 @@ func (r *requests) newRequest() *request {
 
 // ---- writes
 
-// awaitWrite keeps a request until the log entry with this serial is applied here. entry is nil
-// unless it may be proposed again: only a request id prevents that it is applied twice.
+// awaitWrite holds a request until the log entry with this serial is applied here. entry is nil
+// unless it may be proposed again, which is safe only with a request id.
 func (r *requests) awaitWrite(q *request, serial uint64, entry []byte) {
 	q.term, q.entry = r.node.term, entry
 	r.writes[serial] = q
@@ -118,7 +118,7 @@ func (r *requests) termApplied(term uint64) {
 
 // ---- reads
 
-// sendRead sends a read request. It can be lost with a leader. Then tick sends the next one, whose
+// sendRead sends a read index request. If it is lost in a leader change, tick sends another, whose
 // response confirms all earlier reads.
 func (r *requests) sendRead() {
 	r.sentRead, r.isReadPending, r.sentTicksAgo = r.nextRead, true, 0
@@ -139,7 +139,8 @@ func (r *requests) readConfirmed(context []byte, index uint64) {
 		return
 	}
 	number := binary.BigEndian.Uint64(context)
-	// Not sent yet: the response is from before a restart, and its index is old.
+	// This number was not sent yet, so the response is from before a restart and its index is
+	// stale.
 	if number > r.sentRead {
 		return
 	}

@@ -1,5 +1,5 @@
-// The applied state: members, remembered request ids, keys; and all of it as a snapshot. Here it
-// stands in memory.
+// The applied state: members, remembered request ids, keys; and all of it as a snapshot. kv-go
+// keeps it in memory.
 
 package main
 
@@ -29,15 +29,15 @@ type requestID struct {
 	id    string
 }
 
-// A request id is remembered for so many indexes.
+// The number of log indexes for which a request id is remembered.
 const requestIDWindow = 65_536
 
 func newState() *state {
 	return &state{members: map[uint64]member{}, keys: newTable(), requests: map[string]uint64{}}
 }
 
-// table has the keys and their values. While it is frozen, another goroutine may read all, and new
-// values are in changes.
+// table has the keys and their values. While it is frozen, another goroutine may read the map all,
+// and new values go into the map changes.
 type table struct {
 	all     map[string][]byte
 	changes map[string][]byte // nil unless frozen; a nil value is a deletion
@@ -79,7 +79,7 @@ func (t *table) freeze() map[string][]byte {
 	return t.all
 }
 
-// thaw merges the changes. It takes time in proportion to their number, not to that of the keys.
+// thaw merges the changes. Its time depends on the number of changes, not on the number of keys.
 func (t *table) thaw() {
 	changes := t.changes
 	t.changes = nil
@@ -149,7 +149,7 @@ func (s *state) put(key string, value []byte) { s.keys.set(key, append([]byte{},
 
 func (s *state) delete(key string) { s.keys.set(key, nil) }
 
-// remember only appends to order, because a frozen state has a part of it.
+// remember only appends to order, because a frozen state shares that slice.
 func (s *state) remember(id string, index uint64) {
 	s.requests[id] = index
 	s.order = append(s.order, requestID{index, id})

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// A snapshot has the state as it was when it was begun, whatever is written meanwhile.
+// A snapshot has the state as of its start, whatever is written meanwhile.
 func TestFrozenStateDoesNotChange(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	s, model := newState(), map[string]string{}

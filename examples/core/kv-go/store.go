@@ -24,7 +24,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// The size of a log file. The last one and the next one are allocated as a whole.
+// The size of a log file. The current and the next file are preallocated.
 const logFileBytes = 8 << 20
 
 func init() { wal.SegmentSizeBytes = logFileBytes }
@@ -69,7 +69,7 @@ func belongsTo(metadata []byte, o *options) error {
 	var whose identity
 	switch {
 	case json.Unmarshal(metadata, &whose) != nil:
-		return errors.New("the log does not say whose it is")
+		return errors.New("the log's metadata does not identify its node")
 	case whose.ID != o.id:
 		return refusedData(fmt.Sprintf("the data directory belongs to node %d, this is node %d",
 			whose.ID, o.id))
@@ -80,7 +80,7 @@ func belongsTo(metadata []byte, o *options) error {
 	return nil
 }
 
-// openStore opens a store or makes it, and reads its contents.
+// openStore opens or creates a store, and reads its contents.
 func openStore(o *options) (*store, *stored, error) {
 	s := &store{logs: filepath.Join(o.data, "wal"), snapsDir: filepath.Join(o.data, "snap")}
 	s.snaps = snap.New(silent, s.snapsDir)
@@ -177,9 +177,9 @@ func (s *store) readSnapshot() (*raftpb.Snapshot, *walpb.Snapshot, error) {
 	return snapshot, start, nil
 }
 
-// readLog reads the log, and cuts off a torn record at its end. First it checks that nothing is
-// missing that was synced, because opening the log for writing destroys what is behind the last
-// whole record.
+// readLog reads the log, and truncates a torn record at its end. First it checks that no synced
+// data is missing, because opening the log for writing destroys everything after the last complete
+// record.
 func (s *store) readLog(from *walpb.Snapshot) (
 	metadata []byte, hard *raftpb.HardState, entries []*raftpb.Entry, err error,
 ) {
@@ -191,7 +191,7 @@ func (s *store) readLog(from *walpb.Snapshot) (
 		return nil, nil, nil, err
 	}
 	if !s.mark.isKeptBy(hard, from, entries) {
-		return nil, nil, nil, errors.New("the log is damaged: what was synced is missing")
+		return nil, nil, nil, errors.New("the log is damaged: synced data is missing")
 	}
 	for isRepaired := false; ; isRepaired = true {
 		if s.wal, err = wal.Open(silent, s.logs, from); errors.Is(err, fileutil.ErrLocked) {
@@ -258,8 +258,8 @@ func (s *store) write(rd *raft.Ready) error {
 	return nil
 }
 
-// writeSnapshot writes a snapshot's file. Any goroutine may call it. A start ignores the file until
-// recordSnapshot was called.
+// writeSnapshot writes a snapshot's file. Any goroutine may call it. A restart ignores the file
+// until recordSnapshot was called.
 func (s *store) writeSnapshot(snapshot *raftpb.Snapshot) error {
 	if err := s.snaps.SaveSnap(snapshot); err != nil {
 		return err
@@ -322,9 +322,9 @@ func (s *store) purge() error {
 	return nil
 }
 
-// mayPass reports whether a write failed because the disk is full. After any other error the
+// isTemporary reports whether a write failed because the disk is full. After any other error the
 // contents of the disk are unknown, and the node stops.
-func mayPass(err error) bool {
+func isTemporary(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EFBIG) ||
 		errors.Is(err, syscall.EDQUOT)
 }

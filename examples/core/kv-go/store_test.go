@@ -24,7 +24,7 @@ func must(t *testing.T, err error) {
 
 func ref[T any](value T) *T { return &value }
 
-// smallFiles makes the files of logs small, so that tests copy less.
+// smallFiles makes log files small, so that tests copy less.
 func smallFiles(t *testing.T, size int64) {
 	before := wal.SegmentSizeBytes
 	wal.SegmentSizeBytes = size
@@ -77,7 +77,7 @@ func newestLog(t *testing.T, folder string) string {
 	return slices.Max(logs)
 }
 
-// offsets are where the records of a log's newest file begin, and where the last one ends.
+// offsets returns where the records of the newest log file begin, and where the last record ends.
 func offsets(t *testing.T, path string) []int64 {
 	t.Helper()
 	file, err := os.Open(path)
@@ -94,7 +94,7 @@ func offsets(t *testing.T, path string) []int64 {
 	return all
 }
 
-// A flipped bit anywhere in the log is found, or does no harm: what was synced is never cut off.
+// A flipped bit anywhere in the log is detected or harmless: synced entries are never truncated.
 func TestFlippedBitLosesNoEntry(t *testing.T) {
 	smallFiles(t, 1<<14)
 	zeros := string(make([]byte, 2000)) // a sector of zeros looks as if it had not been written
@@ -138,7 +138,7 @@ func TestFlippedBitLosesNoEntry(t *testing.T) {
 	must(t, err)
 }
 
-// A record that was not written to its end was never synced: it is cut off, and no damage.
+// A partly written record was never synced, so it is truncated and does not count as damage.
 func TestTornRecordIsCutOff(t *testing.T) {
 	smallFiles(t, 1<<14)
 	folder := written(t, ready(1, 1, "a", "b"))
@@ -173,7 +173,7 @@ func TestTornRecordIsCutOff(t *testing.T) {
 	}
 }
 
-func TestEntriesThatAreReplacedAreNoDamage(t *testing.T) {
+func TestOverwrittenEntriesDoNotCountAsDamage(t *testing.T) {
 	first := ready(1, 1, "a", "b", "c")
 	first.HardState.Commit = ref(uint64(1))
 	folder := written(t, first, ready(2, 2, "B"))
@@ -185,8 +185,8 @@ func TestEntriesThatAreReplacedAreNoDamage(t *testing.T) {
 	must(t, s.close())
 }
 
-// A directory of a release that had no mark opens.
-func TestLogWithoutAMarkOpens(t *testing.T) {
+// A directory from a release without the sync mark can be opened.
+func TestLogWithoutASyncMarkOpens(t *testing.T) {
 	folder := written(t, ready(1, 1, "a"))
 	must(t, os.Remove(filepath.Join(folder, "lock")))
 	s, found, err := open(t, folder)
@@ -197,8 +197,8 @@ func TestLogWithoutAMarkOpens(t *testing.T) {
 	must(t, s.close())
 }
 
-// After a power loss the mark can be as it was before any of the last writes.
-func TestOlderMarkIsValid(t *testing.T) {
+// After a power loss the sync mark can have any of its recent earlier values.
+func TestOlderSyncMarkIsValid(t *testing.T) {
 	smallFiles(t, 1<<14)
 	noVote := &raft.Ready{HardState: &raftpb.HardState{Term: ref(uint64(2))}}
 	shorter := ready(3, 2, "B")
@@ -234,7 +234,8 @@ func TestOlderMarkIsValid(t *testing.T) {
 	must(t, s.close())
 }
 
-// What a failed save left is written again, though it can be read: the kernel may have dropped it.
+// The data of a failed save is written again even if it is readable, because the kernel may have
+// dropped it.
 func TestFailedSaveIsWrittenAgain(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "new", "data")
 	s, _, err := open(t, folder)
@@ -293,7 +294,7 @@ func TestOldFilesAreDeleted(t *testing.T) {
 	if size > 600_000 {
 		t.Errorf("%d bytes stay of 2,000,000", size)
 	}
-	// The older of two snapshots serves when the newer one is damaged.
+	// The older of two snapshots is used when the newer one is damaged.
 	for _, want := range []uint64{200, 180} {
 		s, found, err := open(t, folder)
 		must(t, err)
@@ -308,7 +309,7 @@ func TestOldFilesAreDeleted(t *testing.T) {
 	}
 }
 
-// The end of a log that a snapshot replaced does not come back with the next start.
+// Entries that a snapshot replaced do not reappear after a restart.
 func TestLogThatASnapshotReplacedIsGone(t *testing.T) {
 	rd := &raft.Ready{Snapshot: snapshotAt(2, 5, nil), HardState: &raftpb.HardState{
 		Term: ref(uint64(5)), Vote: ref(uint64(1)), Commit: ref(uint64(2)),
@@ -317,12 +318,12 @@ func TestLogThatASnapshotReplacedIsGone(t *testing.T) {
 	s, found, err := open(t, folder)
 	must(t, err)
 	if found.snapshot.GetMetadata().GetIndex() != 2 || len(found.entries) > 0 {
-		t.Errorf("%q stand behind the snapshot", texts(found.entries))
+		t.Errorf("%q follow the snapshot", texts(found.entries))
 	}
 	must(t, s.close())
 }
 
-func TestADirectoryHasOneUser(t *testing.T) {
+func TestSecondOpenOfADirectoryFails(t *testing.T) {
 	folder := written(t)
 	s, _, err := open(t, folder)
 	must(t, err)

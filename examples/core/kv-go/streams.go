@@ -1,6 +1,6 @@
-// Messages to the other nodes without asking each time. The response to GET /stream has no end: it
-// carries the messages of one node to another. So a batch of messages costs a write, and not a
-// request with its response. While there is no stream, messages are posted.
+// Messages to the other nodes without asking each time. GET /stream has an endless response, which
+// carries the messages of one node to another. A batch of messages then costs one write instead of
+// a request and a response. While there is no stream, messages are sent by POST.
 
 package main
 
@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// In ticks: after how long without a frame a stream is broken, and after how long a broken stream
+// In ticks: the silence after which a stream counts as broken, and the pause before a broken stream
 // is requested again. A frame is sent with each tick.
 const (
 	silentTicks = 20
@@ -72,7 +72,8 @@ func (s *stream) close() {
 
 // ---- the receiver
 
-// wholeFrames waits for a frame, and returns it with those that are buffered behind it.
+// wholeFrames waits for a frame, and returns it with any complete frames that are buffered after
+// it.
 func wholeFrames(in *bufio.Reader, most uint64) ([]byte, error) {
 	head, err := in.Peek(4)
 	if err != nil {
@@ -136,7 +137,8 @@ func (p *peers) keepReading(ctx context.Context, from *peer) {
 	isForbidden := false
 	for {
 		refusal := p.readStream(ctx, from)
-		// Log it once. This node may never post a message, which would show the reason too.
+		// Log the refusal once. This node may never POST a message, which would show the reason
+		// too.
 		if refusal != "" && !isForbidden {
 			log.Printf("peer %d at %s: refuses a stream: %s", from.id, from.url, refusal)
 		}

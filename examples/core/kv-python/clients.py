@@ -1,4 +1,4 @@
-"""The clients' API. PROTOCOL.md has the table; here is a function for each line of it."""
+"""The clients' API. Each request in PROTOCOL.md's table has a function here."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 READS = "GET", "HEAD"
 
-# Answers.
+# Responses.
 
 
 def reply_text(status: int, text: str, headers: dict[str, str] | None = None) -> web.Response:
@@ -122,7 +122,7 @@ async def on_key(node: Node, request: web.Request, key: bytes, long_form: bool) 
     if method == "DELETE" and long_form:
         return await on_write(node, request, Operation.DELETE, key)
     allowed = "GET, HEAD, PUT, DELETE" if long_form else "GET, HEAD, PUT, POST, DELETE"
-    raise refused_method(allowed, "that method means nothing for a key")
+    raise refused_method(allowed, "method not allowed for a key")
 
 
 # Members.
@@ -154,9 +154,9 @@ async def on_member(node: Node, request: web.Request, path: bytes) -> web.Respon
 
 async def on_leader(node: Node, request: web.Request) -> web.Response:
     if request.method != "PUT":
-        raise refused_method("PUT", "leadership is handed over by PUT")
+        raise refused_method("PUT", "use PUT to transfer leadership")
     if not has_body(request):
-        raise Refused(411, "the id of the member that is to lead is needed in the body")
+        raise Refused(411, "the id of the new leader is needed in the body")
     id_ = node_id(await body_text(request))
     if id_ is None:
         raise Refused(400, "the body is not a member's id")
@@ -182,7 +182,7 @@ async def route(node: Node, request: web.Request, path: bytes) -> web.Response:
             raise refused_method("GET, HEAD", "the page can only be read")
         return page.reply()
     if path.startswith(b"_/"):
-        raise Refused(404, "nothing is there; a key that begins with _/ is at /_/kv/_/...")
+        raise Refused(404, "no such path; a key that begins with _/ is at /_/kv/_/...")
     if request.method in ("POST", "DELETE"):
         return await on_member(node, request, path)
     return await on_key(node, request, path, long_form=False)

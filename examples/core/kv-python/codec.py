@@ -1,6 +1,6 @@
 """The bytes of log entries, changes of members and snapshots, as in PROTOCOL.md.
 
-Decoders believe nothing: any bytes give a value or are Malformed.
+Decoders accept any bytes, and return a value or raise Malformed.
 """
 
 import struct
@@ -19,7 +19,7 @@ MAGIC = b"RKV1"
 
 
 class Operation(IntEnum):
-    """What a write does."""
+    """The operation of a write."""
 
     PUT = 1
     DELETE = 2
@@ -42,7 +42,7 @@ class Reader:
     def take_bytes(self, length: int) -> bytes:
         end = self.at + length
         if end > len(self.data):
-            raise Malformed("it ends too early")
+            raise Malformed("the data is truncated")
         found, self.at = self.data[self.at : end], end
         return found
 
@@ -81,9 +81,9 @@ class Write:
         key = reader.take_bytes(*reader.take(">H"))
         value = reader.take_rest()
         if version != VERSION or operation not in (Operation.PUT, Operation.DELETE):
-            raise Malformed("no write")
+            raise Malformed("not a valid write")
         if not key or length > REQUEST_ID_MAX or (operation == Operation.DELETE and value):
-            raise Malformed("no write")
+            raise Malformed("not a valid write")
         return cls(Operation(operation), origin, serial, request_id, key, value)
 
 
@@ -103,7 +103,7 @@ class Change:
         reader = Reader(data)
         version, origin, serial = reader.take(">BQQ")
         if version != VERSION:
-            raise Malformed("no context of a change")
+            raise Malformed("invalid context of a membership change")
         return cls(origin, serial, url_of(reader.take_rest()))
 
 
@@ -153,7 +153,7 @@ class Snapshot:
         requests = [cls.take_request(reader) for _ in range(*reader.take(">I"))]
         pairs = [cls.take_pair(reader) for _ in range(*reader.take(">Q"))]
         if reader.take_rest():
-            raise Malformed("a snapshot with something behind it")
+            raise Malformed("the snapshot has trailing bytes")
         return cls(members, requests, pairs)
 
     @staticmethod

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     Door = Callable[[Node, web.Request], Awaitable[web.StreamResponse]]
 
 # A node that was down does not know the newest members, and one of them may be the leader.
-SPEAKS_AS_LEADER_OR_CANDIDATE = {
+FROM_LEADER_OR_CANDIDATE = {
     MessageKind.APPEND,
     MessageKind.HEARTBEAT,
     MessageKind.SNAPSHOT,
@@ -48,7 +48,7 @@ class Sender:
     is_member: bool
 
 
-def bears_secret(secret: str, given: str) -> bool:
+def has_secret(secret: str, given: str) -> bool:
     """The comparison takes the same time wherever the first difference is."""
     return hmac.compare_digest(given.encode("utf-8", "surrogateescape"), secret.encode())
 
@@ -58,7 +58,7 @@ def admit_member(node: Node, sender: int, url: str) -> Sender:
         raise Refused(410, f"node {sender} was removed from the cluster")
     known = node.members[sender].url if sender in node.members else ""
     if known and known != url:
-        why = f"node {sender} is at {known}: is another one running with the same id?"
+        why = f"node {sender} is at {known}: is another node running with the same id?"
         raise Refused(403, why)
     return Sender(sender, url, sender in node.members)
 
@@ -80,7 +80,7 @@ def admit(node: Node, request: web.Request) -> Sender:
     if to != this:
         raise Refused(421, f"this is node {this}, not {to}")
     if sender == this:
-        raise Refused(403, f"node {sender} is this one: two are running with the same id")
+        raise Refused(403, f"node {sender} is the receiver too: two nodes have the same id")
     return admit_member(node, sender, url)
 
 
@@ -99,8 +99,8 @@ def admit_message(sender: Sender, frame: bytes, number: int) -> Message:
     try:
         message = Message.decode(frame)
     except (raftcore.DecodeError, raftcore.InvalidMessage) as error:
-        raise Refused(400, f"frame {number} is no message") from error
-    if not sender.is_member and message.kind not in SPEAKS_AS_LEADER_OR_CANDIDATE:
+        raise Refused(400, f"frame {number} is not a message") from error
+    if not sender.is_member and message.kind not in FROM_LEADER_OR_CANDIDATE:
         raise Refused(403, f"node {sender.id} is not a member")
     if message.kind is MessageKind.SNAPSHOT and not snapshot_is_whole(message):
         raise Refused(400, "the data of the snapshot does not decode")
@@ -127,7 +127,7 @@ def hand_over(node: Node, sender: Sender, messages: list[Message]) -> None:
     refused = node.raft.step_many(messages)
     node.wake.set()
     for error in refused:
-        # A proposal without a leader is lost, like any message.
+        # A proposal without a leader is dropped, which counts as ordinary message loss.
         if not isinstance(error, raftcore.ProposalDropped | raftcore.NotLeader):
             raise Refused(400, f"a message is refused: {error}")
 
@@ -140,7 +140,7 @@ async def on_messages(node: Node, request: web.Request) -> web.Response:
     if reason := node.unavailable():
         raise not_now(reason)
     if len(body) > LARGE_BYTES:
-        # A snapshot takes long to decode, and this node has to answer others meanwhile.
+        # Decode in a thread: a snapshot takes long, and this node must keep responding.
         messages = await asyncio.to_thread(collect, sender, body)
     else:
         messages = collect(sender, body)
@@ -149,8 +149,8 @@ async def on_messages(node: Node, request: web.Request) -> web.Response:
 
 
 def on_frames(node: Node, from_: int, frames: bytes) -> None:
-    """Whole frames that came on a stream. There nobody is answered: what cannot be taken now is
-    lost, and Raft repeats it."""
+    """Handle complete frames from a stream. A stream has no responses: messages that cannot be
+    accepted now are dropped, and Raft repeats them."""
     if not is_member(node.members, from_):
         raise Refused(403, f"node {from_} is not a member")
     sender = Sender(from_, "", is_member=True)
@@ -181,13 +181,13 @@ DOORS: dict[str, tuple[str, Door]] = {
 
 async def on_request(node: Node, request: web.Request) -> web.StreamResponse:
     secret = node.options.secret
-    if secret and not bears_secret(secret, request.headers.get("Raft-Secret", "")):
+    if secret and not has_secret(secret, request.headers.get("Raft-Secret", "")):
         raise Refused(403, "the cluster's secret is missing or wrong")
     if request.path not in DOORS:
         why = "only /raft, /stream and /status are here; clients are served at another address"
         raise Refused(404, why)
     method, door = DOORS[request.path]
     if request.method != method:
-        why = f"{request.path} is asked for by {method}"
+        why = f"{request.path} requires the method {method}"
         raise Refused(405, why, {"Allow": method})
     return await door(node, request)

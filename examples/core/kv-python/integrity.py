@@ -3,9 +3,9 @@
 SQLite detects damage to its own structure, but not to the data in it. So each row has a CRC over
 its other columns, as a constraint: `PRAGMA integrity_check` reads them all at the start.
 
-SQLite takes the first invalid frame of its write-ahead log for the end of that log. After a power
-loss that is right: what follows was never synced. But synced transactions are dropped in the same
-way when one of their bits has flipped. So the mark says what the database must contain.
+SQLite treats the first invalid frame of its write-ahead log as the end of that log. After a power
+loss that is right: the later frames were never synced. But a flipped bit drops synced transactions
+in the same way. So a separate file, the sync mark, records what the database must contain.
 """
 
 import os
@@ -18,7 +18,7 @@ MARK_FORMAT = ">QQQQ"
 
 
 def crc32(*columns: int | str | bytes) -> int:
-    """In SQL: an integer as eight bytes, anything else as its length and bytes."""
+    """The SQL function crc32: an integer as eight bytes, anything else as its length and bytes."""
     crc = 0
     for column in columns:
         if isinstance(column, int):
@@ -38,7 +38,7 @@ def check_rows(db: sqlite3.Connection) -> None:
 
 
 class Mark(NamedTuple):
-    """What the last sync made durable, in a file beside the database.
+    """The sync mark: what the last sync made durable, in a file beside the database.
 
     It is written after the sync and not synced itself: after a power loss it may be older than the
     database, but not newer.
@@ -46,7 +46,7 @@ class Mark(NamedTuple):
 
     term: int = 0
     vote: int = 0
-    last_index: int = 0  # of the log; 0: nothing is known of it
+    last_index: int = 0  # of the last log entry; 0: unknown
     last_term: int = 0
 
     @classmethod

@@ -24,8 +24,8 @@ log = logging.getLogger("kv-python")
 
 STOPPED, REFUSED = 0, 3
 LAST_ANSWERS_SECONDS = 0.5
-IDLE_SECONDS = 180.0  # after them a connection without a request is closed
-LINE_BYTES = 8_190  # of a request beside its key
+IDLE_SECONDS = 180.0  # an idle connection is closed after this time
+LINE_BYTES = 8_190  # of a request line, without its key
 
 
 def on_signal(node: Node, number: signal.Signals) -> None:
@@ -59,9 +59,9 @@ async def serve(
         access_log=None,
         shutdown_timeout=LAST_ANSWERS_SECONDS,
         keepalive_timeout=IDLE_SECONDS,
-        # A byte of a key takes up to three in the path.
+        # Percent-encoding makes a key up to three times as long in the path.
         max_line_size=3 * node.options.max_key + LINE_BYTES,
-        # What is stored is the body as it was sent, whatever Content-Encoding says.
+        # Store the body as it was sent, whatever Content-Encoding says.
         auto_decompress=False,
     )
     await runner.setup()

@@ -1,6 +1,6 @@
 """Changes of members: checked when they are asked for, and applied.
 
-The library needs each change once, and before the transaction that stores what comes of it.
+Each change is applied to the library once, before the transaction that stores the result.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ def is_removed(members: dict[int, Member], id_: int) -> bool:
 def check_change(
     members: dict[int, Member], conf_state: ConfState, id_: int, url: str | None
 ) -> None:
-    """What this node knows may be old: the leader and the log decide."""
+    """This node's membership may be stale: the leader and the log decide."""
     left = [member for member in members.values() if not member.removed]
     if is_removed(members, id_):
         why = f"node {id_} was removed; an id is never used again"
@@ -67,7 +67,7 @@ def in_conf_state(conf_state: ConfState, id_: int) -> bool:
 
 
 def steps_of(entry: Entry) -> Sequence[Step]:
-    """The steps of a membership change. One that cannot be decoded has none, on every node."""
+    """The steps of a membership change. An undecodable change has no steps, on every node."""
     try:
         change = entry.conf_change()
     except DecodeError:
@@ -93,7 +93,7 @@ def follow_change(node: Node, steps: Sequence[Step], context: Change) -> None:
 def apply_change(node: Node, entry: Entry) -> None:
     steps = steps_of(entry)
     if not steps:
-        # The library skips what it cannot decode, and ends a joint membership.
+        # The library skips an undecodable change, and leaves a joint membership.
         node.conf_state = node.raft.apply_conf_change(entry).conf_state
         return
     change = entry.conf_change()
@@ -148,7 +148,8 @@ class Promotion:
     """On a leader: makes a learner a voter when it has caught up (PROTOCOL.md, "New members")."""
 
     def __init__(self) -> None:
-        # Under load a learner never has the whole log, so that this goal stays for some ticks.
+        # Under load a learner never has the whole log, so this target index stays fixed for some
+        # ticks.
         self.index, self.ticks_left = 0, 0
         self.is_proposed = False
 
@@ -174,6 +175,6 @@ class Promotion:
     def propose(self, node: Node, id_: int) -> None:
         self.is_proposed = True
         serial, url = node.requests.next_serial(), node.members[id_].url
-        # If it is refused, the next goal brings the next attempt.
+        # If the proposal is refused, it is repeated with the next target index.
         with contextlib.suppress(ProposalDropped, NotLeader, ConfChangeRefused):
             node.propose_step(ConfChangeKind.ADD_VOTER, id_, url, serial)

@@ -1,6 +1,6 @@
 """The raft node: its start from what is stored, ticks, and what clients and peers ask of it.
 
-Everything happens in one event loop, but for the disk: one thread beside it writes.
+Everything runs in one event loop, except for disk writes, which have their own thread.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class Node:
         self.options, self.store = options, store
         self.started = time.monotonic()
         stored = store.read_state()
-        # What this node knows as of the last applied entry.
+        # The membership as of the last applied entry.
         self.members: dict[int, Member] = store.state.read_members()
         self.conf_state = stored.conf_state
         self.applied, self.applied_term = stored.applied, 0
@@ -52,7 +52,7 @@ class Node:
         self.elections: deque[dict[str, int]] = deque(maxlen=ELECTIONS_KEPT)
         self.snapshots = ready.Snapshots(stored.applied)
         self.snapshots_made = self.snapshots_installed = self.snapshot_installed_index = 0
-        # (serial, index) of this node's own writes and changes in the present Ready.
+        # (serial, index) of this node's own writes and changes in the current Ready.
         self.membership_changed = False
         self.answers: list[tuple[int, int]] = []
         self.stalled = ""  # why the present Ready is not stored yet
@@ -76,9 +76,9 @@ class Node:
         self.start_task(self.tick())
 
     def load_log(self, stored: StoredState) -> raftcore.MemoryStorage:
-        """The log as it was: first what stands for the entries that were cut off, then the log,
-        then a snapshot of the applied state, so that the library starts from there and members that
-        are far behind can be sent it."""
+        """Rebuild the in-memory log: a snapshot in place of the compacted entries, then the log,
+        then a snapshot of the applied state. The library starts from that last snapshot, and sends
+        it to members that are far behind."""
         memory = raftcore.MemoryStorage()
         self.store.state.begin_dump()
         data = self.store.state.dump()
@@ -94,7 +94,7 @@ class Node:
         return memory
 
     def bootstrap(self) -> None:
-        """Every first member makes the same entries, sorted by id."""
+        """All initial members create the same entries, sorted by id."""
         cluster = sorted(self.options.cluster.items())
         self.raft.bootstrap([raftcore.Peer(id_, Change(url=url).encode()) for id_, url in cluster])
 
@@ -143,7 +143,7 @@ class Node:
     def end_task(self, task: asyncio.Task[None]) -> None:
         self.tasks.discard(task)
         if not task.cancelled() and (error := task.exception()) is not None:
-            log.error("cannot go on", exc_info=error)
+            log.error("fatal error", exc_info=error)
             self.stop(BROKEN)
 
     async def close(self) -> None:
@@ -166,7 +166,8 @@ class Node:
         return "this node is stopping" if self.stopped.done() else self.stalled
 
     def forward(self, entry: bytes) -> bool:
-        """Propose, here or to the leader. False: it was refused, and will not be applied."""
+        """Propose an entry, which a follower forwards. False: it was dropped, and will not be
+        applied."""
         try:
             self.raft.forward(entry)
         except NOT_TAKEN:
@@ -175,7 +176,7 @@ class Node:
         return True
 
     def why_not_taken(self) -> Refused:
-        known = "the leader takes nothing new for now" if self.leader else "no leader is known"
+        known = "the leader accepts no proposals now" if self.leader else "no leader is known"
         return not_now(known, "refused")
 
     def propose(self, entry: bytes) -> None:
@@ -187,7 +188,7 @@ class Node:
         membership.check_change(self.members, self.conf_state, id_, url)
         kind = ConfChangeKind.REMOVE
         if url is not None:
-            # A learner until it has caught up: PROTOCOL.md, "New members".
+            # A new member is a learner until it has caught up: PROTOCOL.md, "New members".
             is_voter = id_ in self.conf_state.voters
             kind = ConfChangeKind.ADD_VOTER if is_voter else ConfChangeKind.ADD_LEARNER
         try:
@@ -230,12 +231,12 @@ class Node:
         self.raft.report_snapshot(member, finished if arrived else failed)
         self.wake.set()
 
-    def leave(self, who_says_so: str) -> None:
+    def leave(self, source: str) -> None:
         """This node is no longer a member: it stops, after its last messages were sent."""
         if self.leaving or self.stopped.done():
             return
         self.leaving = True
-        log.info("removed from the cluster, says %s: stopping", who_says_so)
+        log.info("removed from the cluster, according to %s: stopping", source)
         seconds = ELECTION_TICKS * self.options.tick_ms / 1000
         asyncio.get_running_loop().call_later(seconds, self.stop, 0)
 

@@ -44,7 +44,7 @@ def node_id(text: str) -> int | None:
 
 
 def is_url(text: str) -> bool:
-    """http://host:port, and nothing behind it."""
+    """Whether the text is http://host:port, without a path."""
     if len(text) > URL_MAX or not URL.fullmatch(text):
         return False
     try:
@@ -60,14 +60,14 @@ def is_visible(text: str, most: int) -> bool:
 def number(least: int, most: int) -> Callable[[str], int]:
     def parse(text: str) -> int:
         if not re.fullmatch("[0-9]{1,19}", text) or not least <= int(text) <= most:
-            raise argparse.ArgumentTypeError(f"a number from {least} to {most} is wanted")
+            raise argparse.ArgumentTypeError(f"must be a number from {least} to {most}")
         return int(text)
 
     return parse
 
 
 def cluster(text: str) -> dict[int, str]:
-    """1=http://127.0.0.1:12379,2=..."""
+    """Parse the value of --cluster: 1=http://127.0.0.1:12379,2=..."""
     members: dict[int, str] = {}
     for item in text.split(","):
         member, _, url_ = item.partition("=")
@@ -92,7 +92,7 @@ def name(text: str) -> str:
 
 
 def read_secret(path: str) -> str:
-    """White space at its end is not a part of it, so that an editor may leave a line's end."""
+    """Read the secret, without trailing white space: editors end files with a line feed."""
     try:
         with open(path, encoding="ascii") as file:
             text = file.read(SECRET_MAX + 64).rstrip()
@@ -110,7 +110,7 @@ def make_parser() -> argparse.ArgumentParser:
         description="a node of a replicated key-value service",
         allow_abbrev=False,
         formatter_class=argparse.ArgumentDefaultsHelpFormatter,
-        epilog="Exit codes: 0 stopped as asked or removed from the cluster, 1 cannot go on, "
+        epilog="Exit codes: 0 stopped as asked or removed from the cluster, 1 fatal error, "
         "2 wrong usage, 3 this data directory is refused.",
     )
     add = parser.add_argument
@@ -119,18 +119,18 @@ def make_parser() -> argparse.ArgumentParser:
     add("--cluster", type=cluster, default={}, help="the first members, ID=URL,...")
     add("--listen", type=url, required=True, help="where clients are served, http://host:port")
     add("--listen-peers", type=url, help="where peers are served, if not at its URL")
-    add("--data", required=True, help="this node's directory; made if it is not there")
+    add("--data", required=True, help="this node's directory; created if it does not exist")
     add("--join", action="store_true", help="wait for a running cluster to which it was added")
-    add("--cluster-id", type=name, default="kv", help="nodes of others are refused")
+    add("--cluster-id", type=name, default="kv", help="other clusters are refused")
     add("--secret-file", type=read_secret, dest="secret", help="the same for all nodes")
     add(
         "--force-new-cluster",
         action="store_true",
         help="after a permanently lost quorum: continue alone, with this data",
     )
-    add("--tick-ms", type=number(1, 60_000), default=100, help="a heartbeat each")
+    add("--tick-ms", type=number(1, 60_000), default=100, help="the heartbeat interval")
     add("--timeout-ms", type=number(1, 3_600_000), default=5_000, help="for a request's answer")
-    add("--snapshot-entries", type=count, default=10_000, help="from snapshot to snapshot")
+    add("--snapshot-entries", type=count, default=10_000, help="entries between snapshots")
     add("--catch-up-entries", type=number(0, 2**32 - 1), default=5_000, help="kept before one")
     add("--max-key", type=number(1, 2**16 - 1), default=1_024, help="bytes")
     add("--max-value", type=number(0, 1 << 30), default=1 << 20, help="bytes")

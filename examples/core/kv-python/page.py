@@ -1,6 +1,6 @@
 """GET /_/: the page, and the status of other members for it.
 
-The browser asks this node for the others' status, and this node asks them.
+This node fetches the other members' status for the browser.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ async def reply_of(node: Node, of: str | None) -> web.Response:
     """The status of the member with this id; None is this node."""
     id_ = node.options.id if of is None else node_id(of)
     if id_ is None:
-        raise Refused(400, "of is not a node's id")
+        raise Refused(400, "of= is not a node id")
     if id_ == node.options.id:
         return status.reply(node)
     if not is_member(node.members, id_):

@@ -1,9 +1,9 @@
 """Messages to the other nodes.
 
-A member that has asked for a stream gets them there. To the others they are posted, one request at
-a time on a kept-alive connection. Messages that come meanwhile are sent together in the next
-request, so a slow peer gets larger batches. A snapshot has a request of its own, so that heartbeats
-do not wait behind it.
+A member that has opened a stream gets its messages on the stream; other members get them by POST,
+one request at a time on a kept-alive connection. Messages that come meanwhile are sent together in
+the next request, so a slow peer gets larger batches. A snapshot has a request of its own, so that
+heartbeats do not wait behind it.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Peer:
         self.some = asyncio.Event()
         self.reachable = True
         self.retire_in = 0  # ticks until a removed member is forgotten; 0: it is not removed
-        # The stream to it, and the one from it, which only a member has.
+        # The streams to and from the peer. Only a member has them.
         self.writer: StreamWriter | None = None
         self.reader: StreamReader | None = None
         self.posting = peers.node.start_task(self.flush())
@@ -58,7 +58,8 @@ class Peer:
         return oldest
 
     def report_lost(self) -> None:
-        """The queue is out of date when the peer is back: Raft then sends what it needs."""
+        """Drop the queue, which would be stale when the peer is back. Raft resends what is
+        needed."""
         self.queue.clear()
         self.queued_bytes = 0
         self.peers.node.report_unreachable(self.id)
@@ -69,7 +70,7 @@ class Peer:
         self.reachable = reachable
 
     async def post(self, body: bytes, seconds: float) -> bool:
-        """Returns whether the peer accepted it."""
+        """POST a body to the peer. Returns whether the peer accepted it."""
         peers = self.peers
         try:
             async with peers.session.post(
@@ -97,7 +98,8 @@ class Peer:
         return bytes(body)
 
     def say(self, frame: bytes) -> None:
-        """Send on the stream. A peer that is too slow loses it, with the messages in it."""
+        """Send a frame on the stream. A peer that reads too slowly loses the stream and its
+        messages."""
         assert self.writer is not None
         self.writer.say(frame)
         if self.writer.waiting > self.peers.node.options.peer_queue:
@@ -111,7 +113,7 @@ class Peer:
         self.queued_bytes += len(frame)
         while self.queued_bytes > self.peers.node.options.peer_queue and len(self.queue) > 1:
             self.drop_oldest()
-            self.note_reachable(False, "takes messages too slowly; the oldest are dropped")
+            self.note_reachable(False, "reads messages too slowly; the oldest are dropped")
             self.peers.node.report_unreachable(self.id)
         self.some.set()
 
@@ -122,7 +124,7 @@ class Peer:
             while self.queue:
                 if not await self.post(self.fill_body(), MESSAGE_TIMEOUT_TICKS * tick):
                     self.report_lost()
-                    # Do not try a dead address without a pause.
+                    # Pause before retrying an unreachable address.
                     await asyncio.sleep(tick)
             self.some.clear()
 
@@ -138,7 +140,8 @@ class Peers:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.peers: dict[int, Peer] = {}
-        # How many were added because of their messages: limited, since anyone can send them.
+        # The number of non-members added as peers because they sent messages. It is limited, since
+        # any process can send messages.
         self.unknown_senders = 0
         self.snapshots_sent = 0
         self.session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=0))
@@ -191,7 +194,7 @@ class Peers:
             if id_ == self.node.options.id:
                 continue
             if removed:
-                # It is told that it was removed when it sends a request.
+                # Keep a removed peer for a while, so that a response can tell it of its removal.
                 if peer is not None and not peer.retire_in:
                     peer.retire_in = RETIRE_TICKS
                     if peer.reader is not None:
@@ -217,7 +220,7 @@ class Peers:
                     self.forget(peer.id)
 
     async def stream(self, to: int, request: web.Request) -> web.StreamResponse | None:
-        """Answer this peer's request with all later messages to it."""
+        """Stream all later messages for this peer as the response to its request."""
         peer = self.peers.get(to)
         if peer is None:
             return None

@@ -1,7 +1,7 @@
 """What each Ready says is to be stored, sent, applied and answered.
 
-`run` takes a Ready; then it is sent, committed, sent, answered, advanced, in the order that the
-library gives.
+`run` takes a Ready, sends its early messages, commits it to disk, sends the other messages, answers
+requests, and advances: the order that the library requires.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from raftcore import (
     SnapshotOutOfDate,
     SoftState,
 )
-from store import Store, may_pass
+from store import Store, is_temporary
 
 if TYPE_CHECKING:
     from node import Node
@@ -38,7 +38,7 @@ CUT_ENTRIES = 5_000  # in one transaction, which writes have to wait for
 
 Answers = list[tuple[int, int]]
 
-# Storing a Ready, in the thread that writes: one transaction.
+# Storing a Ready: one transaction, in the disk thread.
 
 
 def store_log_of(store: Store, ready: Ready) -> None:
@@ -59,7 +59,7 @@ def store_write_of(node: Node, index: int, data: bytes, answers: Answers) -> Non
     try:
         write = Write.decode(data)
     except Malformed:
-        why = "the entry at index %d is no write: it changes nothing, here as elsewhere"
+        why = "the entry at index %d is not a valid write: all nodes ignore it"
         log.warning(why, index)
         return
     state = node.store.state
@@ -74,7 +74,7 @@ def store_write_of(node: Node, index: int, data: bytes, answers: Answers) -> Non
 
 
 def commit_ready(node: Node, ready: Ready) -> Answers:
-    """Returns the answers of this node's own writes."""
+    """Store and apply a Ready. Returns the results of this node's own writes."""
     store, answers, applied_bytes = node.store, Answers(), 0
     # Applied entries are in the synced log: after a power loss they are applied again.
     sync = ready.must_sync or ready.snapshot is not None or node.membership_changed
@@ -121,8 +121,8 @@ def note_roles(node: Node, soft_state: SoftState) -> None:
         node.requests.new_leader()
 
 
-# Snapshots, for members that are too far behind for the log. They are made in a thread of their
-# own, and the log is then cut in small steps: clients and peers are served meanwhile.
+# Snapshots, for members that are too far behind for the log. A separate thread creates them, and
+# the log is then compacted in small steps, so clients and peers are served meanwhile.
 
 
 class Snapshots:
@@ -136,9 +136,10 @@ class Snapshots:
         self.making: asyncio.Task[None] | None = None
 
     def is_due(self, node: Node) -> bool:
-        """After so many entries, and only when they are as large as the store itself, so that its
-        size does not count. At once when members changed after the log was cut: a new member needs
-        a snapshot then, and only one that was made after it was added names it as a member."""
+        """A snapshot is due after --snapshot-entries entries, once they are as large as the store,
+        so that the cost per write does not grow with the store. It is due at once if the membership
+        changed after a compaction: a new member then needs a snapshot whose membership includes
+        it."""
         is_long = node.applied - self.index >= node.options.snapshot_entries
         is_large = self.applied_bytes + SMALL_BYTES >= self.size
         return (is_long and is_large) or 0 < self.index < self.members_changed
@@ -165,16 +166,16 @@ class Snapshots:
             self.making = None
 
     async def cut_log(self, node: Node) -> None:
-        """Cut it in the file and then in memory, except for what slightly slower members need."""
+        """Compact the log in the file and then in memory, except for what slower members need."""
         end = self.index - node.options.catch_up_entries
         while (first := node.memory.first_index()) <= end:
             cut = min(end, first + CUT_ENTRIES - 1)
             try:
                 await node.in_disk_thread(node.store.cut_log, cut, node.memory.term(cut))
             except sqlite3.OperationalError as error:
-                if not may_pass(error):
+                if not is_temporary(error):
                     raise
-                log.error("the log was not cut: %s; it will be with the next snapshot", error)
+                log.error("log compaction failed: %s; retrying at the next snapshot", error)
                 return
             if node.memory.first_index() <= cut:
                 node.memory.compact(cut)
@@ -222,9 +223,8 @@ def finish_ready(node: Node, ready: Ready) -> None:
 
 
 async def commit_and_finish(node: Node, ready: Ready) -> None:
-    """A commit that fails leaves everything as it was, and the Ready in hand: nothing that depends
-    on it is sent or answered, and the same is tried again. Meanwhile the node is mute, and the
-    others may choose another leader."""
+    """A failed commit changes nothing, and the same Ready is retried. Nothing that depends on it is
+    sent or answered before. Meanwhile the other nodes may elect another leader."""
     pause = RETRY_SECONDS_FIRST
     while True:
         try:
@@ -232,7 +232,7 @@ async def commit_and_finish(node: Node, ready: Ready) -> None:
             break
         except (sqlite3.OperationalError, OSError) as error:
             node.storage_errors, node.storage_error = node.storage_errors + 1, f"SQLite: {error}"
-            if not may_pass(error):
+            if not is_temporary(error):
                 raise
             if not node.stalled:
                 log.error("nothing can be stored: %s; trying again until it works", error)

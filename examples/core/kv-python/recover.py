@@ -1,6 +1,6 @@
 """--force-new-cluster: after a permanently lost quorum, one node continues alone with its data.
 
-The library makes the changes of members; they are stored and applied like all others.
+The library appends the membership changes, which are stored and applied as usual.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ def check_log(node: Node) -> None:
     for entry in memory.entries(node.applied + 1, memory.last_index() + 1):
         for step in steps_of(entry):
             if step.kind is ConfChangeKind.REMOVE and step.node == this:
-                raise NotOurs("--force-new-cluster: the log removes this node; take another")
+                raise NotOurs("--force-new-cluster: the log removes this node; use another")
 
 
 def force_new_cluster(node: Node) -> None:

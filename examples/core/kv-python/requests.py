@@ -32,7 +32,7 @@ async def read_body(request: web.Request) -> bytes:
 
 
 class Refused(Exception):
-    """A request that does not succeed: its status, why, and headers that say more."""
+    """A failed request: its HTTP status, the reason, and extra headers."""
 
     def __init__(self, status: int, why: str, headers: dict[str, str] | None = None) -> None:
         super().__init__(why)
@@ -41,7 +41,7 @@ class Refused(Exception):
 
 
 def not_now(why: str, outcome: str = "") -> Refused:
-    """A 503. `outcome` is that of a write: refused or unknown."""
+    """A 503 response. For a write, `outcome` is refused or unknown."""
     return Refused(503, why, {"Raft-Outcome": outcome} if outcome else {})
 
 
@@ -51,7 +51,7 @@ def unknown(why: str) -> Refused:
 
 @dataclass(slots=True)
 class WaitingWrite:
-    """A write, or a change of members, that waits for its entry."""
+    """A write, or a membership change, that waits for its entry."""
 
     answer: asyncio.Future[int]
     term: int  # in which it was proposed
@@ -60,7 +60,7 @@ class WaitingWrite:
 
 @dataclass(slots=True, eq=False)
 class WaitingRead:
-    """A read that waits for the answer to a read request, and then for an index."""
+    """A read that waits for its read index, and then for that index to be applied."""
 
     answer: asyncio.Future[None]
     request: int
@@ -74,13 +74,13 @@ class Requests:
         self.node = node
         self.writes: dict[int, WaitingWrite] = {}
         self.reads: deque[WaitingRead] = deque()
-        # Random starts, so that no earlier run of this node has used the numbers: see PROTOCOL.md.
-        # Numbers of read requests are compared, so they must not wrap.
+        # Start at random numbers, which this node did not use before a restart: see PROTOCOL.md.
+        # Read request numbers are compared by size, so they must not wrap.
         chance = random.SystemRandom()
         self.serial = chance.getrandbits(64)
         self.next_request = chance.getrandbits(63)
         self.asked = 0  # the last read request
-        self.asking = False  # it has no answer yet
+        self.asking = False  # the last read request has no response yet
         self.asked_ticks_ago = 0
 
     def full(self) -> bool:
@@ -93,10 +93,9 @@ class Requests:
     # Writes.
 
     async def await_write(self, serial: int, entry: bytes = b"") -> int:
-        """Wait until the entry with this serial is applied here; its index.
+        """Wait until the entry with this serial is applied here, and return its index.
 
-        If it may be proposed again, because a request id keeps it from being applied twice, the
-        entry is given too.
+        `entry` is given if it may be proposed again, which is safe only with a request id.
         """
         answer: asyncio.Future[int] = asyncio.get_running_loop().create_future()
         self.writes[serial] = WaitingWrite(answer, self.node.term, entry)
@@ -117,14 +116,15 @@ class Requests:
             write.answer.set_result(index)
 
     def new_leader(self) -> None:
-        """Propose again what the last leader may have lost, if it cannot be applied twice."""
+        """Propose the pending writes with a request id again: the last leader may have lost
+        them."""
         for write in self.writes.values():
             if write.entry and self.node.forward(write.entry):
                 write.term = self.node.term
 
     def term_applied(self, term: int) -> None:
-        """An entry of this term is applied. Surviving proposals of earlier terms are before it in
-        the log, so the others are lost."""
+        """Call this when an entry of this term is applied. Surviving proposals of earlier terms
+        precede it in the log, so any that are still pending are lost."""
         for write in self.writes.values():
             if write.term < term and not write.answer.done():
                 why = "the leader changed, the write may be lost with the old one"
@@ -133,8 +133,8 @@ class Requests:
     # Reads.
 
     def ask(self) -> None:
-        """Send a read request. It may get lost with a leader, so the next one follows after a
-        while; its answer is valid for all earlier reads."""
+        """Send a read index request. It may be lost in a leader change, so another follows after a
+        while, whose response confirms all earlier reads."""
         self.asked = self.next_request
         self.next_request += 1
         self.asked_ticks_ago = 0
@@ -158,7 +158,7 @@ class Requests:
     def read_confirmed(self, context: bytes, index: int) -> None:
         number = int.from_bytes(context, "big")
         if number > self.asked:
-            # The answer to an earlier run of this node.
+            # This response is for a request from before this node's restart.
             return
         for read in self.reads:
             if read.index is None and read.request <= number:
@@ -175,7 +175,7 @@ class Requests:
             if not answer.done():
                 answer.set_result(None)
 
-    # Time.
+    # Timeouts.
 
     def tick(self) -> None:
         self.asked_ticks_ago += 1

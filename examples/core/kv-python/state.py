@@ -15,8 +15,8 @@ class State:
     def __init__(
         self, db: sqlite3.Connection, reader: sqlite3.Connection, dumper: sqlite3.Connection
     ) -> None:
-        # The reader serves the event loop, and sees what was committed last. The dumper reads the
-        # state for a snapshot, as it was at one moment. The rest happens in the thread that writes.
+        # The reader serves the event loop, and sees the last commit. The dumper reads a
+        # point-in-time state for a snapshot. Everything else runs in the disk thread.
         self.db, self.reader, self.dumper = db, reader, dumper
         self.keys = int(db.execute("SELECT count(*) FROM kv").fetchone()[0])
 
@@ -58,11 +58,11 @@ class State:
         self.keys -= self.db.execute("DELETE FROM kv WHERE key = ?", (key,)).rowcount
 
     def forget(self, index: int) -> None:
-        """Drop old request ids. Which ones must depend on the log alone, as on every node."""
+        """Drop old request ids. The result must depend only on the log, so all nodes agree."""
         self.db.execute("DELETE FROM seen WHERE idx <= ?", (index - REQUEST_ID_WINDOW,))
 
     def seen_before(self, request_id: bytes, index: int) -> int | None:
-        """The index at which the write with this id was applied; if none, record this one."""
+        """The index at which this request id was applied. A new id is recorded and gives None."""
         if not request_id:
             return None
         self.forget(index)

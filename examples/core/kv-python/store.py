@@ -54,7 +54,7 @@ class NotOurs(Exception):
 
 @dataclass(frozen=True, slots=True)
 class StoredState:
-    """What is stored beside the log and the tables of the applied state."""
+    """The values that are stored beside the log and the tables of the applied state."""
 
     hard_state: raftcore.HardState
     applied: int
@@ -65,8 +65,7 @@ class StoredState:
 
 
 def make_directory(path: str) -> None:
-    """Make it if it is not there. A power loss must not take it away again: its name is in the
-    parent, which is synced for that."""
+    """Create the directory if needed, and sync its parent so that it survives a power loss."""
     parent = os.path.dirname(path)
     if not os.path.isdir(parent):
         make_directory(parent)
@@ -80,7 +79,7 @@ def make_directory(path: str) -> None:
         finally:
             os.close(file)
     except OSError:
-        # One that somebody else made may be in a directory that this process cannot read.
+        # If the directory already existed, this process may lack permission to read its parent.
         if is_new:
             raise
 
@@ -90,7 +89,7 @@ class Store:
 
     def __init__(self, directory: str, node: int, cluster_id: str, joins: bool) -> None:
         make_directory(os.path.abspath(directory))
-        # Locked until it is closed. It has the mark.
+        # The lock file stays locked until it is closed. It also holds the sync mark.
         self.lock = os.open(os.path.join(directory, "lock"), os.O_RDWR | os.O_CREAT, 0o666)
         try:
             fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -106,7 +105,7 @@ class Store:
         self.db.executescript(SCHEMA)
         check_rows(self.db)
         if not self.has_marked_state():
-            raise OSError("the database is damaged: what was synced is missing")
+            raise OSError("the database is damaged: synced data is missing")
         self.reader = sqlite3.connect(path, isolation_level=None)
         self.dumper = sqlite3.connect(path, isolation_level=None, check_same_thread=False)
         self.state = State(self.db, self.reader, self.dumper)
@@ -115,7 +114,7 @@ class Store:
         self.belongs_to(node, cluster_id)
 
     def has_marked_state(self) -> bool:
-        """Whether what the mark names is there: the term, the vote, and the last entry."""
+        """Whether the database has the term, the vote and the last entry of the sync mark."""
         hard, mark = raftcore.HardState.decode(self.get("hard_state", b"")), self.mark
         has_vote = hard.term == mark.term and mark.vote in (0, hard.vote)
         row = self.db.execute("SELECT term FROM log WHERE idx = ?", (mark.last_index,)).fetchone()
@@ -171,7 +170,7 @@ class Store:
             "SELECT idx, term, kind, data FROM log ORDER BY idx"
         ):
             if index != last + 1 or term < last_term:
-                why = "the log in the database has a gap or a term that falls"
+                why = "the log in the database has a gap or a decreasing term"
                 raise sqlite3.DatabaseError(why)
             entries.append(raftcore.Entry(term, index, data, raftcore.EntryKind(kind)))
             last, last_term = index, term
@@ -179,7 +178,7 @@ class Store:
             raise sqlite3.DatabaseError("the log in the database ends before the commit index")
         return entries
 
-    # Changing.
+    # Writing.
 
     @contextlib.contextmanager
     def transaction(self, sync: bool = True) -> Iterator[None]:
@@ -202,7 +201,7 @@ class Store:
                 self.mark.write(self.lock)
 
     def append(self, rows: Sequence[tuple[int, int, int, bytes]]) -> None:
-        """Entries, as (index, term, kind, data)."""
+        """Append entries, given as (index, term, kind, data)."""
         self.db.executemany(APPEND, rows)
         self.mark = self.mark._replace(last_index=rows[-1][0], last_term=rows[-1][1])
 
@@ -241,7 +240,7 @@ class Store:
             self.mark = self.mark._replace(last_index=index, last_term=term)
 
 
-def may_pass(error: sqlite3.Error | OSError) -> bool:
+def is_temporary(error: sqlite3.Error | OSError) -> bool:
     """Whether the same transaction may succeed later."""
     if isinstance(error, OSError):
         return error.errno in (errno.ENOSPC, errno.EDQUOT)

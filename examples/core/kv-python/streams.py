@@ -1,8 +1,8 @@
 """Messages to the other nodes without asking each time.
 
-The response to GET /stream has no end: it contains all messages from one node to another. So a
-batch of messages costs one write instead of a request and its response. While there is no stream,
-messages are posted.
+GET /stream has an endless response, which carries all messages from one node to another. A batch of
+messages then costs one write instead of a request and a response. While there is no stream,
+messages are sent by POST.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("kv-python")
 
-SILENT_TICKS = 20  # each tick sends something; after so many without, the stream is broken
+SILENT_TICKS = 20  # a stream without a frame for this many ticks is broken
 PAUSE_TICKS = 5  # between two attempts
 NOTHING = bytes(4)
 
@@ -69,7 +69,7 @@ class StreamWriter:
 
 
 class StreamReader:
-    """The receiving end of a stream: asks a member for it, and again when it broke."""
+    """The receiving end of a stream: requests it from a member, and again after it breaks."""
 
     def __init__(self, node: Node, from_: int, url: str) -> None:
         self.node, self.from_, self.url = node, from_, url
@@ -101,7 +101,7 @@ class StreamReader:
     async def ask(self) -> None:
         peers, silence = self.node.peers, SILENT_TICKS * self.tick
         timeout = aiohttp.ClientTimeout(total=None, connect=silence, sock_read=silence)
-        # A connection of its own.
+        # Each stream uses a connection of its own.
         async with (
             aiohttp.ClientSession(timeout=timeout) as session,
             session.get(
@@ -109,7 +109,8 @@ class StreamReader:
             ) as answer,
         ):
             peers.check_removed(answer, self.url)
-            # Log it once. This node may never post a message, which would show the reason too.
+            # Log the refusal once. This node may never POST a message, which would show the reason
+            # too.
             if answer.status == 403 and not self.is_forbidden:
                 why = (await answer.content.read(160)).decode(errors="replace").partition("\n")[0]
                 log.info("peer %d at %s: refuses a stream: %s", self.from_, self.url, why)

@@ -35,7 +35,7 @@ static raftcore_storage *storage;
 static raftcore_error error = RAFTCORE_ERROR_INIT;
 
 /* ANCHOR: check */
-/* These two end the process: after a failed write, nothing that depends on it may happen. */
+/* These two functions exit on an error: nothing that depends on a failed write may happen. */
 static void check(raftcore_status status) {
     if (status == RAFTCORE_OK) return;
     fprintf(stderr, "%s (%d)\n", error.message, (int)status);
@@ -160,8 +160,8 @@ static raftcore_conf_state *members; /* after the entry at applied */
 static bool members_changed;         /* since the snapshot */
 static uint64_t applied, snapshot_index;
 
-/* The number of the latest command. It starts at random, so that no entry or read of another
- * member, or from before a restart, is taken for this command. */
+/* The number of the latest command. It starts at random, so that no entry or read from another
+ * member, or from before a restart, can be mistaken for this command. */
 static uint64_t request;
 static uint16_t client;  /* the port that it came from */
 static uint64_t read_at; /* the index of its read; 0 until it is known */
@@ -181,7 +181,7 @@ static void restore(void) {
 }
 
 static void compact(void) {
-    /* A joiner ignores a snapshot that does not name it, so a change needs a new one. */
+    /* A joiner ignores a snapshot that lacks it, so a membership change needs a new snapshot. */
     bool is_outdated = members_changed && snapshot_index > 0;
     if (!is_outdated && applied < snapshot_index + SNAPSHOT_EVERY) return;
     size_t len = sizeof state.ports + strlen(state.words);
@@ -269,14 +269,14 @@ static void apply(const raftcore_entry *entry) {
 
 /* ANCHOR: ready */
 static void handle_ready(const raftcore_ready *ready) {
-    /* 1. Send what need not wait for the disk. */
+    /* 1. Send the messages that need not wait for the disk. */
     send_messages(&ready->messages);
     /* 2. Write snapshot, entries and hard state, and sync. A failure ends the process. */
     if (ready->snapshot != NULL || ready->entries.count > 0 || ready->hard_state != NULL) {
         check(raftcore_node_persist(node, ready, &error));
         save();
     }
-    /* 3. Send what depends on step 2. */
+    /* 3. Send the messages that depend on step 2. */
     send_messages(&ready->messages_after_sync);
     /* 4. Apply the snapshot, then the committed entries. */
     if (ready->snapshot != NULL) restore();
@@ -350,7 +350,7 @@ static void on_command(const char *command, uint16_t port) {
         status = propose_change(RAFTCORE_CONF_CHANGE_REMOVE, id, NULL);
     } else if (strcmp(verb, "lead") == 0 && contains(members->voters, id)) {
         status = raftcore_node_transfer_leader(node, id, &error);
-        if (status == RAFTCORE_OK) answer("ok"); /* It was asked for: status shows the result. */
+        if (status == RAFTCORE_OK) answer("ok"); /* Only requested: status shows the result. */
     } else {
         answer(USAGE);
     }
@@ -364,7 +364,7 @@ static void on_message(uint8_t sender, const char *message, size_t len, uint16_t
         return;
     }
     check(status);
-    state.ports[sender] = port; /* A joiner must answer before its log tells it any port. */
+    state.ports[sender] = port; /* A joiner must reply before its log has any port. */
 }
 
 static void receive(void) {
@@ -428,7 +428,7 @@ static void start(const raftcore_peer *founders, size_t count) {
     request = config.seed >> 1; /* The seed comes from the operating system. */
     check(raftcore_node_create(&config, storage, &node, &error));
     check(raftcore_node_set_log(node, RAFTCORE_LOG_WARN, print_warning, NULL, NULL, &error));
-    /* A founder's log is empty until its first write is complete. A joiner has no list. */
+    /* A founder's log is empty until its first write is complete. A joiner has no founders. */
     check(raftcore_storage_last_index(storage, &last, &error));
     if (count > 0 && last == 0) check(raftcore_node_bootstrap(node, founders, count, &error));
 }
@@ -446,7 +446,7 @@ int main(int argc, char **argv) {
         fputs("usage: member ID=PORT [ID=PORT ...]\n", stderr);
         return 1;
     }
-    /* Bind first: a second process of this member then ends before it touches the file. */
+    /* Bind first, so that a second process of this member exits before it touches the file. */
     struct sockaddr_in own = address(me.port);
     udp = socket(AF_INET, SOCK_DGRAM, 0);
     require(udp >= 0 && bind(udp, (struct sockaddr *)&own, sizeof own) == 0, "bind");

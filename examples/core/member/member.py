@@ -86,7 +86,7 @@ def load(path: Path, storage: MemoryStorage) -> None:
 class Member:
     # ANCHOR: start
     def __init__(self, me: raftcore.Peer, founders: list[raftcore.Peer]) -> None:
-        # Bind first: a second process of this member then ends before it touches the file.
+        # Bind first, so that a second process of this member exits before it touches the file.
         self.socket = socket.socket(type=socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", int.from_bytes(me.context)))
         self.path, self.storage = Path(f"member-{me.id}.log"), MemoryStorage()
@@ -97,12 +97,12 @@ class Member:
             id=me.id, applied=self.applied, max_message_bytes=MAX_PAYLOAD_BYTES
         )
         self.node = raftcore.RawNode(config, self.storage)
-        # A founder's log is empty until its first write is complete. A joiner has no list.
+        # A founder's log is empty until its first write is complete. A joiner has no founders.
         if founders and self.storage.last_index() == 0:
             self.node.bootstrap(founders)
         # ANCHOR_END: start
         # The number of the latest command. It starts at random, so that no entry or read of
-        # another member, or from before a restart, is taken for this command.
+        # another member, or from before a restart, is mistaken for this command.
         self.request = random.getrandbits(63)
         self.client = 0  # the port that it came from
         self.read_at: int | None = None  # the index of its read
@@ -115,7 +115,7 @@ class Member:
         self.applied = self.snapshot_index = snapshot.index
 
     def compact(self) -> None:
-        # A joiner ignores a snapshot that does not name it, so a change needs a new one.
+        # A joiner ignores a snapshot that lacks it, so a membership change needs a new snapshot.
         is_outdated = self.members_changed and self.snapshot_index > 0
         if is_outdated or self.applied >= self.snapshot_index + SNAPSHOT_EVERY:
             data = PORTS.pack(*self.ports) + self.words.encode()
@@ -174,13 +174,13 @@ class Member:
 
     # ANCHOR: ready
     def handle_ready(self, ready: raftcore.Ready) -> None:
-        # 1. Send what need not wait for the disk.
+        # 1. Send the messages that need not wait for the disk.
         self.send(ready.messages)
         # 2. Write snapshot, entries and hard state, and sync. An exception ends the process.
         if ready.snapshot is not None or ready.entries or ready.hard_state is not None:
             self.storage.persist(ready)
             save(self.path, self.storage)
-        # 3. Send what depends on step 2.
+        # 3. Send the messages that depend on step 2.
         self.send(ready.messages_after_sync)
         # 4. Apply the snapshot, then the committed entries.
         if ready.snapshot is not None:
@@ -223,7 +223,7 @@ class Member:
                 self.propose_change(ConfChangeKind.REMOVE, parse_number(id, MAX_ID))
             case [b"lead", id] if parse_number(id, MAX_ID) in self.members.voters:
                 self.node.transfer_leader(int(id))
-                self.answer("ok")  # It was asked for: `status` shows the result.
+                self.answer("ok")  # Only requested: `status` shows the result.
             case _:
                 self.answer(USAGE)
 
@@ -239,7 +239,7 @@ class Member:
     def on_message(self, sender: int, message: bytes, port: int) -> None:
         try:
             self.node.step(message)
-            self.ports[sender] = port  # A joiner must answer before its log tells it any port.
+            self.ports[sender] = port  # A joiner must reply before its log has any port.
         except (raftcore.DecodeError, raftcore.InvalidMessage, raftcore.ProposalDropped) as error:
             print(f"dropped a message: {error}", file=sys.stderr)
 

@@ -42,7 +42,7 @@ func (s store) Restore(r io.Reader) error { clear(s); return json.NewDecoder(r).
 
 var errNoKey = errors.New("no such key")
 
-// handle serves a route with a function that returns the body of the answer.
+// handle serves a route with a function that returns the response body.
 func handle(route string, serve func(*http.Request) ([]byte, error)) {
 	http.HandleFunc(route, func(w http.ResponseWriter, r *http.Request) {
 		r.Body = http.MaxBytesReader(w, r.Body, 1<<20)
@@ -90,7 +90,7 @@ func route(group *host.TypedGroup[store, change, struct{}]) {
 	handle("GET /status", func(*http.Request) ([]byte, error) { return group.StatusJSON() })
 }
 
-// join asks a member to add this one, until it has done so. Asking again does no harm.
+// join asks a member to add this host, and retries until that succeeds. Retrying is harmless.
 func join(member string, form url.Values) {
 	for ; ; time.Sleep(time.Second) {
 		answer, err := http.PostForm(member+"/members", form)

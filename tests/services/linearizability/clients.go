@@ -18,26 +18,27 @@ import (
 
 const (
 	clientCount = 8
-	keyLife     = 120 // after how many operations a key makes room for a new one
+	keyLife     = 120 // operations on a key before a new key replaces it
 	attempts    = 4   // of a write that has a request id
 )
 
-// clients are what use the cluster, and the history of what they heard.
+// clients are the cluster's clients and the history of their operations.
 type clients struct {
 	cluster *cluster
 	seed    uint64
 	started time.Time
-	used    []atomic.Int64 // how often each of the keys that are open at a time
+	used    []atomic.Int64 // the number of operations on each current key
 
 	mu      sync.Mutex
 	history []porcupine.Operation
-	// When each value was sent, by key and value: a stale read may only find what was sent.
+	// When each value was sent, by key and value. A stale read may only return a value that was
+	// sent.
 	sent    map[[2]string]int64
 	tally   tally
 	problem error
 }
 
-// tally counts what came of the operations.
+// tally counts the outcomes of the operations.
 type tally struct {
 	reads, writes, retried, refused, unknown, stale int
 }
@@ -96,8 +97,8 @@ func (c *clients) operate(number, operation int, chance *rand.Rand) {
 	}
 }
 
-// How a write is sent: once; with a request id, and again until its fate is known; or even again
-// when it is known, as a client does that missed the answer.
+// How a write is sent: once; with a request id, and retried until its outcome is known; or once
+// more after that, like a client that missed the response.
 type sending int
 
 const (
@@ -112,7 +113,7 @@ func (c *clients) keyURL(slot int, key string) string {
 	return c.cluster.at(slot).url + "/_/kv/" + key
 }
 
-// get is a read's answer: whether there was one, and the value, empty where there is none.
+// get reads a key. It returns the value, empty for a missing key, and whether a response came.
 func get(url string) (string, bool) {
 	response, text, err := request(http.MethodGet, url, "", nil)
 	switch {
@@ -133,7 +134,8 @@ func (c *clients) read(number, slot int, key string) (string, bool) {
 	return value, ok
 }
 
-// readStale reads what a node has. Nobody promises that it is new, but it cannot be of the future.
+// readStale reads a node's local state. The value may be old, but must have been sent before the
+// read ended.
 func (c *clients) readStale(slot int, key string) {
 	value, ok := get(c.keyURL(slot, key) + "?stale=1")
 	c.mu.Lock()
@@ -143,13 +145,13 @@ func (c *clients) readStale(slot int, key string) {
 	}
 	c.tally.stale++
 	if _, isSent := c.sent[[2]string{key, value}]; !isSent && value != "" {
-		c.problem = fmt.Errorf("%w: a stale read of %s found %q, which nobody has written",
+		c.problem = fmt.Errorf("%w: a stale read of %s found %q, which was never written",
 			register.ErrViolation, key, value)
 	}
 }
 
-// write writes a value, or deletes. With a request id it is tried again with other nodes until its
-// fate is known, and still it is one write.
+// write writes or deletes a value. With a request id it is retried on other nodes until its outcome
+// is known, and still counts as one write.
 func (c *clients) write(number, slot int, key, value string, how sending) {
 	call := c.now()
 	headers, tries := map[string]string{}, 1
@@ -182,11 +184,11 @@ func (c *clients) write(number, slot int, key, value string, how sending) {
 		return
 	}
 	c.mu.Lock()
-	c.tally.refused++ // it must never be seen: it is not in the history
+	c.tally.refused++ // not in the history, so reading its value is an error
 	c.mu.Unlock()
 }
 
-// repeat sends a write that was answered: nothing may come of it, except the same answer.
+// repeat resends an acknowledged write. It must have no effect and get the same response.
 func (c *clients) repeat(slot int, in register.Input, index uint64, headers map[string]string) {
 	time.Sleep(20 * time.Millisecond)
 	again, _ := put(c.keyURL(slot, in.Key), in.Value, headers)
@@ -199,8 +201,8 @@ func (c *clients) repeat(slot int, in register.Input, index uint64, headers map[
 	}
 }
 
-// put tries a write once. It returns the index at which it was applied, or else whether it may have
-// been.
+// put tries a write once. It returns the index at which the write was applied, or else whether it
+// may have been applied.
 func put(url, value string, headers map[string]string) (uint64, bool) {
 	method := http.MethodPut
 	if value == "" {
@@ -237,7 +239,7 @@ func (c *clients) note(number int, call int64, in register.Input, out register.O
 	})
 }
 
-// awaitProgress waits until the clients have had more writes and a stale read answered.
+// awaitProgress waits until more writes and a stale read have succeeded.
 func (c *clients) awaitProgress() error {
 	sofar := func() tally {
 		c.mu.Lock()
@@ -249,12 +251,12 @@ func (c *clients) awaitProgress() error {
 		now := sofar()
 		return now.writes >= before.writes+50 && now.stale > before.stale || c.cluster.err() != nil
 	}) {
-		return errors.New("nobody can use the cluster after the faults")
+		return errors.New("the cluster serves no requests after the faults")
 	}
 	return nil
 }
 
-// readAll reads every key that was ever used from every node, when all is well again.
+// readAll reads every key that was ever used from every node, after all faults have ended.
 func (c *clients) readAll() error {
 	for place := range c.used {
 		for age := range c.used[place].Load()/keyLife + 1 {
@@ -287,7 +289,8 @@ func (c *clients) compareReads(slot int, key string) error {
 	return nil
 }
 
-// ended is the whole history. What nobody heard the end of has not ended.
+// ended returns the whole history. An operation without a response lasts until the end of the
+// history.
 func (c *clients) ended() []porcupine.Operation {
 	end := c.now()
 	for i := range c.history {

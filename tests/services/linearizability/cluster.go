@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	tick      = 30 * time.Millisecond // of a node that ticks as it should
+	tick      = 30 * time.Millisecond // of a node without a clock fault
 	answering = time.Second           // how long a node lets a request wait
 )
 
@@ -43,7 +43,7 @@ type node struct {
 	diskFile string // what the shim reads its orders from
 }
 
-// cluster is some slots, each with the node that is in it at the moment.
+// cluster is a fixed number of slots, each with its current node.
 type cluster struct {
 	directory string
 	commands  [][]string
@@ -82,7 +82,8 @@ func newCluster(directory string, commands [][]string, shim string, size int) (*
 	return c, nil
 }
 
-// identify finds the caller in the first request of a connection. On a stream, the caller receives.
+// identify finds the caller in the first request of a connection. On a stream, the caller is the
+// receiver of messages.
 func identify(connection io.Reader) (caller uint64, receives bool, err error) {
 	first, err := http.ReadRequest(bufio.NewReader(connection))
 	if err != nil {
@@ -92,7 +93,7 @@ func identify(connection io.Reader) (caller uint64, receives bool, err error) {
 	return caller, first.Method == http.MethodGet && first.RequestURI == "/stream", err
 }
 
-// newNode makes the next node for a slot, which keeps its language.
+// newNode creates the next node for a slot, in the slot's language.
 func (c *cluster) newNode(slot int) (n *node, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -143,7 +144,7 @@ func (c *cluster) fail(err error) {
 	c.failed = errors.Join(c.failed, err)
 }
 
-// err is what has gone wrong so far with the faults and the processes.
+// err returns the errors of fault injection and of the processes so far.
 func (c *cluster) err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -174,7 +175,7 @@ func (c *cluster) put(n *node) {
 	c.slots[n.slot] = n
 }
 
-// stop asks all nodes to stop, and says who did not.
+// stop asks all nodes to stop, and returns an error for each node that did not.
 func (c *cluster) stop() error {
 	problems := make([]error, len(c.nodes()))
 	var stopping sync.WaitGroup
@@ -185,7 +186,7 @@ func (c *cluster) stop() error {
 	return errors.Join(problems...)
 }
 
-// destroy leaves nothing running.
+// destroy kills all processes.
 func (c *cluster) destroy() {
 	for _, n := range c.all {
 		_ = n.proxy.Close()
@@ -193,7 +194,7 @@ func (c *cluster) destroy() {
 	}
 }
 
-// What a node says of itself at /_/status.
+// A node's response to /_/status.
 type status struct {
 	ID      uint64 `json:"id"`
 	Role    string `json:"role"`
@@ -209,7 +210,7 @@ type status struct {
 	} `json:"storage"`
 }
 
-// request sends a request once. A zero status means that no answer came.
+// request sends a request once. A zero status means that no response came.
 func request(method, url, body string, headers map[string]string) (*http.Response, string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), answering+500*time.Millisecond)
 	defer cancel()
@@ -238,7 +239,7 @@ func (n *node) status() *status {
 	return s
 }
 
-// statuses asks all nodes at once; whoever does not answer is left out.
+// statuses queries all nodes concurrently. It omits nodes that do not respond.
 func (c *cluster) statuses() map[*node]*status {
 	var mu sync.Mutex
 	var asking sync.WaitGroup
@@ -281,7 +282,7 @@ func (c *cluster) settle() error {
 	for _, n := range c.nodes() {
 		all = append(all, fmt.Sprintf("node %d: %+v\n%s", n.id, seen[n], n.Tail()))
 	}
-	return fmt.Errorf("the nodes do not come together:\n%s", strings.Join(all, "\n"))
+	return fmt.Errorf("the nodes do not converge:\n%s", strings.Join(all, "\n"))
 }
 
 func agree(seen map[*node]*status) bool {

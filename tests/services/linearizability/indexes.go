@@ -8,16 +8,17 @@ import (
 	"github.com/raftcore/raftcore/tests/support/go/register"
 )
 
-// check returns what is wrong with a history of the services, or nil.
-func check(history []porcupine.Operation, picture string) error {
-	if err := register.Check(history, picture); err != nil {
+// check returns an error if a history of the services is not linearizable or its indexes are
+// inconsistent.
+func check(history []porcupine.Operation, htmlPath string) error {
+	if err := register.Check(history, htmlPath); err != nil {
 		return err
 	}
 	return checkIndexes(history)
 }
 
-// checkIndexes checks over all keys that writes were applied in an order which their clients saw:
-// one that was answered before another was sent stands before it in the log.
+// checkIndexes checks, across all keys, that the log order of writes matches real time: a write
+// that was acknowledged before another was sent has a lower index.
 func checkIndexes(history []porcupine.Operation) error {
 	var sent []porcupine.Operation
 	for _, o := range history {

@@ -21,7 +21,7 @@ type plan struct {
 	commands  [][]string
 	shim      string
 	directory string
-	schedule  *schedule // instead of drawing
+	schedule  *schedule // replayed instead of a random schedule
 	seed      uint64
 	nodes     int
 	keys      int
@@ -35,16 +35,16 @@ func parse() (*plan, error) {
 	p := new(plan)
 	var nodes string
 	flag.StringVar(&nodes, "nodes", "", "how the nodes are started, in turn: COMMAND,COMMAND,...")
-	flag.StringVar(&p.shim, "shim", "", "the library that lets disks fail")
-	flag.StringVar(&p.directory, "dir", "", "where everything is written")
+	flag.StringVar(&p.shim, "shim", "", "the library that injects disk faults")
+	flag.StringVar(&p.directory, "dir", "", "the folder for all output")
 	file := flag.String("schedule", "", "play this file, once")
-	flag.Uint64Var(&p.seed, "seed", 0, "of the first round; 0: 1, or a new one with -for")
+	flag.Uint64Var(&p.seed, "seed", 0, "seed of the first round; 0: 1, or random with -for")
 	flag.IntVar(&p.nodes, "size", 0, "how many nodes; 0: 3 for odd seeds, 5 for even ones")
 	flag.IntVar(&p.keys, "keys", 4, "how many keys are in use at a time")
-	flag.DurationVar(&p.length, "round", 12*time.Second, "how long faults come in a round")
+	flag.DurationVar(&p.length, "round", 12*time.Second, "the duration of a round's faults")
 	flag.IntVar(&p.rounds, "rounds", 5, "how many rounds, each with the next seed")
 	flag.DurationVar(&p.duration, "for", 0, "begin rounds for this long, instead of -rounds")
-	flag.BoolVar(&p.isPlanted, "planted", false, "the service has a planted mistake: find it")
+	flag.BoolVar(&p.isPlanted, "planted", false, "the service has a planted bug: find it")
 	flag.Parse()
 	for command := range strings.SplitSeq(nodes, ",") {
 		p.commands = append(p.commands, strings.Fields(command))
@@ -73,7 +73,7 @@ func (p *plan) isOver(rounds int, elapsed time.Duration) bool {
 	return rounds >= p.rounds
 }
 
-// result is what is known after a round.
+// result is the outcome of a round.
 type result struct {
 	tally  tally
 	played map[string]int
@@ -129,7 +129,7 @@ func main() {
 	}
 }
 
-// play plays rounds until all are played or one fails, and reports.
+// play runs rounds until all have run or one fails, and prints a report.
 func play(p *plan) bool {
 	started, rounds := time.Now(), 0
 	var all tally

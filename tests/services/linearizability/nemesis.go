@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A fault is a line of a schedule: when it comes, what it is, whom it meets, how, and how long it
-// lasts, in milliseconds.
+// A fault is a line of a schedule: its start time, its kind, its target nodes, its mode, and its
+// duration. Times are in milliseconds.
 //
 //	kill      the process is killed, and started again afterwards
 //	freeze    SIGSTOP, SIGCONT
@@ -32,8 +32,8 @@ import (
 //	transfer  it is asked to lead
 //	swap      it is removed, and a new node takes its place
 //
-// A node is a slot from 0 up, or the leader of the moment. What is held back by cut, split or
-// isolate arrives late afterwards ("hold") or never ("lose").
+// A node is a slot number from 0 up, or the current leader. Data that cut, split or isolate holds
+// back is delivered late ("hold") or dropped ("lose").
 type fault struct {
 	at     int
 	kind   string
@@ -48,7 +48,7 @@ func (f fault) String() string {
 	return fmt.Sprintf(lineForm, f.at, f.kind, f.target, f.detail, f.lasts)
 }
 
-// schedule is a round, as it can be played again.
+// schedule describes a round so that it can be replayed.
 type schedule struct {
 	seed   uint64
 	size   int
@@ -90,7 +90,7 @@ func readSchedule(path string) (*schedule, error) {
 	return s, lines.Err()
 }
 
-// How often each kind is drawn.
+// The relative frequency of each kind of fault.
 var weights = []struct {
 	kind   string
 	weight int
@@ -99,7 +99,7 @@ var weights = []struct {
 	{"tick", 6}, {"full", 6}, {"fsync", 5}, {"transfer", 8}, {"swap", 6},
 }
 
-// draw makes the schedule of a seed. Faults overlap.
+// draw generates the schedule of a seed. Faults overlap.
 func draw(seed uint64, size, length int) *schedule {
 	chance := rand.New(rand.NewPCG(seed, 1))
 	s := &schedule{seed: seed, size: size, length: length}
@@ -147,10 +147,10 @@ func drawFault(chance *rand.Rand, at int, kind string, size int) fault {
 	return f
 }
 
-// nemesis plays a schedule.
+// nemesis injects the faults of a schedule.
 type nemesis struct {
 	cluster *cluster
-	// What happens to a node's process or disk excludes what else does.
+	// One lock per slot, so that a node has only one process or disk fault at a time.
 	busy []sync.Mutex
 	swap sync.Mutex
 
@@ -176,8 +176,8 @@ func (n *nemesis) play(s *schedule) {
 	playing.Wait()
 }
 
-// strike plays a fault; false when it meets nobody, because there is no leader or the node has
-// another trouble.
+// strike injects a fault. It returns false if there is no target, because there is no leader or the
+// node already has another fault.
 func (n *nemesis) strike(f fault, lasts time.Duration) bool {
 	switch f.kind {
 	case "cut", "split", "isolate", "slow":
@@ -242,7 +242,7 @@ func (n *nemesis) start(target *node) {
 	}
 }
 
-// strikeLinks keeps what some nodes send to others from arriving, or slows it down.
+// strikeLinks blocks or delays the traffic from some nodes to others.
 func (n *nemesis) strikeLinks(f fault, lasts time.Duration) bool {
 	lose := f.detail == "lose"
 	var undo []func()
@@ -289,8 +289,8 @@ func (n *nemesis) strikeLinks(f fault, lasts time.Duration) bool {
 	return len(undo) > 0
 }
 
-// strikeDisk lets a node's disk fail. A node that cannot live with it ends, and is started again.
-// A program that does not write through libc has no file that may grow: that is as good as full.
+// strikeDisk makes a node's disk fail. A node that exits on the error is restarted. For a program
+// that does not write through libc, a file size limit simulates a full disk.
 func (n *nemesis) strikeDisk(target *node, kind string, lasts time.Duration) {
 	target.MayEnd(true)
 	pid := target.Pid()
@@ -333,14 +333,14 @@ func (n *node) isWell(patience time.Duration) bool {
 
 func isGo(n *node) bool { return strings.HasSuffix(n.command[0], "kv-go") }
 
-// replace removes a node and adds another one in its slot. Both are asked for until they are done,
-// in the middle of whatever else happens.
+// replace removes a node and adds another one in its slot. Both requests are retried until they
+// take effect, while other faults continue.
 func (n *nemesis) replace(old *node) bool {
 	if !n.swap.TryLock() {
 		return false
 	}
 	defer n.swap.Unlock()
-	old.MayEnd(true) // it stops when it hears of it
+	old.MayEnd(true) // the node exits when it learns of its removal
 	fresh, err := n.cluster.newNode(old.slot)
 	if err != nil {
 		n.cluster.fail(err)
@@ -363,8 +363,8 @@ func (n *nemesis) replace(old *node) bool {
 	return true
 }
 
-// memberSince is an index at which a node was a member. One that has just joined, or is behind, may
-// not have heard of it yet; only who is past that index and does not know it says that it is gone.
+// memberSince returns an index at which a node was a member. A new or lagging node may not list
+// that member yet, so only a node past this index can confirm a removal.
 func (n *nemesis) memberSince(id uint64) (index uint64, known bool) {
 	known = processes.Await(func() bool {
 		for _, s := range n.cluster.statuses() {
@@ -378,7 +378,7 @@ func (n *nemesis) memberSince(id uint64) (index uint64, known bool) {
 	return index, known
 }
 
-// insist asks for a change of members until a node's status shows it.
+// insist retries a membership change until a node's status shows it.
 func (n *nemesis) insist(but *node, method string, id uint64, body string,
 	isDone func(*status) bool,
 ) bool {

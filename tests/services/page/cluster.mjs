@@ -1,20 +1,20 @@
-// The nodes that nodes.py runs, as the page's test sees them.
+// The page test's interface to the nodes that nodes.py runs.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 
-/** Ends a test that hangs. */
+/** The timeout that ends a hanging test. */
 export const PATIENCE_MS = 300_000;
 
 export const pause = ms => new Promise(resolve => setTimeout(resolve, ms));
 
-/** Calls `look` until it returns something true, and returns that. */
+/** Calls `look` until it returns a truthy value, and returns that value. */
 export async function until(what, look) {
   for (const end = Date.now() + PATIENCE_MS; Date.now() < end; await pause(50)) {
     const found = await look();
     if (found) return found;
   }
-  throw new Error(`waited in vain for ${what}`);
+  throw new Error(`timed out waiting for ${what}`);
 }
 
 const child = spawn("python3", ["tests/services/page/nodes.py"],

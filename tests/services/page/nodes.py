@@ -1,6 +1,7 @@
 """Runs a node in C, one in Go and one in Python for cluster.mjs, until its input ends.
 
-It prints the nodes' URLs, and answers each order with a line: `kill ID`, `start ID`, or `logs`.
+It prints the nodes' URLs, and responds to each command with a line: `kill ID`, `start ID`, or
+`logs`.
 """
 
 # The demo has no annotations.

@@ -17,11 +17,11 @@ const PHONE = { width: 360, height: 740 };
 const DESK = { width: 1000, height: 700 };
 
 const checks = [];
-/** Names what was just shown to hold. */
+/** Records and prints a check that has passed. */
 const ok = what => { checks.push(what); console.log(`  ok  ${what}`); };
 
-/** A page whose errors are kept. `away` has the ids of the members that are down on purpose: that
- *  they do not answer is an error to the browser, as is a key that is not there. */
+/** Opens a page and records its errors. `away` has the ids of the members that are down on purpose,
+ * because the browser logs an error for each of them, as it does for a missing key. */
 async function open(browser, node, away, options = {}, prepare = () => {}) {
   const page = await browser.newPage({ viewport: DESK, reducedMotion: "reduce", ...options });
   page.errors = [];
@@ -66,12 +66,12 @@ async function shows(page, cluster) {
   ok("the leader's commit index");
 }
 
-/** Only with the keyboard: to the fields, the write and the read. */
+/** Writes and reads a key using only the keyboard. */
 async function writesAndReads(page, cluster, value) {
   const at = () => page.evaluate(() => document.activeElement.id);
   await page.evaluate(() => document.activeElement.blur());
   for (let steps = 0; await at() !== "key"; steps++) {
-    assert.ok(steps < 12, "Tab does not come to the key");
+    assert.ok(steps < 12, "Tab does not reach the key field");
     await page.keyboard.press("Tab");
   }
   await page.keyboard.press("Control+A");
@@ -96,7 +96,7 @@ async function writesAndReads(page, cluster, value) {
   await page.getByRole("status").getByText(`There is no key ${ABSENT}.`).waitFor();
 }
 
-/** Hands the leadership to a member by its button. */
+/** Transfers leadership to a member with its button. */
 async function transfers(page, cluster, to) {
   await page.getByRole("button", { name: `Make node ${to.id} the leader` }).click();
   await leads(page, to.id);
@@ -137,7 +137,7 @@ async function losesItsOwnNode(page, cluster, node, away) {
   ok("when its own node is away, the page says so and links to the others'");
 }
 
-/** Whoever opens the page while nobody leads sees that, and later who does. */
+/** A page that is opened without a leader shows that, and later shows the new leader. */
 async function opensWithoutALeader(browser, cluster, away) {
   const hideLeader = async route => {
     const response = await route.fetch();
@@ -169,7 +169,7 @@ async function showsALearner(browser, cluster, away) {
   ok("a learner is shown as such");
 }
 
-/** In the page: the text whose contrast with what is behind it is below the 4.5 of WCAG AA. */
+/** Runs in the page. Returns the text whose contrast with its background is below WCAG AA's 4.5. */
 function paleText() {
   const parse = text => (text.match(/[\d.]+/g) ?? []).map(Number);
   const light = ([r, g, b]) => [r, g, b].map(part => part / 255)
@@ -230,7 +230,7 @@ async function test(browser, cluster) {
   ok("nothing on the console");
 }
 
-/** Writers that keep the cluster busy until they are told to stop; a rate that swells and falls. */
+/** Starts writers that keep the cluster busy at a varying rate until they are stopped. */
 function makeLoad(cluster) {
   let going = true;
   const writers = Array.from({ length: 6 }, async (_, number) => {
@@ -244,7 +244,7 @@ function makeLoad(cluster) {
   return async () => { going = false; await Promise.all(writers); };
 }
 
-/** Two minutes in the life of a cluster, on a desk and on a phone. */
+/** Runs a cluster for two minutes, and takes a screenshot in desktop and phone sizes. */
 async function picture(browser, cluster, file) {
   const away = new Set();
   const [desk, phone] = [await open(browser, cluster.nodes[0], away, { viewport: DESK }),

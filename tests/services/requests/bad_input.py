@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Invalid requests, failures and membership changes: what a node of the key-value service does.
+"""Tests how a key-value node handles invalid requests, failures and membership changes.
 
     KV_BINARY=path/to/kv-c python3 tests/services/requests/bad_input.py
 
@@ -81,25 +81,25 @@ class ClusterCase(ServiceTest):
 
 
 URL = b"http://127.0.0.1:1"
-# Status, request, headers, and a part of the reason.
-NONSENSE = (
+# Invalid requests: the expected status, the request, its headers, and a part of the reason.
+INVALID_REQUESTS = (
     (400, "PUT", "/", b"x", {}, "a key is needed"),
     (400, "GET", "/", None, {}, "a key is needed"),
     (400, "GET", "/_/kv/", None, {}, "a key is needed"),
-    (400, "GET", "/_/status?of=x", None, {}, "of is not a node's id"),
+    (400, "GET", "/_/status?of=x", None, {}, "of= is not a node id"),
     (404, "GET", "/_/status?of=9", None, {}, "no member has the id 9"),
-    (404, "GET", "/_/nothing", None, {}, "nothing is there"),
-    (404, "PUT", "/_/nothing", b"x", {}, "nothing is there"),
+    (404, "GET", "/_/nothing", None, {}, "no such path"),
+    (404, "PUT", "/_/nothing", b"x", {}, "no such path"),
     (405, "POST", "/_/", b"x", {}, "the page can only be read"),
     (405, "PUT", "/_/status", b"x", {}, "the status can only be read"),
-    (405, "GET", "/_/leader", None, {}, "leadership is handed over by PUT"),
-    (405, "POST", "/_/leader", b"1", {}, "leadership is handed over by PUT"),
+    (405, "GET", "/_/leader", None, {}, "use PUT to transfer leadership"),
+    (405, "POST", "/_/leader", b"1", {}, "use PUT to transfer leadership"),
     (400, "PUT", "/_/leader", b"me", {}, "the body is not a member's id"),
     (400, "PUT", "/_/leader", b"", {}, "the body is not a member's id"),
     (404, "PUT", "/_/leader", b"77", {}, "no member has the id 77"),
-    (405, "PATCH", "/k", b"x", {}, "means nothing for a key"),
-    (405, "OPTIONS", "/k", None, {}, "means nothing for a key"),
-    (405, "POST", "/_/kv/k", b"x", {}, "means nothing for a key"),
+    (405, "PATCH", "/k", b"x", {}, "not allowed for a key"),
+    (405, "OPTIONS", "/k", None, {}, "not allowed for a key"),
+    (405, "POST", "/_/kv/k", b"x", {}, "not allowed for a key"),
     (400, "GET", "/k?stale=0", None, {}, "stale can only be 1"),
     (400, "GET", "/k?what=1", None, {}, "unknown parameter 'what'"),
     (400, "PUT", "/k?stale=1", b"x", {}, "unknown parameter 'stale'"),
@@ -129,7 +129,7 @@ NONSENSE = (
 class Clients(ClusterCase):
     """The clients' API."""
 
-    def test_what_works(self):
+    def test_put_get_and_delete_work_on_leader_and_follower(self):
         for node in (self.leader, self.follower):
             put = self.expect(node, 204, "PUT", "/my-key", b"bar")
             self.assertGreater(int(put.headers["Raft-Index"]), 0)
@@ -160,7 +160,7 @@ class Clients(ClusterCase):
         self.expect(self.leader, 204, "PUT", "/_/kv/_/status", b"a key")
         self.assertEqual(self.expect(self.follower, 200, "GET", "/_/kv/_/status").body, b"a key")
 
-    def test_limits(self):
+    def test_oversized_keys_and_values_are_refused(self):
         self.expect(self.leader, 204, "PUT", "/" + "k" * 64, b"v" * 1000)
         self.expect(self.leader, 413, "PUT", "/" + "k" * 65, b"v", reason="key is longer than 64")
         self.expect(self.leader, 413, "GET", "/" + "k" * 65)
@@ -168,13 +168,13 @@ class Clients(ClusterCase):
         # The HTTP library may refuse this one, with a text of its own.
         self.assertEqual(self.leader.ask("PUT", "/k", b"v" * 5_000_000).status, 413)
 
-    def test_nonsense(self):
-        for status, method, path, body, headers, reason in NONSENSE:
+    def test_invalid_requests_get_their_status_and_reason(self):
+        for status, method, path, body, headers, reason in INVALID_REQUESTS:
             with self.subTest(method=method, path=path, body=body, headers=headers):
                 self.expect(self.leader, status, method, path, body, headers, reason)
         self.assertIn("PUT", self.expect(self.leader, 405, "PATCH", "/k", b"x").headers["Allow"])
 
-    def test_a_members_url_is_its_own(self):
+    def test_adding_a_node_with_a_members_url_is_refused(self):
         url = self.follower.peer_url
         self.expect(
             self.leader,
@@ -185,7 +185,7 @@ class Clients(ClusterCase):
             reason=f"node {self.follower.id} is a member already, at {url}",
         )
 
-    def test_a_text_that_is_not_listed_is_noticed(self):
+    def test_an_error_message_missing_from_the_protocol_is_detected(self):
         """The lists in PROTOCOL.md are not empty, and no pattern matches everything."""
         self.assertGreater(len(LISTED), 50)
         self.assertTrue(is_listed(413, "the key is longer than 64 bytes"))
@@ -196,7 +196,7 @@ class Clients(ClusterCase):
         ):
             self.assertFalse(is_listed(status, reason), reason)
 
-    def test_a_body_is_needed(self):
+    def test_a_request_without_its_required_body_is_refused(self):
         for method, path in (("PUT", "/k"), ("POST", "/4"), ("PUT", "/_/leader")):
             answer = raw(
                 self.leader.client_port,
@@ -212,7 +212,7 @@ class Clients(ClusterCase):
         self.assertEqual(first.headers["Raft-Index"], again.headers["Raft-Index"])
         self.assertEqual(self.expect(self.leader, 200, "GET", "/once").body, b"2")
 
-    def test_garbage_instead_of_http(self):
+    def test_garbage_instead_of_http_gets_an_error(self):
         garbage_at(self, self.leader.client_port)
 
 
@@ -245,7 +245,7 @@ class Peers(ClusterCase):
     def message(self, kind, sender=None):
         return bytes([0x08, kind, 0x10, self.leader.id, 0x18, sender or self.follower.id])
 
-    def test_who_may_speak(self):
+    def test_posts_with_invalid_sender_headers_are_refused(self):
         good = frame(self.message(8))
         self.refused(400, good, Cluster=None, reason="Raft-Cluster")
         self.refused(403, good, Cluster="other", reason="cluster 'kv'")
@@ -262,19 +262,19 @@ class Peers(ClusterCase):
         self.refused(403, frame(self.message(9, 77)), From="77", reason="not a member")
         self.refused(403, frame(self.message(2, 77)), From="77", reason="not a member")
 
-    def test_what_may_be_said(self):
+    def test_malformed_frames_and_messages_are_refused(self):
         for body, reason in (
             (b"\0", "the body ends within frame 1"),
             (b"\0\0\0\1", "the body ends within frame 1"),
             (b"\xff\xff\xff\xff", "the body ends within frame 1"),
-            (frame(b"\xff" * 20), "frame 1 is no message"),
-            (frame(b"garbage"), "frame 1 is no message"),
-            (frame(b"\x08"), "frame 1 is no message"),
+            (frame(b"\xff" * 20), "frame 1 is not a message"),
+            (frame(b"garbage"), "frame 1 is not a message"),
+            (frame(b"\x08"), "frame 1 is not a message"),
             (frame(self.message(8)) + b"\0\0\0\5abc", "the body ends within frame 2"),
-            (frame(self.message(8)) + b"\0\0\0\0\0\0\0\1\xff", "frame 3 is no message"),
-            # A kind that is only used within a node, and an unknown one.
-            (frame(self.message(1)), "frame 1 is no message"),
-            (frame(self.message(99)), "frame 1 is no message"),
+            (frame(self.message(8)) + b"\0\0\0\0\0\0\0\1\xff", "frame 3 is not a message"),
+            # A node-local message type, and an unknown type.
+            (frame(self.message(1)), "frame 1 is not a message"),
+            (frame(self.message(99)), "frame 1 is not a message"),
         ):
             with self.subTest(body=body):
                 self.refused(400, body, reason=reason)
@@ -304,10 +304,10 @@ class Peers(ClusterCase):
         self.expect(self.leader, 204, "PUT", "/still", b"here")
         self.assertEqual(self.expect(self.follower, 200, "GET", "/still").body, b"here")
 
-    def test_garbage_instead_of_http(self):
+    def test_garbage_instead_of_http_gets_an_error(self):
         garbage_at(self, self.leader.peer_port)
 
-    def test_who_may_listen(self):
+    def test_stream_requests_with_invalid_headers_are_refused(self):
         for status, headers in (
             (403, {"Cluster": "other"}),
             (400, {"From": "0"}),
@@ -319,8 +319,8 @@ class Peers(ClusterCase):
                 self.refused(status, None, method="GET", path="/stream", **headers)
         self.refused(405, b"", path="/stream")
 
-    def test_a_stream_is_taken_over_and_taken_back(self):
-        """The last request gets the stream. The member requests it again."""
+    def test_a_new_stream_request_replaces_the_old_stream(self):
+        """The latest request gets the stream. The real member then requests it again."""
         head = (
             f"GET /stream HTTP/1.1\r\nHost: x\r\nRaft-Cluster: kv\r\n"
             f"Raft-From: {self.follower.id}\r\nRaft-To: {self.leader.id}\r\n"
@@ -351,7 +351,7 @@ class Secrets(ClusterCase):
         path.write_text("the-right-one\n")
         return ["--secret-file", str(path)]
 
-    def test_who_does_not_bear_it_is_not_heard(self):
+    def test_requests_without_the_secret_are_refused(self):
         client = Client(self.leader.peer_port, keep_alive=False)
         own = {
             "Raft-Cluster": "kv",
@@ -370,7 +370,7 @@ class Secrets(ClusterCase):
         answer = client.request("POST", "/raft", message, {**own, "Raft-Secret": "the-right-one"})
         self.assertNotEqual(answer.status, 403, answer.reason)
 
-    def test_a_member_without_it_logs_that_it_is_refused(self):
+    def test_a_member_without_the_secret_logs_that_it_is_refused(self):
         self.follower.kill()
         term = self.leader.status()["term"]
         self.follower.start(["--cluster", self.service.members])
@@ -383,9 +383,9 @@ class Secrets(ClusterCase):
 
 
 class Recovery(ServiceTest):
-    """One node of three is left."""
+    """Recovery when only one node of three is left."""
 
-    def test_the_last_node_goes_on_alone_and_founds_the_cluster_anew(self):
+    def test_force_new_cluster_lets_the_last_node_continue_and_add_members(self):
         leader, service = self.start(3), self.service
         for i in range(30):
             answer = leader.ask("PUT", f"/{i}", str(i).encode(), {"Request-Id": f"id-{i}"})
@@ -408,8 +408,7 @@ class Recovery(ServiceTest):
         again = one.ask("PUT", "/29", b"29", {"Request-Id": "id-29"})
         self.assertEqual(again.headers["Raft-Index"], answer.headers["Raft-Index"])
 
-        # With the option again, nothing happens. The lost nodes are refused. A new node can be
-        # added.
+        # Repeating the option changes nothing. The lost nodes are refused. A new node can be added.
         one.stop(PATIENCE_SECONDS)
         service.start(one, "--force-new-cluster")
         wait_until("a leader", lambda: role(one) == "leader")
@@ -423,7 +422,7 @@ class Recovery(ServiceTest):
         service.wait_caught_up(new, int(answer.headers["Raft-Index"]))
         self.assertEqual(new.ask("GET", "/7").body, b"7")
 
-    def test_where_nothing_is_stored_nothing_is_recovered(self):
+    def test_force_new_cluster_refuses_an_empty_directory(self):
         self.plan(1)
         one = self.service.nodes[1]
         self.service.start(one, "--force-new-cluster")
@@ -469,21 +468,21 @@ class Overload(ServiceTest):
         self.assertEqual(answer.headers["Raft-Leader"], str(leader.id))
         return answer.reason
 
-    def test_a_gap_between_what_is_committed_and_what_is_applied(self):
+    def test_too_many_unapplied_entries_cause_a_503(self):
         self.assertIn("applied", self.refusal("--max-gap", "0"))
 
-    def test_too_many_requests_at_once(self):
+    def test_too_many_pending_requests_cause_a_503(self):
         self.assertIn("too many requests", self.refusal("--max-pending", "3"))
 
 
-class Patience(ServiceTest):
+class Failures(ServiceTest):
     """Nodes that are new, down, stopped or removed, and clients that disconnect."""
 
     def setUp(self):
         self.leader = self.start(3, "--snapshot-entries", "20", "--catch-up-entries", "2")
         self.others = [n for n in self.service.nodes.values() if n is not self.leader]
 
-    def test_without_a_quorum_nothing_is_promised(self):
+    def test_without_a_quorum_writes_and_linearizable_reads_fail(self):
         self.assertEqual(self.leader.ask("PUT", "/key", b"old").status, 204)
         for node in self.others:
             node.kill(signal.SIGSTOP)
@@ -540,7 +539,7 @@ class Patience(ServiceTest):
         self.assertEqual(status["snapshots"]["installed"], 1)
 
         def transfer():
-            """It can only lead once it has applied that it is a voter."""
+            """The node can only lead once it has applied its own promotion to voter."""
             self.leader.ask("PUT", "/_/leader", b"4")
             return role(new) == "leader"
 
@@ -549,8 +548,8 @@ class Patience(ServiceTest):
         self.assertEqual(again.headers["Raft-Index"], first.headers["Raft-Index"])
         self.assertEqual(new.ask("GET", "/key").body, b"49")
 
-    def test_an_answer_to_an_earlier_life_of_the_node_confirms_no_read(self):
-        """It may arrive late. Only this test sends messages as the leader meanwhile."""
+    def test_a_read_index_response_from_before_a_restart_confirms_no_read(self):
+        """The response may arrive after a restart. The test impersonates the leader meanwhile."""
         self.assertEqual(self.leader.ask("PUT", "/key", b"x").status, 204)
         node = self.others[0]
         wait_until("the write to arrive", lambda: (node.status() or {}).get("applied", 0) >= 4)
@@ -598,7 +597,7 @@ class Patience(ServiceTest):
         self.assertEqual(exit_code(self.leader), 0)
         new, _ = self.service.wait_for_leader()
         self.assertEqual(new.ask("GET", "/key").body, b"value")
-        # Its id is not used again, and its directory is refused.
+        # The removed node's id cannot be used again, and its directory is refused.
         self.assertEqual(
             new.ask("POST", f"/{self.leader.id}", self.leader.peer_url.encode()).status, 409
         )
@@ -615,7 +614,7 @@ class Patience(ServiceTest):
         self.assertIn("removed from the cluster", away.log_tail())
 
     def test_a_new_member_of_a_quiet_cluster_is_caught_up_by_a_snapshot(self):
-        """There are no later writes and the log is cut: it needs a new snapshot that names it."""
+        """With a compacted log and no later writes, it needs a new snapshot that includes it."""
         for i in range(30):
             self.assertEqual(self.leader.ask("PUT", f"/{i}", b"x").status, 204)
         new = self.service.new_node(4)
@@ -627,7 +626,7 @@ class Patience(ServiceTest):
         self.assertEqual(status["keys"], 30)
         self.assertEqual([m["id"] for m in status["members"]], [1, 2, 3, 4])
 
-    def test_a_second_node_with_the_same_id_disturbs_nobody(self):
+    def test_a_second_node_with_the_same_id_does_not_disturb_the_cluster(self):
         term = self.leader.status()["term"]
         double = self.service.new_node(9)
         double.id = self.others[0].id
@@ -642,7 +641,7 @@ class Patience(ServiceTest):
         self.assertEqual(self.leader.ask("PUT", "/key", b"value").status, 204)
         self.assertEqual(self.leader.status()["term"], term)
 
-    def test_a_change_that_cannot_be_is_refused(self):
+    def test_removing_the_last_voter_is_refused(self):
         for node in self.others:
             self.assertEqual(self.leader.ask("DELETE", f"/{node.id}").status, 204)
             exit_code(node)
@@ -652,14 +651,14 @@ class Patience(ServiceTest):
 
 
 def frame(message):
-    """A message with its length."""
+    """A message with a length prefix."""
     return struct.pack(">I", len(message)) + message
 
 
 def raw(port, data, patience=0.1, seconds=2.0):
     """Sends bytes and returns the response, up to the end of its headers.
 
-    After some patience it says that it has nothing more to send: then silence is an answer too.
+    After `patience` seconds, close the sending side, so that a silent server ends the read too.
     """
     answer = b""
     with socket.create_connection(("127.0.0.1", port), PATIENCE_SECONDS) as connection:

@@ -6,10 +6,10 @@ from support import PATIENCE_SECONDS, Client, ServiceTest, free_port
 
 
 class Connections(ServiceTest):
-    """A node alone."""
+    """Tests on a single node."""
 
     def test_a_head_request_leaves_its_connection_intact(self):
-        """Its response has no body. A client would take one for the next response."""
+        """A HEAD response has no body, which a client would parse as the next response."""
         one = self.start(1)
         self.assertEqual(one.ask("PUT", "/key", b"value").status, 204)
         for port, path, status in (
@@ -35,7 +35,7 @@ class Connections(ServiceTest):
                 rest = answer.partition(b"\r\n\r\n")[2] + stream.recv(65536)
                 self.assertTrue(rest.startswith(b"HTTP/1.1 "), rest[:100])
 
-    def test_asking_for_a_dead_member_costs_no_memory(self):
+    def test_status_requests_for_a_dead_member_leak_no_memory(self):
         one = self.start(1)
         self.assertEqual(one.ask("POST", "/2", f"http://127.0.0.1:{free_port()}").status, 204)
         client = Client(one.client_port)
@@ -52,7 +52,7 @@ class Connections(ServiceTest):
         self.assertLess(after - before, 3000, "KiB more after 6,000 requests")
 
     def test_a_value_that_no_service_can_store_is_refused(self):
-        """Whatever --max-value says."""
+        """This limit holds whatever --max-value says."""
         one = self.start(1, "--max-value", str(1 << 30), "--max-peer-body", str((1 << 31) - 1))
         if one.status()["language"] != "c":
             self.skipTest("its HTTP library keeps a gigabyte in memory before the service sees it")

@@ -1,4 +1,4 @@
-"""Disks that are full or damaged, and directories that are not a node's: a part of bad_input.py."""
+"""Full or damaged disks, and directories of other nodes: a part of bad_input.py."""
 
 import ctypes
 import glob
@@ -17,9 +17,9 @@ SHIM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lineariza
 
 
 def obey_permissions():
-    """Runs in the child process: root must obey the permissions of files, too.
+    """Runs in the child process, and makes root obey file permissions too.
 
-    The node could be an interpreter that only root can read, so it cannot run as somebody else.
+    Do not switch users: the node's interpreter may be readable only by root.
     """
     if os.geteuid() != 0:
         return
@@ -56,7 +56,7 @@ class Disks(ServiceTest):
             self.assertEqual(leader.ask("PUT", f"/before-{i}", b"x" * 500).status, 204)
             acknowledged[f"before-{i}"] = b"x" * 500
 
-        # From now on the leader's disk is full. It refuses writes or ends, and the others elect
+        # From now on the leader's disk is full. It refuses writes or exits, and the others elect
         # another leader.
         limit(leader, 3000)
         refused = None
@@ -120,7 +120,7 @@ class Disks(ServiceTest):
         for key in acknowledged:
             self.assertEqual(leader.ask("GET", f"/{key}").status, 200, key)
 
-    def test_directories_that_are_not_this_nodes(self):
+    def test_directories_of_other_nodes_or_clusters_are_refused(self):
         leader = self.service.start_all()
         one = self.service.nodes[1]
         members = ["--cluster", self.service.members]
@@ -154,7 +154,7 @@ class Disks(ServiceTest):
         self.refused(one, 3, "must contain this node", "--id", "9", "--data", empty, *members)
         self.assertTrue(leader.running or leader is one)
 
-    def test_a_directory_that_cannot_be_written(self):
+    def test_a_read_only_directory_fails_the_start(self):
         with tempfile.TemporaryDirectory() as directory:
             os.chmod(directory, 0o555)
             for data in (directory, os.path.join(directory, "below")):
@@ -171,7 +171,7 @@ class Disks(ServiceTest):
                     preexec_fn=obey_permissions,
                 )
 
-    def test_a_file_that_is_something_else(self):
+    def test_overwritten_data_files_fail_the_start(self):
         self.service.start_all()
         one = self.service.nodes[1]
         for i in range(20):
@@ -228,7 +228,7 @@ class Disks(ServiceTest):
         self.assertGreater(refused, 2)
 
     def test_a_flipped_bit_in_the_last_writes_loses_nothing(self):
-        """They look like a write that a power loss has interrupted, but they were synced."""
+        """The flipped bits look like a write torn by a power loss, but the data was synced."""
         chance = random.Random(5)
         one = self.start(1)
         for i in range(20):
@@ -287,7 +287,7 @@ class Disks(ServiceTest):
         self.assertEqual(leader.ask("GET", "/long").status, 404)
 
     def test_a_new_directory_survives_a_power_loss(self):
-        """Its name is in the parent directory, which has to be synced."""
+        """The directory's entry is in its parent, which has to be synced."""
         with tempfile.TemporaryDirectory() as directory:
             shim, synced = os.path.join(directory, "shim.so"), os.path.join(directory, "synced")
             sources = glob.glob(os.path.join(SHIM, "*.c"))
@@ -300,8 +300,8 @@ class Disks(ServiceTest):
                 paths = file.read().splitlines()
         self.assertIn(os.path.realpath(os.path.dirname(one.data)), paths)
 
-    def test_a_power_loss_after_a_large_transaction_was_killed(self):
-        """What the killed transaction left behind is not taken for acknowledged writes."""
+    def test_a_power_loss_after_a_killed_transaction_loses_nothing(self):
+        """The remains of the killed transaction are not mistaken for acknowledged writes."""
         one = self.start(1, "--max-value", "8000000")
         wal = os.path.join(one.data, "kv.sqlite-wal")
         if not os.path.exists(wal):
@@ -326,7 +326,7 @@ class Disks(ServiceTest):
         for key in ("/before", "/first", "/second"):
             self.assertEqual(one.ask("GET", key).status, 200, key)
 
-    def test_wrong_usage(self):
+    def test_invalid_options_fail_the_start(self):
         for arguments in (
             [],
             ["--id", "1"],
@@ -358,7 +358,7 @@ def limit(node, room):
 
 
 def written(directory):
-    """The files below a directory, and where their content ends: zeros may follow."""
+    """The files below a directory, each with its length without trailing zeros."""
     for where, _, names in os.walk(directory):
         for name in names:
             path = os.path.join(where, name)
@@ -369,7 +369,7 @@ def written(directory):
 
 
 def mark_of(node, mark=None):
-    """What a node has noted about its last sync. With `mark` it is as it was before a later one."""
+    """Returns a node's sync mark. With `mark`, resets it to that earlier value."""
     path = os.path.join(node.data, "lock")
     if mark is not None:
         with open(path, "wb") as file:
@@ -383,9 +383,9 @@ def mark_of(node, mark=None):
 def lose_power(wal, before):
     """Undoes a part of what was written to SQLite's write-ahead log since it was `before`.
 
-    Each write of a key is a transaction that is synced, with the entry, and one that is not, in
-    which it is applied. The power fails during the second sync: of the transactions since the
-    first one, a page is lost in the first, and all of the last.
+    Each write of a key is two transactions: a synced one with the entry, and an unsynced one that
+    applies it. The power fails during the second sync. Of the transactions since the first sync,
+    the first loses a page, and the last is lost completely.
     """
     with open(wal, "rb") as file:
         after = bytearray(file.read())
@@ -402,7 +402,7 @@ def lose_power(wal, before):
 
 def damage(whole, copy, chance):
     """Copies a directory and flips a bit in one file, not near its end: the last record could be
-    taken for a torn one. Returns the place."""
+    mistaken for a torn one. Returns the position."""
     shutil.rmtree(copy)
     shutil.copytree(whole, copy)
     path, end = chance.choice(sorted(written(copy)))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What a service's operations cost when everything is ten times as large.
+"""Tests how the cost of a service's operations grows when the load is ten times as large.
 
     KV_BINARY=path/to/kv-c python3 tests/services/requests/growth.py
 
@@ -20,12 +20,12 @@ CLIENTS = 64
 
 
 def cpu_seconds(node):
-    """What a node's process has used so far, in all of its threads."""
+    """The CPU time that a node's process has used so far, in all of its threads."""
     return time.clock_gettime(~node.process.pid << 3 | 2)  # as clock_getcpuclockid(3) makes it
 
 
 class Growth(ServiceTest):
-    """A node alone."""
+    """Tests on a single node."""
 
     def start(self, size, *arguments):
         return super().start(size, "--timeout-ms", str(1000 * PATIENCE_SECONDS), *arguments)
@@ -53,7 +53,7 @@ class Growth(ServiceTest):
         print(f"\n    {what}: {small * 1e6:.0f} us, then {large * 1e6:.0f} us: {ratio:.2f} times")
         self.assertLess(ratio, most, what)
 
-    def test_ten_times_the_keys(self):
+    def test_cost_scales_to_ten_times_the_keys(self):
         """Writes (with snapshots), reads and the status cost nearly the same."""
         one = self.start(1, "--snapshot-entries", "50", "--catch-up-entries", "10")
 
@@ -71,7 +71,7 @@ class Growth(ServiceTest):
             self.expect_ratio(what, cost, large[what], 2.5)
 
     def burst(self, node, count, head, body=b""):
-        """The cost of one of so many requests that wait at the same time."""
+        """The CPU time per request when `count` requests are pending at once."""
         streams = [socket.create_connection(("127.0.0.1", node.client_port)) for _ in range(count)]
         before = cpu_seconds(node)
         for i, stream in enumerate(streams):
@@ -83,21 +83,21 @@ class Growth(ServiceTest):
             stream.close()
         return (cpu_seconds(node) - before) / count
 
-    def test_ten_times_the_requests_at_once(self):
+    def test_cost_scales_to_ten_times_the_concurrent_requests(self):
         one = self.start(1)
         for what, head, body in (("a write", "PUT /*", b"x"), ("a read", "GET /*", b"")):
             small = sum(self.burst(one, 90, head, body) for _ in range(10)) / 10
             large = sum(self.burst(one, 900, head, body) for _ in range(3)) / 3
             self.expect_ratio(f"{what} among others", small, large, 2.5)
 
-    def test_ten_times_the_value(self):
+    def test_cost_scales_to_ten_times_the_value_size(self):
         one = self.start(1, "--snapshot-entries", "20", "--catch-up-entries", "5")
         small = self.cost(one, [("PUT", f"/{i}", b"x" * 100_000) for i in range(200)], 4)
         large = self.cost(one, [("PUT", f"/{i}", b"x" * 1_000_000) for i in range(60)], 4)
         self.expect_ratio("a write of a value", small, large, 15)
 
-    def test_ten_times_the_members(self):
-        """They are not there, so that a node alone decides."""
+    def test_cost_scales_to_ten_times_the_members(self):
+        """The added members never start, so they stay learners and one node is the quorum."""
         one = self.start(1)
 
         def add(first, count):
@@ -108,7 +108,7 @@ class Growth(ServiceTest):
         add(7, 45)
         self.expect_ratio("adding a member", small, add(52, 5), 10)
 
-    def test_ten_times_the_store_at_a_restart(self):
+    def test_restart_cost_scales_to_ten_times_the_store(self):
         one = self.start(1, "--snapshot-entries", "100", "--catch-up-entries", "10")
 
         def restart(keys):
@@ -124,7 +124,7 @@ class Growth(ServiceTest):
         self.expect_ratio("a restart", small, large, 15)
 
     def test_the_disk_holds_a_small_multiple_of_the_store(self):
-        """However often its keys are written."""
+        """This holds however often the keys are overwritten."""
         one = self.start(1, "--snapshot-entries", "50", "--catch-up-entries", "10")
         self.send(one, [("PUT", f"/{i % 10}", b"x" * 100_000) for i in range(1000)], 4)
         size = sum(
@@ -135,7 +135,7 @@ class Growth(ServiceTest):
         print(f"\n    {size / 1e6:.0f} MB after 100 MB of writes")
         self.assertLess(size, 50_000_000)
 
-    def test_writes_go_on_while_a_large_snapshot_is_made(self):
+    def test_writes_continue_during_a_large_snapshot(self):
         one = self.start(1, "--snapshot-entries", "10", "--catch-up-entries", "5")
         self.send(one, [("PUT", f"/{i}", b"x" * 1_000_000) for i in range(80)], 4)
         wait_until("a first snapshot", lambda: one.status()["snapshot_index"] > 0)
@@ -148,7 +148,7 @@ class Growth(ServiceTest):
             return status["snapshot_index"] >= added
 
         with writing(one, b"x"):
-            # A new member needs a snapshot that names it.
+            # A new member needs a snapshot whose membership includes it.
             answer = one.ask("POST", "/2", f"http://127.0.0.1:{free_port()}".encode())
             added = int(answer.headers["Raft-Index"])
             wait_until("a new snapshot", has_snapshot)

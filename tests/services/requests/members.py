@@ -4,7 +4,7 @@ from support import STEADY, ServiceTest, exit_code, free_port, wait_until, writi
 
 
 class Members(ServiceTest):
-    """POST /ID."""
+    """Adding members with POST /ID."""
 
     def expect(self, node, status, method, path, body=None, reason=""):
         answer = node.ask(method, path, body)
@@ -41,12 +41,12 @@ class Members(ServiceTest):
         self.assertEqual(self.voters(one), [1])
         self.service.join(two)
         self.wait_for_voters(one, [1, 2])
-        # Adding it once more changes nothing.
+        # Adding the member again changes nothing.
         self.expect(one, 204, "POST", "/2", two.peer_url.encode())
         self.assertEqual(self.voters(one), [1, 2])
 
         def transfer():
-            """It cannot lead before it has applied that it is a voter, so ask more than once."""
+            """The node cannot lead before it has applied its own promotion, so retry."""
             one.ask("PUT", "/_/leader", b"2")
             return two.status()["role"] == "leader"
 
@@ -67,14 +67,14 @@ class Members(ServiceTest):
         self.service.start(leader)
         self.service.wait_caught_up(leader, second.status()["commit"])
 
-    def test_a_learner_that_is_left_alone_goes_on(self):
-        """After --force-new-cluster it votes, though it was not a voter yet."""
+    def test_a_surviving_learner_can_force_a_new_cluster(self):
+        """--force-new-cluster makes the learner a voter."""
         one = self.start(1, "--tick-ms", "300")
         self.expect(one, 204, "PUT", "/key", b"value")
         two = self.service.new_node(2)
         answer = one.ask("POST", "/2", two.peer_url.encode())
         self.service.join(two)
-        # It becomes a voter with one of the next ticks.
+        # The learner becomes a voter within the next few ticks.
         self.service.wait_caught_up(two, int(answer.headers["Raft-Index"]))
         one.kill()
         two.kill()

@@ -1,4 +1,4 @@
-"""What these tests share: the service that KV_BINARY names, and clients that keep it busy."""
+"""Shared fixtures: the service that KV_BINARY names, and clients that keep it busy."""
 
 # The demo has no annotations.
 # mypy: allow-untyped-calls
@@ -18,7 +18,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 from processes import PATIENCE_SECONDS, Cluster, ClusterTest, free_port, wait_until
 from services import STEADY, Client, NoAnswer, Service
 
-# The tests take these from this module too.
+# The tests import these names from this module too.
 __all__ = ["PATIENCE_SECONDS", "STEADY", "Client", "Cluster", "NoAnswer", "free_port", "wait_until"]
 
 COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
@@ -26,12 +26,12 @@ COMMAND = shlex.split(os.environ.get("KV_BINARY", "kv-c"))
 
 class ServiceTest(ClusterTest):
     def plan(self, size: int, *arguments: str) -> None:
-        """Makes the nodes, and starts none."""
+        """Creates the nodes without starting them."""
         ticks = STEADY if size > 1 else ()
         self.service = Service(self.cluster, [COMMAND], size, [*ticks, *arguments])
 
     def start(self, size: int, *arguments: str) -> Any:
-        """Returns the leader."""
+        """Starts a cluster and returns its leader."""
         self.plan(size, *arguments)
         return self.service.start_all()
 

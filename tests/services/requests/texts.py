@@ -1,4 +1,4 @@
-"""The texts of refusals, as examples/core/PROTOCOL.md lists them: a part of bad_input.py."""
+"""The error messages that examples/core/PROTOCOL.md lists: a part of bad_input.py."""
 
 import os
 import re
@@ -9,7 +9,8 @@ PROTOCOL = os.path.join(
 
 
 def listed(page):
-    """Of each row `| status | reason |` the status and a pattern: what <stands so> may be any."""
+    """The status and a pattern for each row `| status | reason |`. <Placeholders> match
+    anything."""
     rows = re.findall(r"^\| (\d{3}) \| `(.*)` \|$", page, re.MULTILINE)
     return [
         (int(status), re.compile(re.sub(r"<[^>]*>", ".+", re.escape(reason)), re.DOTALL))

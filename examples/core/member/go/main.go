@@ -36,7 +36,7 @@ const usage = "error: try put WORD, list, learner ID=PORT, voter ID, remove ID, 
 
 var isWord = regexp.MustCompile(`^[A-Za-z0-9]{1,64}$`).MatchString
 
-// check ends the process: after a failed write, nothing that depends on it may happen.
+// check exits on an error: after a failed write, nothing that depends on it may happen.
 func check(err error) {
 	if err != nil {
 		log.Fatal(err)
@@ -142,8 +142,8 @@ type member struct {
 	applied        uint64
 	snapshotIndex  uint64
 
-	// The number of the latest command. It starts at random, so that no entry or read of another
-	// member, or from before a restart, is taken for this command.
+	// The number of the latest command. It starts at random, so that no entry or read from another
+	// member, or from before a restart, can be mistaken for this command.
 	request uint64
 	client  uint16 // the port that it came from
 	readAt  uint64 // the index of its read; 0 until it is known
@@ -152,7 +152,7 @@ type member struct {
 // ANCHOR: start
 func start(me raft.Peer, founders []raft.Peer) *member {
 	m := &member{id: me.ID, storage: raft.NewMemoryStorage(), request: rand.Uint64() >> 1}
-	// Bind first: a second process of this member then ends before it touches the file.
+	// Bind first, so that a second process of this member exits before it touches the file.
 	m.socket = must(net.ListenUDP("udp4", address(binary.BigEndian.Uint16(me.Context))))
 	m.path = fmt.Sprintf("member-%d.log", m.id)
 	file, err := os.ReadFile(m.path)
@@ -165,11 +165,11 @@ func start(me raft.Peer, founders []raft.Peer) *member {
 	m.node = must(raft.NewRawNode(&raft.Config{
 		ID: m.id, Storage: m.storage, Applied: m.applied,
 		ElectionTick: 10, HeartbeatTick: 1, MaxSizePerMsg: maxPayloadBytes, MaxInflightMsgs: 256,
-		// These are off in Go, as in etcd's raft, and on in the other languages.
+		// These options default to off in Go, as in etcd's raft, and to on in the other languages.
 		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true,
 		VotesWaitForSync: true, AnswerStaleRequests: true, CoalesceAppends: true,
 	}))
-	// A founder's log is empty until its first write is complete. A joiner has no list.
+	// A founder's log is empty until its first write is complete. A joiner has no founders.
 	if len(founders) > 0 && must(m.storage.LastIndex()) == 0 {
 		check(m.node.Bootstrap(founders))
 	}
@@ -186,7 +186,7 @@ func (m *member) restore(snapshot *pb.Snapshot) {
 }
 
 func (m *member) compact() {
-	// A joiner ignores a snapshot that does not name it, so a change needs a new one.
+	// A joiner ignores a snapshot that lacks it, so a membership change needs a new snapshot.
 	isOutdated := m.membersChanged && m.snapshotIndex > 0
 	if isOutdated || m.applied >= m.snapshotIndex+snapshotEvery {
 		data := append(must(binary.Append(nil, binary.BigEndian, m.ports)), m.words...)
@@ -252,7 +252,7 @@ func (m *member) apply(entry *pb.Entry) {
 
 // ANCHOR: ready
 func (m *member) handleReady(rd raft.Ready) {
-	// 1. Send what need not wait for the disk. etcd's API has one list: only a leader's need not.
+	// 1. A leader may send before its disk write. etcd's API has only one list of messages.
 	isLeader := m.node.BasicStatus().RaftState == raft.StateLeader
 	if isLeader {
 		m.send(rd.Messages)
@@ -262,7 +262,7 @@ func (m *member) handleReady(rd raft.Ready) {
 	if hasSnapshot || len(rd.Entries) > 0 || !raft.IsEmptyHardState(rd.HardState) {
 		save(m.path, m.storage, rd)
 	}
-	// 3. Send what depends on step 2.
+	// 3. Send the messages that depend on step 2.
 	if !isLeader {
 		m.send(rd.Messages)
 	}
@@ -283,7 +283,7 @@ func (m *member) handleReady(rd raft.Ready) {
 		m.answer("ok" + m.words)
 		m.readAt = 0
 	}
-	// 6. Advance. Err has the errors of the calls that return none.
+	// 6. Advance. Err reports the errors of methods that have no error result.
 	m.node.Advance(rd)
 	check(m.node.Err())
 }
@@ -323,7 +323,7 @@ func (m *member) onCommand(command string, port uint16) {
 		err = m.proposeChange(pb.ConfChangeRemoveNode, id, nil)
 	case verb == "lead" && isID && slices.Contains(m.members.GetVoters(), id):
 		m.node.TransferLeader(id)
-		m.answer("ok") // It was asked for: status shows the result.
+		m.answer("ok") // Only requested: status shows the result.
 	default:
 		m.answer(usage)
 	}
@@ -339,7 +339,7 @@ func (m *member) onMessage(sender byte, data []byte, port uint16) {
 	} else if err := m.node.Step(message); err != nil {
 		log.Print("dropped a message: ", err)
 	} else {
-		m.ports[sender] = port // A joiner must answer before its log tells it any port.
+		m.ports[sender] = port // A joiner must reply before its log has any port.
 	}
 }
 

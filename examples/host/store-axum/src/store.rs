@@ -1,4 +1,4 @@
-//! The replicated state: texts by key, which may expire.
+//! The replicated state: string values by key, which may expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,7 +1,7 @@
-/* disk.c: a disk that fails when it is told to, between a program and its libc (LD_PRELOAD).
+/* disk.c: an LD_PRELOAD library that makes a program's disk calls fail on demand.
  *
- * DISK_ORDERS names a file. While it is there and says "full", no file below DISK_BELOW can be
- * written; while it says "fsync", none can be synced. */
+ * DISK_ORDERS names a control file. While it contains "full", no file below DISK_BELOW can be
+ * written; while it contains "fsync", none can be synced. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
-/* orders.h: what the driver wants a disk to do at the moment. */
+/* orders.h: reads the disk fault that the test driver currently requests. */
 #ifndef ORDERS_H
 #define ORDERS_H
 
-/* Whether this order stands, and is about this file of that process. */
+/* Whether this fault is requested and applies to the file fd of the process pid. */
 int is_ordered(const char *order, int pid, int fd);
 
 #endif

@@ -1,9 +1,9 @@
-/* syscalls.c: the same for a program that does not call libc, as Go's do not.
+/* syscalls.c: disk faults for a program that bypasses libc, as Go programs do.
  *
- * With DISK_SYSCALLS in its environment, the program starts with a filter of seccomp before it: the
- * kernel asks a second process about each fsync and fdatasync of the first, and that one lets them
- * go on, or has them fail with EIO while the order stands. Full disks are not its business: it
- * would have to be asked about each write to a socket too.
+ * With DISK_SYSCALLS in its environment, the program starts under a seccomp filter: the kernel
+ * notifies a supervisor process of each fsync and fdatasync, and the supervisor lets the call
+ * continue, or fails it with EIO while that fault is requested. It does not simulate full disks,
+ * because it would have to intercept each write to a socket too.
  *
  * DISK_SYNCED names a file that gets a line with the path of each file that is synced. */
 #define _GNU_SOURCE
@@ -28,7 +28,7 @@ static void fail(const char *what)
 	_exit(1);
 }
 
-/* Makes the kernel ask about what syncs. The result is where it asks. */
+/* Installs the seccomp filter for sync calls. Returns the notification descriptor. */
 static int filter_syncs(void)
 {
 	struct sock_filter code[] = {
@@ -61,7 +61,7 @@ static void note_synced(int pid, int fd)
 	fclose(file);
 }
 
-/* Until the program ends, which ends this process too. */
+/* Handles notifications until the program exits, which ends this process too. */
 static void answer(int asks)
 {
 	for (;;) {
@@ -69,7 +69,7 @@ static void answer(int asks)
 		struct seccomp_notif_resp said = { 0 };
 		if (ioctl(asks, SECCOMP_IOCTL_NOTIF_RECV, &asked) != 0) {
 			if (errno == EINTR || errno == ENOENT)
-				continue; /* who asked is gone */
+				continue; /* the calling thread has exited */
 			fail("seccomp's questions");
 		}
 		said.id = asked.id;
