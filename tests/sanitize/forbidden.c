@@ -1,4 +1,4 @@
-/* What a C program must not do with the library, one deed a run: each must be caught. */
+/* Deliberate misuses of the library, one per run. The sanitizers must catch each of them. */
 #include <raftcore.h>
 
 #include <limits.h>
@@ -33,24 +33,25 @@ int main(int argc, char **argv)
     const char *deed = argc > 1 ? argv[1] : "";
     if (!begin()) return 0;
     if (strcmp(deed, "overflow") == 0) {
-        /* The library is told of one byte more than there is. */
+        /* Pass the library a length that is one byte too large. */
         char *payload = calloc(16, 1);
         raftcore_node_propose(node, payload, 17, NULL, NULL);
         free(payload);
     } else if (strcmp(deed, "use-after-free") == 0) {
-        /* A Ready is read after its node is gone. */
+        /* Read a Ready after its node is destroyed. */
         const raftcore_ready *ready = NULL;
         if (raftcore_node_ready(node, &ready, NULL) != 0 || ready == NULL) return 0;
         raftcore_node_destroy(node);
         return ready->must_sync == 7;
     } else if (strcmp(deed, "leak") == 0) {
-        /* Several, since one may still be found in a register or on the stack. */
+        /* Leak several times, since a pointer to one leak may remain in a register or on the
+         * stack. */
         for (int i = 0; i < 10; i++) {
             raftcore_buffer text;
             raftcore_node_describe(node, &text, NULL);
         }
     } else if (strcmp(deed, "undefined") == 0) {
-        /* A sum that no int can hold. */
+        /* A signed integer overflow. */
         volatile int sum = INT_MAX;
         sum += argc;
     } else if (strcmp(deed, "race") == 0) {

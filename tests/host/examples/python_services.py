@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Kills members of the lock service and of replicated SQLite, and checks what clients were told.
+"""Kills members of the lock service and of replicated SQLite, and checks the clients' results.
 
 Expects tools/python-env. Options go to unittest, such as `-k sql`.
 """
@@ -45,7 +45,7 @@ class Locks(ClusterTest):
         self.assertEqual(self.ask(2, "PUT", "/locks/door?owner=ben&seconds=nan", "ben-2")[0], 422)
         self.assertIn("raftcore_", self.ask(3, "GET", "/metrics")[1])
 
-        # The leader dies with a lease running. A watcher on another member sees it expire.
+        # The leader dies during a lease. A watcher on another member sees the lease expire.
         leader = self.ask(1, "GET", "/readyz")[1]["leader"]
         other = leader % 3 + 1
         self.assertEqual(self.ask(leader, "PUT", "/locks/gate?owner=ben&seconds=1", "b")[0], 200)
@@ -60,7 +60,7 @@ class Locks(ClusterTest):
         self.start(leader, other)
         self.assertEqual(self.ask(leader, "GET", "/locks/door")[1]["lease"], first)
         self.assertEqual(self.ask(other, "DELETE", "/locks/door?owner=ann", "ann-2"), (200, first))
-        # A late repetition has its first answer, and does not take the lock again.
+        # A late retry gets the first result, and does not take the lock again.
         self.assertEqual(self.ask(leader, *take), (200, first))
         code, second = self.ask(other, "PUT", "/locks/door?owner=ben&seconds=9", "ben-3")
         self.assertEqual(code, 200)

@@ -57,7 +57,7 @@ class Examples(ClusterTest):
     def test_typos_pop_no_job_in_c(self) -> None:
         self.check_typos(*QUEUE_C)
 
-    def test_the_rest_of_a_long_line_is_no_command_in_c(self) -> None:
+    def test_the_rest_of_a_long_line_is_discarded_in_c(self) -> None:
         member = self.cluster.start(1, *QUEUE_C, 1)
         for _ in range(2):
             # The first 4095 bytes fill the program's buffer.

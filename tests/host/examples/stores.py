@@ -37,7 +37,7 @@ class Store(ClusterTest):
 
 
 def ask(id: int, method: str, path: str, body: str = "", **headers: object) -> tuple[int, str]:
-    """Asks this member first, and the others while there is no final answer."""
+    """Sends a request to this member first, and to the others until a response is final."""
     servers = [f"127.0.0.1:{8100 + it}" for it in MEMBERS[id - 1 :] + MEMBERS[: id - 1]]
     return request(servers, method, path, body, **headers)
 

@@ -14,12 +14,12 @@ FORMS = {
     "go": ("blocking", "async"),
     "python": ("blocking", "asyncio"),
 }
-"""The forms of the calls that each driver has."""
+"""The call styles that each driver supports."""
 
 STRICT = "-Wall -Wextra -Wpedantic -Wshadow -Werror -Iinclude"
 LIBRARY = "target/release/libraftcore.a -pthread -ldl -lm"
 COMMANDS = {
-    # With `--workspace`, `cargo test` has compiled all of it already.
+    # `--workspace` reuses the dependencies that `cargo test` has already compiled.
     "rust": "cargo build --locked --quiet --workspace --example script-driver "
     '&& cp target/debug/examples/script-driver "$1"',
     "c": f"cc -std=c99 -D_POSIX_C_SOURCE=200809L {STRICT} tests/host/languages/drivers/driver.c "
@@ -36,7 +36,7 @@ def build(language: str) -> list[str]:
         return [str(ROOT / "target/python-env/bin/python"), str(HERE / "drivers/driver.py")]
     program = OUT / language
     OUT.mkdir(parents=True, exist_ok=True)
-    # The library may be new, which Go does not notice.
+    # Force a relink: Go does not notice when the library has changed.
     program.unlink(missing_ok=True)
     subprocess.run(["bash", "-c", COMMANDS[language], "-", program], cwd=ROOT, check=True)
     return [str(program)]

@@ -9,17 +9,17 @@ from string import Template
 from processes import PATIENCE_SECONDS, Cluster, free_port, wait_until
 
 CALL_MS = 1000 * PATIENCE_SECONDS // 2
-"""The timeout of a call. It ends before the driver would be killed."""
+"""The timeout of a call. It expires before the driver would be killed."""
 ATTEMPT_MS = 5000
 """The timeout of a call that is repeated."""
 QUICK_AND_SMALL = ["election_timeout_ms=300", "segment_bytes=1048576", "reserve_bytes=1048576"]
 """The options of every host, unless the script sets them."""
 SCRATCH = "/dev/shm" if Path("/dev/shm").is_dir() else None
-"""Folders in memory do not wait for a busy disk."""
+"""Use a memory file system, so that a busy disk does not slow the tests."""
 
 
 class Mismatch(Exception):
-    """A driver did not answer as the script says."""
+    """A driver's response differs from the script."""
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,7 @@ def matches(expected: list[str], got: str) -> bool:
 
 
 def request(step: Step, names: dict[str, str]) -> str:
-    """The line for the driver."""
+    """Returns the line that is sent to the driver for a step."""
     call, slot, *arguments = (Template(word).substitute(names) for word in step.call)
     timeout = str(ATTEMPT_MS if step.is_repeated else CALL_MS)
     if arguments and arguments[-1].startswith("within="):

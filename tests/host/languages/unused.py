@@ -1,7 +1,7 @@
 """Finds the calls, options and fields of the host that no script uses.
 
-A language that lacks a name fails the script that uses it. So this check makes sure that what
-Rust or C offers exists in every language.
+A language that lacks a name fails the script that uses it. So this check ensures that every
+language offers all that Rust or C offers.
 """
 
 import re
@@ -19,7 +19,7 @@ STRUCTS = {
     "verify": ("Verification", "raftcore_verification"),
     "restore_backup": ("Restored", "raftcore_restored"),
 }
-"""For a call: the structs in Rust and C that it takes or returns."""
+"""Maps a call to the Rust and C structs that it takes or returns."""
 
 RUST_NAMES = {
     "Host.try_close": "close",
@@ -40,23 +40,23 @@ RUST_NAMES = {
     "MemberStatus.last_contact": "last_contact_ms",
     "Metrics.log": "log_syncs",
 }
-"""What the scripts, like C, call by another name than Rust."""
+"""Rust names for which the scripts and C use a different name."""
 
 C_NAMES = {"raftcore_group_close": "close_group", "raftcore_group_delete": "delete_group"}
-"""Calls whose name without its prefix would not say what they act on."""
+"""Calls whose name would be ambiguous without its prefix."""
 
 C_FIELDS = {"disable_control": "control"}
-"""Fields that C has negated, because zero stands for the default."""
+"""Fields that are negated in C, because zero must be the default."""
 
 # Other languages pass a timeout to each call, and ask each group for its status.
 ONLY_IN_RUST = {"Group.with_timeout", "Metrics.groups"}
-# They have these in the text of the metrics.
+# Other languages have these histograms only in the metrics text.
 ONLY_IN_RUST |= {f"Metrics.{name}_times" for name in ("commit", "sync", "apply")}
 ONLY_IN_C = re.compile(r"struct_size|reserved\d*|unused|member_count|event_\w+|\w*destroy")
 
 
 def in_rust() -> Iterator[tuple[str, str | None, str]]:
-    """Each name of the API: where it is, the call if it is a field, and its name in scripts."""
+    """Yields each name of the Rust API: its location, a field's call, and its name in scripts."""
     files = [*(ROOT / "raft-host/src").glob("*.rs"), ROOT / "raft-host/src/recover/mod.rs"]
     source = "".join(path.read_text() for path in files)
 
@@ -79,7 +79,7 @@ def in_rust() -> Iterator[tuple[str, str | None, str]]:
 
 
 def in_c() -> Iterator[tuple[str, str | None, str]]:
-    """As `in_rust`."""
+    """Like `in_rust`, for the C header."""
     for function in (ROOT / "raft-ffi/exports.txt").read_text().split():
         found = re.fullmatch(r"raftcore_(?:host_|group_|(?=session_))(\w+?)(?:_async)?", function)
         if found and not ONLY_IN_C.fullmatch(found[1]):

@@ -36,7 +36,7 @@ const (
 	senderOffset = 29 // of the sender's number in the first frame of a connection
 )
 
-// cluster is what the faults and the clients share.
+// cluster is the state that the fault injector and the clients share.
 type cluster struct {
 	members []*member
 	network network.Network
@@ -76,7 +76,7 @@ func pick(random *rand.Rand, members []*member) *member {
 	return members[random.IntN(len(members))]
 }
 
-// call asks a member to read a key, or to write a value. It returns whether there was an answer.
+// call asks a member to read a key, or to write a value. It reports whether a response came.
 func (c *cluster) call(client int, m *member, key, value string) bool {
 	in, line := register.Input{Key: key, IsWrite: value != "", Value: value}, "get "+key
 	if in.IsWrite {
@@ -94,7 +94,7 @@ func (c *cluster) call(client int, m *member, key, value string) bool {
 		c.count("refused")
 		return false
 	default:
-		// It may take effect at any time, or never.
+		// A write with an unknown outcome may take effect at any time, or never.
 		operation.Return = int64(time.Hour)
 		c.count("unknown")
 	}
@@ -124,7 +124,7 @@ func (c *cluster) work(ctx context.Context, client int, random *rand.Rand) {
 	}
 }
 
-// fault lets something go wrong for a while. Kind and length depend on the seed alone.
+// fault injects one fault for a while. Its kind and duration depend only on the seed.
 func (c *cluster) fault(random *rand.Rand) {
 	kind, while := random.IntN(5), time.Duration(200+random.IntN(2000))*time.Millisecond
 	on := c.switchedOn()
@@ -216,7 +216,7 @@ func (c *cluster) settle() error {
 	return nil
 }
 
-// run lets clients work under a number of faults, and under more until operate has returned.
+// run runs the clients under a number of faults, and under more until operate has returned.
 func (c *cluster) run(seed uint64, faults int, operate func() error) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -256,12 +256,12 @@ func (c *cluster) run(seed uint64, faults int, operate func() error) error {
 
 func main() {
 	binary := flag.String("member", "", "the program of a member")
-	directory := flag.String("dir", "", "where everything is written")
-	seed := flag.Uint64("seed", 0, "of faults, actions and calls; 0: 1, or a new one with -for")
-	faults := flag.Int("faults", 45, "how many faults come, at least")
+	directory := flag.String("dir", "", "the folder for all output")
+	seed := flag.Uint64("seed", 0, "seed of faults and calls; 0: 1, or a random seed with -for")
+	faults := flag.Int("faults", 45, "the minimum number of faults")
 	count := flag.Int("rounds", 11, "how often the operator takes each kind of action")
-	length := flag.Duration("for", 0, "begin more rounds until this time is over")
-	isPlanted := flag.Bool("planted", false, "members answer reads from their own state: find it")
+	length := flag.Duration("for", 0, "start more rounds until this time has passed")
+	isPlanted := flag.Bool("planted", false, "plant a stale-read bug, and expect to find it")
 	flag.Parse()
 	if *seed == 0 && *length > 0 {
 		*seed = uint64(time.Now().Unix())
@@ -286,9 +286,9 @@ func main() {
 	fmt.Println("seed", *seed, c.counts)
 	switch {
 	case *isPlanted && errors.Is(err, register.ErrViolation):
-		fmt.Println("found the planted mistake")
+		fmt.Println("found the planted bug")
 	case *isPlanted:
-		fmt.Println("the planted mistake was not found:", err)
+		fmt.Println("the planted bug was not found:", err)
 		os.Exit(1)
 	case err != nil:
 		fmt.Println(err)

@@ -15,7 +15,7 @@ import (
 	"github.com/raftcore/raftcore/tests/support/go/processes"
 )
 
-// member is a host. While it is switched on, its process is started again whenever it was killed.
+// member is a host. While it is switched on, its process is restarted after each kill.
 type member struct {
 	processes.Process
 	number  int
@@ -37,7 +37,7 @@ func (m *member) start() error {
 	if err != nil {
 		return err
 	}
-	// StdoutPipe would close when the process ends, perhaps in the middle of an answer.
+	// StdoutPipe would close when the process ends, perhaps in the middle of a response.
 	output, answers, err := os.Pipe()
 	if err != nil {
 		return err
@@ -53,7 +53,7 @@ func (m *member) start() error {
 	return m.Start(process)
 }
 
-// listen hands out answers until the process ends.
+// listen delivers responses to their callers until the process ends.
 func (m *member) listen(output *os.File, waiting map[int]chan string) {
 	defer output.Close()
 	lines := bufio.NewScanner(output)
@@ -74,7 +74,7 @@ func (m *member) listen(output *os.File, waiting map[int]chan string) {
 	}
 }
 
-// ask returns the answer, or nothing if there is none.
+// ask sends a call and returns the response, or an empty string if none comes.
 func (m *member) ask(call string) string {
 	caller := make(chan string, 1)
 	m.mu.Lock()
@@ -94,7 +94,7 @@ func (m *member) ask(call string) string {
 	select {
 	case answer := <-caller:
 		return answer
-	case <-time.After(10 * time.Second): // it stands still
+	case <-time.After(10 * time.Second): // the process is frozen
 		return ""
 	}
 }
@@ -139,7 +139,7 @@ func (m *member) folder() string { return filepath.Join(m.disk, "data") }
 
 func (m *member) ballast() string { return filepath.Join(m.disk, "ballast") }
 
-// fill leaves no space on the disk.
+// fill fills the member's disk.
 func (m *member) fill() {
 	m.mu.Lock()
 	m.isFull = true

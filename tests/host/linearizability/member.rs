@@ -1,9 +1,9 @@
-//! A member for the test beside it: registers in a replicated map.
+//! The member program of this linearizability test: registers in a replicated map.
 //!
-//! `member ID FOLDER LISTEN ADDRESS FOUNDER FOUNDER FOUNDER [stale]`, with its own address and
-//! those of hosts 1 to 3 as the others reach them. It reads lines of a number and a call, and
-//! answers in any order with `NUMBER ok VALUE`, `NUMBER refused` or `NUMBER unknown`. With `stale`
-//! it answers reads from its own state at once: a mistake that the test must find.
+//! `member ID FOLDER LISTEN ADDRESS FOUNDER FOUNDER FOUNDER [stale]`, with its own address and the
+//! addresses of hosts 1 to 3 as other hosts reach them. It reads lines of a number and a call, and
+//! responds in any order with `NUMBER ok VALUE`, `NUMBER refused` or `NUMBER unknown`. With `stale`
+//! it serves reads from its local state at once: a planted bug that the test must find.
 //!
 //! | call | value |
 //! |---|---|
@@ -54,7 +54,7 @@ fn answer(number: &str, answer: Answer) {
             format!("{number} {}\n", if is_refused { "refused" } else { "unknown" })
         }
     };
-    // Whoever asked may be gone.
+    // Ignore errors: the driver may have exited.
     let _ = io::stdout().write_all(text.as_bytes());
 }
 
@@ -96,8 +96,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     options.on_event = Some(Arc::new(|event| eprintln!("{event}")));
     let host = Host::open(folder, &options)?;
     let (group, registers) = match open_group(&host) {
-        // A host on the folder that it left with may learn of its removal while the group opens.
-        // The error asks to open the group again.
+        // A removed host that restarts on its old folder may learn of its removal while the group
+        // opens. The error says to open the group again.
         Err(error) if error.reason.contains("was removed from the group") => open_group(&host)?,
         opened => opened?,
     };

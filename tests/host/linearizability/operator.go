@@ -12,9 +12,8 @@ import (
 	"github.com/raftcore/raftcore/tests/support/go/processes"
 )
 
-// operator changes members and wipes disks, one action at a time, while the faults go on. A
-// majority of the voters always keeps its folders. An action counts when every voter shows its
-// result.
+// operator changes members and wipes disks, one action at a time, during the faults. A majority of
+// the voters always keeps its folders. An action is complete when every voter shows its result.
 type operator struct {
 	*cluster
 	random *rand.Rand // chooses the actions and their hosts
@@ -38,14 +37,14 @@ var rounds = [][]string{
 	{"removed", "replaced", "added", "wiped"},
 }
 
-// shown is a member in the status of a host.
+// shown is a member as it appears in a host's status.
 type shown struct {
 	host   int
 	member int
 	role   string
 }
 
-// operate takes a number of rounds of all actions, and more of them until a time is over.
+// operate runs count rounds of all actions, and more rounds until length has passed.
 func operate(c *cluster, seed uint64, count int, length time.Duration) error {
 	o := &operator{cluster: c, lastMember: founders,
 		random: rand.New(rand.NewPCG(seed, clients+1)),
@@ -82,7 +81,8 @@ func (o *operator) remove() error {
 		if strings.HasPrefix(m.ask(call), "ok") {
 			return true
 		}
-		// An attempt with an unknown outcome may have removed it. Then all later ones are refused.
+		// An attempt with an unknown outcome may have removed the member. Then all later attempts
+		// are rejected.
 		members := currentMembers(m)
 		return len(members) > 0 && !slices.ContainsFunc(members, isLeaver)
 	})
@@ -99,7 +99,7 @@ func (o *operator) replace() error {
 		return err
 	}
 	leaver := pick(o.random, o.currentVoters())
-	// The leaver is not asked: after its removal it could not repeat the call.
+	// Do not send the call to the leaving member: after its removal it could not retry.
 	o.setVoters(without(o.currentVoters(), leaver))
 	call := fmt.Sprint("replace ", leaver.number, " ", joiner.number, " ", joiner.address)
 	if err := o.repeat(call, joiner); err != nil {
@@ -109,7 +109,8 @@ func (o *operator) replace() error {
 	return o.verify(joiner)
 }
 
-// wipe empties a voter's disk, and cures it as the guide says: keep it running, and add it.
+// wipe empties a voter's disk, and repairs the member as the guide says: keep it running, and add
+// it again.
 func (o *operator) wipe() error {
 	victim := pick(o.random, o.currentVoters())
 	o.retire(victim)
@@ -132,7 +133,8 @@ func (o *operator) wipe() error {
 	return o.admit(victim)
 }
 
-// startSpare starts a host that is no member: on an empty folder, or on the one that it left with.
+// startSpare starts a host that is not a member: on an empty folder, or on its folder from before
+// its removal.
 func (o *operator) startSpare() (*member, error) {
 	spare := pick(o.random, without(o.members, o.currentVoters()...))
 	if o.random.IntN(2) == 0 {
@@ -159,7 +161,7 @@ func (o *operator) retire(m *member) {
 	m.switchOff()
 }
 
-// repeat makes a call about a joiner on any voter, until it succeeds.
+// repeat sends a call that concerns a joiner to any voter, until it succeeds.
 func (o *operator) repeat(call string, joiner *member) error {
 	return o.await(call, func() bool {
 		restartIfRemoved(joiner)
@@ -171,7 +173,7 @@ func (o *operator) repeat(call string, joiner *member) error {
 func restartIfRemoved(m *member) {
 	if strings.Contains(m.ask("stopped"), "restart it") {
 		m.kill()
-		// The faults start it again after their next step, and report an error.
+		// On an error, the fault loop retries the start after its next step, and reports the error.
 		_ = m.ensure()
 	}
 }
@@ -225,7 +227,7 @@ func (o *operator) setVoters(voters []*member) {
 	o.voters = voters
 }
 
-// currentMembers is the status of a host that has just caught up, or nothing.
+// currentMembers returns the members that a host shows just after it has caught up, or nil.
 func currentMembers(m *member) []shown {
 	if !strings.HasPrefix(m.ask("get none"), "ok") {
 		return nil
@@ -233,7 +235,7 @@ func currentMembers(m *member) []shown {
 	return status(m)
 }
 
-// status returns the members that a host shows, or nothing if it does not answer.
+// status returns the members that a host shows, or nil if it does not respond.
 func status(m *member) []shown {
 	var members []shown
 	for _, word := range strings.Fields(m.ask("members")) {

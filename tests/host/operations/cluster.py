@@ -23,9 +23,9 @@ class Write:
     """A write that was acknowledged."""
 
     result: str
-    """INDEX:KEY, as it is in the state."""
+    """INDEX:KEY, as the state machine stores the write."""
     entry: int
-    """Its entry in the log, or a later one."""
+    """The index of the write's log entry, or a later index."""
 
     @property
     def index(self) -> int:
@@ -33,7 +33,7 @@ class Write:
 
 
 def ask(host: int, line: str) -> list[str]:
-    """The words of a host's answer. The first is "ok" or the kind of an error."""
+    """The words of a host's response. The first is "ok" or the kind of an error."""
     try:
         client = socket.create_connection(("127.0.0.1", 8100 + host), PATIENCE_SECONDS)
     except OSError:
@@ -121,7 +121,7 @@ class Ledger(Case):
             self.tool("members", "add", self.data(at), host, self.addresses[host], "--wait")
             return self.execute("raftcore", "ready", self.data(host), "--wait").returncode == 0
 
-        # An addition changes nothing while the leader still takes the old member for alive.
+        # Retry, because adding has no effect while the leader considers the old member alive.
         wait_until(f"host {host} to join", attempt)
 
     def replace_disk(self, host: int, at: int, program: str = "old") -> None:
@@ -149,7 +149,7 @@ class Ledger(Case):
         return wait_until("the command to fail", attempt)[0]
 
     def skip(self, host: int) -> None:
-        """Looks at the command at which a host has stopped, and skips it."""
+        """Inspects the command at which a host has stopped, and skips it."""
         index = self.json("log", "show", self.data(host))["index"]
         self.assertEqual(self.tool("log", "show", self.data(host), "--raw"), "fail")
         self.tool("log", "skip", self.data(host), index, "--yes")
@@ -168,7 +168,7 @@ class Ledger(Case):
         return answer
 
     def write(self, count: int) -> list[Write]:
-        """Writes until so many writes are acknowledged. Returns them, and those of the load."""
+        """Writes until `count` writes are acknowledged. Returns them, and the load's writes."""
         before = len(self.acknowledged)
         for _ in range(count):
             wait_until("a write", lambda: self.write_once()[0] == "ok")
@@ -200,7 +200,8 @@ class Ledger(Case):
         return wait_until(f"a read on host {host}", attempt)[2:]
 
     def check(self) -> None:
-        """Each running host has each acknowledged write once, in its place, and no refused one."""
+        """Checks that each running host has each acknowledged write once, at its index, and no
+        refused write."""
         self.write(3 * len(self.running))
         expected = {write.result for write in list(self.acknowledged)}
         states = [self.state(host) for host in self.running]
@@ -214,7 +215,7 @@ class Ledger(Case):
             self.assertEqual(state[: len(states[0])], states[0], "the members differ")
 
     def accept_loss(self, host: int, was_announced: Callable[[Write], bool]) -> list[Write]:
-        """Forgets and returns the acknowledged writes that are gone, if the tool has said so."""
+        """Forgets and returns the lost writes. The tool must have announced their loss."""
         state = set(self.state(host))
         lost = [write for write in self.acknowledged if write.result not in state]
         self.assertEqual([it for it in lost if not was_announced(it)], [], "lost without notice")

@@ -1,6 +1,6 @@
-"""The files of examples/deploy: their checkers, and their commands with the real example.
+"""Tests examples/deploy: runs its files' linters, and their commands on the real example.
 
-Neither systemd nor Kubernetes runs here. The tests read the files, and play their part.
+Neither systemd nor Kubernetes runs here. The tests read the files, and simulate both.
 """
 
 import re
@@ -116,7 +116,7 @@ class Kubernetes(Case):
         return f"store-{host}.{self.set['serviceName']}"
 
     def in_pod(self, host: int, text: str) -> str:
-        """A word of the manifest as the pod sees it, with the test's folders for the volumes."""
+        """Expands a manifest value as the pod sees it, with the test's folders as the volumes."""
         volumes = {"data": self.folder / f"data-{host}", "tls": self.folder / "tls"}
         for mount in self.container["volumeMounts"]:
             if Path(text).is_relative_to(mount["mountPath"]):
@@ -138,7 +138,7 @@ class Kubernetes(Case):
         handler = self.container[name]
         wait_until(name, lambda: all(self.probe(host, handler) == 0 for host in HOSTS))
 
-    def test_names_resolve_late_and_all_addresses_change(self) -> None:
+    def test_cluster_survives_late_dns_and_changed_addresses(self) -> None:
         network = Network(self)
         names = network.names
         addresses = {number: f"10.77.0.1{number}" for number in range(1, 5)}
@@ -149,7 +149,7 @@ class Kubernetes(Case):
         def publish(shift: int) -> None:
             names.records = {f"{self.name(it)}.{DOMAIN}": addresses[it + shift] for it in HOSTS}
 
-        # No name exists at the first start. The pods live, and are not ready.
+        # No DNS name exists at the first start. The pods are alive, but not ready.
         for host in HOSTS:
             self.start(host, pods[host])
         wait_until(
@@ -157,14 +157,14 @@ class Kubernetes(Case):
         )
         self.wait_for_probe("livenessProbe")
         self.assertEqual(self.probe(1, self.container["readinessProbe"]), REFUSED)
-        # The names come, and each lookup takes longer than an election timeout.
+        # The DNS names appear, and each lookup takes longer than an election timeout.
         names.delay = 1.2
         publish(0)
         self.wait_for_probe("readinessProbe")
         fetch(f"{addresses[1]}:8100", "PUT", "/keys/a", "before")
         self.check_metrics([f"{addresses[host]}:8100" for host in HOSTS])
 
-        # All pods are killed and get other addresses. Two old ones now lead to the wrong member.
+        # All pods are killed and get new addresses. Two old addresses now reach the wrong member.
         names.delay = 0
         self.cluster.kill(*HOSTS)
         for host in HOSTS:
@@ -283,7 +283,7 @@ class Kubernetes(Case):
         self.assert_all_vote_and_read("before")
 
     def check_metrics(self, addresses: list[str]) -> None:
-        """promtool accepts what the members serve, and that has all that the alerts use."""
+        """Checks that promtool accepts the metrics, and that they include all that alerts use."""
         texts = [fetch(address, "GET", "/metrics") for address in addresses]
         for text in texts:
             self.must("promtool", "check", "metrics", stdin=text)

@@ -1,4 +1,4 @@
-"""A test for each row of the page "When something is wrong": it causes the fault, and cures it.
+"""A test for each row of the guide's troubleshooting page: it causes the fault, and fixes it.
 
 A test has the name of its row. It fails unless the tool or a host has printed its `MESSAGES`, and
 each command of the row was run.
@@ -46,7 +46,7 @@ def rows() -> dict[str, str]:
 
 
 def is_instance(command: list[str], pattern: list[str]) -> bool:
-    """Whether a command has the words of the pattern in their order. Capitals stand for any."""
+    """Whether a command has the pattern's words in order. Words in capitals are wildcards."""
     words = iter(command)
     return all(
         any(wanted.isupper() or word.partition("=")[0] == wanted for word in words)
@@ -55,7 +55,7 @@ def is_instance(command: list[str], pattern: list[str]) -> bool:
 
 
 class Page(unittest.TestCase):
-    def test_rows_and_tests_are_the_same(self) -> None:
+    def test_each_troubleshooting_row_has_a_test(self) -> None:
         self.assertCountEqual(rows(), unittest.TestLoader().getTestCaseNames(Faults))
 
 
@@ -80,11 +80,11 @@ class Faults(Ledger):
         self.has_seen = True
 
     def wait_for_status(self, text: str, host: int) -> None:
-        """The status itself has the text, and not only a log."""
+        """Waits until the host's status, and not only its log, has the text."""
         wait_until(f"{text} in the status", lambda: text in self.tool("status", self.data(host)))
 
     def cured(self) -> None:
-        """The cluster works and has lost nothing, and the test has done what its row says."""
+        """Checks that the cluster works and lost nothing, and that the test followed its row."""
         self.check()
         self.assertTrue(self.has_seen)
         patterns = re.findall(r"`(raftcore [^`]+)`", self.row())
@@ -129,7 +129,7 @@ class Faults(Ledger):
     def test_expired_certificate(self) -> None:
         self.found(1, 2, 3)
         self.cluster.stop(3)
-        # The tool makes no certificate that ends at once.
+        # The tool cannot create a certificate that expires immediately.
         host, authority = self.certificates / "host-3", self.certificates / "authority"
         request = self.must("openssl", "req", "-new", "-key", f"{host}.key", "-subj", "/CN=3")
         (self.folder / "names").write_text("subjectAltName=IP:127.0.1.3")

@@ -14,16 +14,16 @@ use std::{env, thread};
 
 use raftcore_host::{ApplyError, At, FirstStart, Group, Host, Options, StateMachine, Tls};
 
-/// The releases of the service that the tests pretend to have.
+/// The simulated releases of the service.
 #[derive(Clone, Copy, PartialEq)]
 enum Program {
-    /// Knows version 1 only.
+    /// Supports only version 1.
     Old,
     /// In version 2 it writes keys in capitals, and snapshots with a header.
     New,
-    /// As `Old`, but the command `fail` works.
+    /// Like `Old`, but the command `fail` succeeds.
     Tolerant,
-    /// As `Old`, but it stores other keys than the other members.
+    /// Like `Old`, but its state diverges from the other members'.
     Drifting,
 }
 
@@ -56,7 +56,7 @@ impl StateMachine for Ledger {
         };
         let entry = format!("{}:{key}", at.index);
         self.entries.extend([&entry, " "]);
-        // It fails after a change, which a skip must undo.
+        // The command fails after it has changed the state, which a skip must undo.
         if command == "fail" && self.program != Program::Tolerant {
             return Err(ApplyError::Failed("the planted bug".to_owned()));
         }
@@ -84,13 +84,13 @@ impl StateMachine for Ledger {
     }
 }
 
-/// Answers `ok APPLIED RESULT`, or the kind and the text of an error. The entry of a command is
-/// `APPLIED` or an earlier one.
+/// Responds with `ok APPLIED RESULT`, or the kind and the message of an error. A command's entry
+/// has the index `APPLIED` or a lower one.
 fn serve(group: &Group, mut client: &TcpStream) -> io::Result<()> {
     for line in BufReader::new(client).lines() {
         let result = match &*line? {
             "list" => group.read(""),
-            // The tests repeat it until it has arrived.
+            // Use a request id, because the tests retry this command until it is in the log.
             "fail" => group.propose_once("fail", "fail"),
             command => group.propose(command),
         };
@@ -120,7 +120,7 @@ fn options(id: u64, members: &str, tls: &Path) -> Result<Options, Box<dyn Error>
         _ => FirstStart::Auto,
     };
     options.timeout = Duration::from_secs(3);
-    // Restarts and new members then meet snapshots.
+    // Snapshot often, so that restarts and new members use snapshots.
     options.snapshot_entries = 100;
     (options.log.segment_bytes, options.log.reserve_bytes) = (1 << 16, 1 << 18);
     options.on_event = Some(std::sync::Arc::new(|event| eprintln!("{event}")));

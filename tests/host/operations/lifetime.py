@@ -1,7 +1,7 @@
-"""Years of one cluster: with TLS, under load, and with nothing but the tool and restarts.
+"""The life cycle of one cluster: with TLS, under load, using only the tool and restarts.
 
 Each step ends with a check of every write that was acknowledged since the first start. Two steps
-lose writes. There, the tool must have said beforehand which.
+lose writes; the tool must have announced which writes beforehand.
 """
 
 from cluster import Ledger
@@ -12,7 +12,7 @@ HOSTS = (1, 2, 3)
 
 
 class Lifetime(Ledger):
-    def test_no_write_is_lost_without_notice(self) -> None:
+    def test_no_write_is_lost_unless_the_tool_announced_it(self) -> None:
         self.found(*HOSTS)
         with self.load():
             for step in (
@@ -44,7 +44,7 @@ class Lifetime(Ledger):
         self.assertTrue(all(write.result.islower() for write in self.write(5)))
         self.tool("upgrade", self.data(2), "--yes")
         self.write(5)
-        # Version 2 writes capitals, from one place in the log on.
+        # Version 2 writes capitals, from one log index on.
         is_new = [entry.isupper() for entry in self.state(3)]
         self.assertEqual((is_new[0], is_new[-1], is_new), (False, True, sorted(is_new)))
 
@@ -99,7 +99,7 @@ class Lifetime(Ledger):
         with self.load():
             self.check()
             self.cluster.stop(3)
-            # The survivor misses these.
+            # The survivor misses these writes.
             self.write(10)
             self.destroy(1, 2)
         self.tool("recover", "inspect", self.data(3))
@@ -120,7 +120,7 @@ class Lifetime(Ledger):
         with self.load():
             before = list(self.acknowledged)
             self.tool("backup", self.data(2), "--to", backup)
-            # The backup misses these.
+            # The backup misses these writes.
             self.write(10)
             self.destroy(*HOSTS)
         self.plan(4, 5, 6, network="127.0.3")

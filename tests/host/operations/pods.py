@@ -1,4 +1,4 @@
-"""What a StatefulSet gives its pods, made of namespaces: addresses, and a name server."""
+"""Simulates a StatefulSet's pod addresses and name server with network namespaces."""
 
 import socket
 import struct
@@ -15,7 +15,7 @@ NO_SUCH_NAME, ADDRESS_RECORD = 3, b"\0\1"
 
 
 class NameServer:
-    """Answers from `records` after `delay` seconds, and notes the names that it does not have."""
+    """Answers from `records` after `delay` seconds, and records queries for unknown names."""
 
     def __init__(self, server: socket.socket) -> None:
         self.records: dict[str, str] = {}
@@ -51,7 +51,7 @@ class NameServer:
 
 
 class Network:
-    """A bridge in the test's namespace. The test's processes know no other name server."""
+    """A bridge in the test's namespace. The test's processes use no other name server."""
 
     def __init__(self, case: Case) -> None:
         self.case = case
@@ -66,7 +66,7 @@ class Network:
         self.names = NameServer(case.enterContext(socket.socket(type=socket.SOCK_DGRAM)))
 
     def add_pod(self, address: str) -> list[str]:
-        """Makes a namespace with this address. Returns the words that run a command in it."""
+        """Creates a namespace with this address. Returns the prefix that runs a command in it."""
         holder = self.case.cluster.start(address, "unshare", "--net", "cat")
         namespace, own = Path(f"/proc/{holder.pid}/ns/net"), Path("/proc/self/ns/net")
         wait_until("the namespace", lambda: namespace.readlink() != own.readlink())

@@ -1,4 +1,4 @@
-"""What all these tests use: the tool, and other commands."""
+"""Helpers that run the tool and other commands for these tests."""
 
 import json
 import shlex
@@ -11,7 +11,8 @@ from processes import ClusterTest, wait_until
 ROOT = Path(__file__).resolve().parents[3]
 # The exit codes of the tool.
 REFUSED, NOT_RUNNING, UNKNOWN, NOT_CONFIRMED = 1, 3, 4, 5
-# These commands succeed until a fault shows. Any other that must be refused may never succeed.
+# These commands may succeed until a fault is visible. Any other command that is expected to fail
+# must never succeed.
 PROBES = ("ready", "alive", "verify")
 
 
@@ -40,7 +41,7 @@ class Case(ClusterTest):
         return done.stdout
 
     def tool(self, *arguments: object, code: int = 0) -> str:
-        """Runs the tool until it ends with this code: a host may still start, or elect a leader."""
+        """Retries the tool until it exits with this code: a host may be starting or electing."""
 
         def attempt() -> subprocess.CompletedProcess[str] | None:
             done = self.execute("raftcore", *arguments)

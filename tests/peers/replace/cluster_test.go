@@ -41,13 +41,13 @@ type member struct {
 	project
 	process                      processes.Process
 	name, id, clientURL, peerURL string
-	// Whether clients use it.
+	// Whether clients send requests to this member.
 	isUp atomic.Bool
 }
 
 type cluster struct {
 	t *testing.T
-	// The test's goroutine changes members. It and the writers hold mu for that and for written.
+	// mu guards members and written. Only the test's goroutine changes members.
 	mu      sync.Mutex
 	members []*member
 	// The keys whose writes were acknowledged. Each is its own value.
@@ -152,7 +152,7 @@ func (c *cluster) acknowledged() []string {
 	return slices.Clone(c.written)
 }
 
-// await repeats something until it succeeds.
+// await retries a function until it succeeds.
 func (c *cluster) await(what string, try func() error) {
 	c.t.Helper()
 	var err error
@@ -220,7 +220,7 @@ type listed struct {
 	IsLearner bool
 }
 
-// find returns what the leader's list of members says about one, or nil.
+// find returns a member's entry in the leader's member list, or nil.
 func (c *cluster) find(m *member) *listed {
 	var list struct{ Members []*listed }
 	if c.leader().post("cluster/member/list", object{}, &list) != nil {

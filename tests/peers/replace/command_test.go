@@ -71,12 +71,12 @@ func (p project) expectToRunOn(implementation string, flags ...string) {
 	p.run("go", append([]string{"build", "-ldflags=-w", "-o", binary}, flags...)...)
 	expectText(p.t, "the member is StateLeader", p.run(binary))
 	expect(p.t, "the program's Raft", implementation, implementations(binary))
-	// The check that the guide gives.
+	// This is the check that the guide recommends.
 	expect(p.t, "go version -m names the replacement", implementation == "raftcore",
 		strings.Contains(p.run("go", "version", "-m", binary), "=>\t./"+replacement))
 }
 
-// expectRefusal expects one sentence, and no changed file.
+// expectRefusal expects the command to fail with a one-sentence error, and to change no file.
 func (p project) expectRefusal(sentence, command string, args ...string) {
 	p.t.Helper()
 	before := p.digests()
@@ -123,7 +123,7 @@ func TestAfterTidyRepeatAndUndoKeepTheUsersEdits(t *testing.T) {
 	})
 }
 
-func TestVendoredBeforeAndAfter(t *testing.T) {
+func TestVendoringWorksBeforeAndAfterTheReplacement(t *testing.T) {
 	eachVersion(t, func(t *testing.T, p project) {
 		p.run("go", "mod", "vendor")
 		original := p.digests()
@@ -155,7 +155,7 @@ func TestInAWorkspaceOnlyGoWorkChanges(t *testing.T) {
 	})
 }
 
-func TestAnotherFolderAndADeletedOne(t *testing.T) {
+func TestReplacementFolderCanBeChangedOrDeleted(t *testing.T) {
 	p := newProgram(t, "v3.7.0")
 	p.replace()
 	check(t, os.RemoveAll(p.path(replacement)))
@@ -173,7 +173,7 @@ func TestAnotherFolderAndADeletedOne(t *testing.T) {
 }
 
 func TestAnUpgradeOfUpstreamIsFollowed(t *testing.T) {
-	// In the folder in which other tests compile the replacement of 3.7.
+	// Reuse the folder in which other tests compile the 3.7 replacement, for the build cache.
 	p := emptyProject(t, "program v3.7.0").writeProgram("v3.6.0")
 	p.withoutCompiling().replace()
 	p.run("go", "get", upstream+"@v3.7.0")
@@ -181,7 +181,7 @@ func TestAnUpgradeOfUpstreamIsFollowed(t *testing.T) {
 	p.expectToRunOn("raftcore")
 }
 
-// useFork makes the program use a copy of upstream with a further file.
+// useFork makes the program use a copy of upstream with an extra file.
 func (p project) useFork(file, text string) {
 	p.in("fork").copyFrom(strings.TrimSpace(p.run("go", "list", "-m", "-f", "{{.Dir}}", upstream)))
 	p.write("fork/"+file, text)
@@ -213,7 +213,7 @@ func TestAReplacementThatDoesNotCompileChangesNothing(t *testing.T) {
 	p.expectFiles(before)
 }
 
-func TestRefusals(t *testing.T) {
+func TestUnsupportedSetupsFailWithoutChangingFiles(t *testing.T) {
 	p := newProgram(t, "v3.7.0")
 	p.with("CC=no-such-compiler").expectRefusal("C compiler no-such-compiler is missing",
 		replacer)
@@ -261,7 +261,7 @@ func TestTheReplacementExportsAllThatUpstreamDoes(t *testing.T) {
 	})
 }
 
-// exported returns a package's exported names, with the methods of the types that are no aliases.
+// exported returns a package's exported names, with the methods of all types except aliases.
 func exported(folder string) map[string]bool {
 	names := map[string]bool{}
 	for _, path := range must(filepath.Glob(filepath.Join(folder, "*.go"))) {

@@ -55,7 +55,7 @@ func buildTraces(t *testing.T, version string) project {
 func (p project) compare(calls string, seed int) int {
 	args := []string{"-test.run=^Test" + calls + "$", fmt.Sprint("-seed=", seed)}
 	want := strings.Split(p.run(p.path("upstream"), args...), "\n")
-	// If it crashes, the output shows where.
+	// Ignore the exit code: after a crash, the output shows where it happened.
 	out, _ := p.command(p.path("raftcore"), args...).CombinedOutput()
 	got := strings.Split(string(out), "\n")
 	for i := range want {

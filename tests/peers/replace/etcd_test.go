@@ -73,7 +73,7 @@ func faults(t *testing.T, binary string) {
 		return orNotYet(err)
 	})
 	learner.isUp.Store(true)
-	// The other two are no quorum of four without the new voter.
+	// Without the new voter, the other two members are not a quorum of four.
 	c.members[0].kill()
 	c.awaitWrites(100)
 	c.members[0].start(binary)
@@ -103,7 +103,7 @@ func slowMember(c *cluster) {
 	})
 }
 
-// handover gives each data directory from upstream to raftcore and back, while the writes go on.
+// handover switches each data directory from upstream to raftcore and back, while clients write.
 func handover(t *testing.T, theirs, ours string) {
 	c := startCluster(t, theirs)
 	for _, binary := range []string{ours, theirs} {

@@ -31,7 +31,7 @@ func TestAnAddedFileIsNotOverwrittenAfterAnUpgrade(t *testing.T) {
 	p.expectRefusal("added.go was not written by this command", replacer)
 }
 
-func TestASecondNameOfTheFolderDoesNotDeleteIt(t *testing.T) {
+func TestAnotherPathToTheSameFolderDoesNotDeleteIt(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.replace("-o", "real/raft")
 	check(t, os.Symlink("real", p.path("link")))
@@ -109,7 +109,7 @@ func TestACheckoutWithoutTheFolderRestoresTheUsersReplacement(t *testing.T) {
 	expect(t, "go.mod names raftcore", false, strings.Contains(p.read("go.mod"), "raftcore"))
 }
 
-func TestUndoSaysWhenRaisedVersionsStay(t *testing.T) {
+func TestUndoReportsVersionsThatItCannotLower(t *testing.T) {
 	const note = "keeps any version that it raised"
 	p := newProgram(t, "v3.6.0").withoutCompiling()
 	p.replace()
@@ -124,7 +124,7 @@ func TestUndoSaysWhenRaisedVersionsStay(t *testing.T) {
 	}
 }
 
-// Many repositories ignore such files.
+// Many repositories have ignore patterns that match the replacement's files.
 func TestACommittedFolderHasAllItsFiles(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.write(".gitignore", "*.a\nlib/\n*.pb.go\n*.json\n")

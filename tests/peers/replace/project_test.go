@@ -25,7 +25,7 @@ var (
 	root = must(filepath.Abs("../../.."))
 	// The versions of upstream that the command replaces.
 	versions = []string{"v3.7.0", "v3.6.0"}
-	// The command. TestMain builds it once, where the script builds it at each call.
+	// The command's binary. TestMain builds it once, whereas the script builds it at each call.
 	replacer = filepath.Join(root, "target", "replace", "raftcore-replace")
 )
 
@@ -59,8 +59,8 @@ type project struct {
 	variables []string
 }
 
-// emptyProject makes an empty folder. Go's build cache knows a package by its folder, so tests that
-// use the same name one after the other compile the replacement once.
+// emptyProject creates an empty folder. Go's build cache identifies a package by its folder, so
+// consecutive tests that use the same name compile the replacement only once.
 func emptyProject(t *testing.T, name string) project {
 	folder := filepath.Join(root, "target", "replace", name)
 	check(t, os.RemoveAll(folder))
@@ -124,7 +124,8 @@ func (p project) insteadOfCompiling(command string) project {
 	return p.with("PATH=" + folder + ":" + os.Getenv("PATH"))
 }
 
-// withoutCompiling is for tests of files. A replacement in a new folder takes long to compile.
+// withoutCompiling skips the build, for tests that only check files. A replacement in a new folder
+// takes long to compile.
 func (p project) withoutCompiling() project { return p.insteadOfCompiling("true") }
 
 // digests returns a digest of each file.
@@ -152,7 +153,7 @@ func (p project) expectFiles(want map[string][32]byte) {
 	}
 }
 
-// implementations says whose Raft a binary contains: "raftcore", "upstream", or both.
+// implementations reports which Raft a binary contains: "raftcore", "upstream", or both.
 func implementations(binary string) string {
 	data := must(os.ReadFile(binary))
 	var found []string

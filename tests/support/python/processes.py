@@ -32,16 +32,16 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 PATIENCE_SECONDS = 300
-"""Ends a test that hangs. No test asserts that something is faster."""
+"""The timeout that ends a hanging test. No test asserts that something is faster."""
 OWN_NETWORK = ["unshare", "--map-root-user", "--net", "--mount"]
 OWN_NETWORK += ["sh", "-c", 'ip link set lo up && exec "$@"', "-"]
 RETRYABLE = re.compile("not accepted|the outcome is unknown")
-"""The texts of the host's errors after which a client tries again."""
+"""The messages of the host's errors that a client retries."""
 
 T = TypeVar("T")
 Name = int | str
 
-# A child that is being started would inherit the sockets with which `free_port` probes.
+# A child process that starts meanwhile would inherit the sockets with which `free_port` probes.
 _probing = threading.Lock()
 
 
@@ -51,7 +51,7 @@ def wait_until(what: str, condition: Callable[[], T | None]) -> T:
     while not (result := condition()):
         waited = time.monotonic() - began
         if waited > PATIENCE_SECONDS:
-            raise TimeoutError(f"waited in vain for {what}")
+            raise TimeoutError(f"timed out waiting for {what}")
         time.sleep(min(waited / 5, 0.5))
     return result
 
@@ -104,7 +104,7 @@ class Process(subprocess.Popen[str]):
         return self.read_line()
 
     def call(self, line: str) -> str:
-        """Asks as a client of the host does: again, while the answer is a retryable error."""
+        """Sends a line as a client of the host would: it retries after retryable errors."""
 
         def final_answer() -> list[str]:
             answer = self.ask(line)
@@ -114,18 +114,18 @@ class Process(subprocess.Popen[str]):
 
 
 class Cluster(ExitStack):
-    """Named processes in a temporary folder. Nothing is left of them after a `with` block."""
+    """Named processes in a temporary folder. A `with` block kills and deletes them at its end."""
 
     def __init__(self, parent: str | None = None) -> None:
         super().__init__()
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(dir=parent)))
         self.running: dict[Any, Process] = {}
-        """By name, those that were started, and neither killed nor stopped."""
+        """The processes that were started, and neither killed nor stopped, by name."""
         self.log_files: dict[Name, Path] = {}
         self.push(lambda failure, *_: self.print_logs() if failure else None)
 
     def __getitem__(self, name: Name) -> Process:
-        """A process that must still run."""
+        """Returns a process, which must still be running."""
         process = self.running[name]
         assert process.poll() is None, f"{name} ended by itself, with code {process.returncode}"
         return process
@@ -142,7 +142,7 @@ class Cluster(ExitStack):
         self.stop(*names)
 
     def stop(self, *names: Name, signal: int | None = None) -> list[int]:
-        """Sends a signal, or else ends the input. Waits, and returns the exit codes."""
+        """Sends a signal, or else closes standard input. Waits, and returns the exit codes."""
         processes = [self.running.pop(name) for name in names]
         for process in processes:
             if signal:
@@ -153,7 +153,7 @@ class Cluster(ExitStack):
         return [process.wait(PATIENCE_SECONDS) for process in processes]
 
     def log(self, *names: Name) -> str:
-        """What these processes, or else all, have written to standard error in all their runs."""
+        """The standard error output of these processes (default: all) over all their runs."""
         files = (self.log_files[name] for name in names or self.log_files)
         return "".join(file.read_text(errors="replace") for file in files if file.exists())
 
@@ -180,7 +180,7 @@ class ClusterTest(unittest.TestCase):
 def request(
     servers: Iterable[str], method: str, path: str, body: str = "", **headers: object
 ) -> tuple[int, str]:
-    """Status and body. Tries the servers in turn, while they are down or answer 503 or 504.
+    """Returns status and body. Tries the servers in turn while they are down or send 503 or 504.
 
     An underscore in the name of a header stands for a hyphen.
     """
@@ -201,7 +201,7 @@ def request(
 
 # ---- Ports
 
-# The system gives ports from 32768 on to outgoing connections, also while a member is down.
+# Avoid the ephemeral ports from 32768 on, which can be taken while a member is down.
 PORTS = range(10000, 30000)
 BLOCK = 4
 RESERVED = 100
@@ -210,7 +210,7 @@ RESERVED = 100
 def _own_blocks() -> Iterator[int]:
     """Ports that no other test process uses, also while their members are down.
 
-    A hundred belong to the process that holds the first of them for UDP, until it ends.
+    A process reserves a block of 100 ports by binding the first of them for UDP.
     """
     starts = PORTS[::RESERVED]
     for start in random.sample(starts, len(starts)):
@@ -227,7 +227,7 @@ _blocks = _own_blocks()
 
 
 def free_port() -> int:
-    """A free port on the loopback, with three more behind it. Each call returns other ones."""
+    """Returns the first of four consecutive free loopback ports, new ones at each call."""
     with _probing:
         for first in _blocks:
             with suppress(OSError), ExitStack() as probes:
@@ -242,6 +242,6 @@ def free_addresses(ids: Iterable[int]) -> dict[int, str]:
 
 
 def with_free_ports(source: str) -> str:
-    """The source of an example with free ports for 7100 to 7103, which may be in use here."""
+    """Replaces the ports 7100 to 7103, which may be in use, in an example's source."""
     first = free_port()
     return re.sub(r"\b710([0-3])\b", lambda found: str(first + int(found[1])), source)

@@ -19,7 +19,7 @@ STEADY = ("--tick-ms", "200")
 
 
 class Service(demo.Cluster):
-    """Nodes that use the commands in turn. They are killed when `cluster` ends."""
+    """Nodes that are assigned the commands in turn. They are killed when `cluster` ends."""
 
     def __init__(
         self, cluster: Cluster, commands: list[list[str]], size: int, arguments: Sequence[str] = ()

@@ -31,7 +31,7 @@ func (m *member) start(t *testing.T) {
 	}
 }
 
-// ask returns the status and the body of an answer, or 0 if there is none.
+// ask returns the status and the body of a response. The status is 0 if no response came.
 func (m *member) ask(method, path, body string) (int, string) {
 	request, _ := http.NewRequest(method, m.url+path, strings.NewReader(body))
 	answer, err := (&http.Client{Timeout: processes.Patience}).Do(request)
@@ -46,7 +46,7 @@ func (m *member) ask(method, path, body string) (int, string) {
 	return answer.StatusCode, string(text)
 }
 
-// expect repeats a request until the member can answer it, and checks that answer.
+// expect retries a request until the member can serve it, and checks the response.
 func (m *member) expect(t *testing.T, method, path string, wanted int, wantedText string) {
 	t.Helper()
 	var status int
@@ -63,7 +63,7 @@ func (m *member) expect(t *testing.T, method, path string, wanted int, wantedTex
 func waitFor(t *testing.T, what string, isSo func() bool) {
 	t.Helper()
 	if !processes.Await(isSo) {
-		t.Fatal("waited in vain for", what)
+		t.Fatal("timed out waiting for", what)
 	}
 }
 
@@ -127,7 +127,7 @@ func TestAcknowledgedWritesSurviveKills(t *testing.T) {
 	}
 	waitForWrites()
 	members[0].Kill()
-	waitForWrites() // Those that joined go on without the founder.
+	waitForWrites() // The joiners continue without the founder.
 	members[1].Kill()
 	members[2].Kill()
 	for _, m := range members {

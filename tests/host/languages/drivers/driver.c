@@ -1,4 +1,4 @@
-/* The driver of the scripts in C: see ../README.md. Its forms are blocking and callback. */
+/* The script driver for C: see ../README.md. Its call styles are blocking and callback. */
 #include "show.h"
 
 #include <pthread.h>
@@ -10,7 +10,7 @@
 
 #define GROUPS 8
 
-/* The state machine. The text ends with NUL. */
+/* The state machine: a register with a NUL-terminated string. */
 struct value {
     char text[1 << 14];
     size_t len;
@@ -20,7 +20,7 @@ struct value {
 
 static struct slot {
     raftcore_host *host;
-    /* By their ids. The host frees the values. */
+    /* The open groups, by id. The host frees their state machines. */
     raftcore_group *groups[GROUPS];
     struct value *values[GROUPS];
     uint64_t used;
@@ -151,7 +151,7 @@ static raftcore_slice slice_of(const char *text)
     return (raftcore_slice){(const uint8_t *)text, strlen(text)};
 }
 
-/* From HOST@ADDRESS. */
+/* Parses HOST@ADDRESS. */
 static raftcore_address address_of(const char *word)
 {
     return (raftcore_address){NUMBER(word), strchr(word, '@') + 1};
@@ -257,7 +257,7 @@ static raftcore_status open_many(struct slot *slot, char **words)
 
 /* ---- Work that only the leader does */
 
-/* Owns its handle of the group. */
+/* The thread of the `lead` step. It owns its handle of the group. */
 static void *watch(void *group)
 {
     raftcore_group_state *state;
@@ -290,7 +290,7 @@ static raftcore_status lead(const raftcore_group *group)
 static sem_t has_answer;
 static raftcore_status last_status;
 static char last_message[sizeof error.message];
-/* What the call has returned, in either form. */
+/* The results of the last call, in either call style. */
 static uint64_t number;
 static raftcore_buffer buffer = RAFTCORE_BUFFER_INIT;
 
@@ -336,7 +336,7 @@ static raftcore_status await(raftcore_status started)
     return last_status;
 }
 
-/* A call in the form of this driver: without a result, and with one. */
+/* Make a call in this driver's style: CALL has no result, and GET has one. */
 #define CALL(function, ...) \
     (waits ? function(__VA_ARGS__, &error) \
            : await(function##_async(__VA_ARGS__, on_answer, slot, &error)))
@@ -344,7 +344,7 @@ static raftcore_status await(raftcore_status started)
     (waits ? function(__VA_ARGS__, result, &error) \
            : await(function##_async(__VA_ARGS__, callback, slot, &error)))
 
-/* One whose result is a number. */
+/* Makes a call whose result is a number. */
 #define COUNT(function, ...) show_number(GET(function, &number, on_number, __VA_ARGS__))
 
 static raftcore_status show_number(raftcore_status status)

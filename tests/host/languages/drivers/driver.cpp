@@ -1,4 +1,4 @@
-// The driver of the scripts in C++: see ../README.md. Its forms are blocking and future.
+// The script driver for C++: see ../README.md. Its call styles are blocking and future.
 #include "show.h"
 
 #include <raftcore_host.hpp>
@@ -48,7 +48,7 @@ struct value_register : raftcore::state_machine {
     void restore(std::istream &from) override { std::getline(from, value); }
 };
 
-/// Adds HOST@ADDRESS.
+/// Parses HOST@ADDRESS and adds it to the members.
 static void add_to(std::map<uint64_t, std::string> &members, const std::string &word)
 {
     members[std::stoull(word)] = word.substr(word.find('@') + 1);
@@ -125,7 +125,7 @@ static void recover_survivor(const words &given)
 
 static bool waits;
 
-/// The result of a call in the form of this driver.
+/// Makes a call in this driver's style, and returns its result.
 #define CALL(function, ...) \
     (waits ? function(__VA_ARGS__) : function##_async(__VA_ARGS__).get()).value()
 

@@ -1,4 +1,4 @@
-"""The driver of the scripts in Python: see ../README.md. Its forms are blocking and asyncio."""
+"""The script driver for Python: see ../README.md. Its call styles are blocking and asyncio."""
 
 import asyncio
 import inspect
@@ -84,7 +84,7 @@ def options_of(words: list[str]) -> dict[str, Any]:
 
 
 def fields(value: Any) -> str:
-    """The fields of a value, with the names and the numbers of C."""
+    """Formats the fields of a value, with the names and the enum numbers of the C API."""
     words = []
     for name in value.__match_args__:
         field = getattr(value, name)
@@ -102,7 +102,7 @@ def fields(value: Any) -> str:
 
 
 async def done(result: Any) -> Any:
-    """The result of a call in either form."""
+    """Returns the result of a call, and awaits it in the asyncio style."""
     return await result if inspect.isawaitable(result) else result
 
 
@@ -229,7 +229,7 @@ class Slot:
 
 async def main() -> None:
     slots = [Slot() for _ in range(8)]
-    # Tasks go on while the driver waits for a line.
+    # Read in a thread, so that tasks keep running while the driver waits for a line.
     while line := await asyncio.to_thread(sys.stdin.readline):
         call, slot, timeout, *words = line.split()
         try:

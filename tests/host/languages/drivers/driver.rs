@@ -1,4 +1,4 @@
-//! The driver of the scripts in Rust: see ../README.md. Its forms are blocking and future.
+//! The script driver for Rust: see ../README.md. Its call styles are blocking and future.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -13,7 +13,7 @@ use raftcore_host::{
     inspect_survivor, recover_lost_quorum, recover_survivor, restore_backup,
 };
 
-/// The state machine. A read by function has a clone.
+/// The state machine. A read function gets a clone of it.
 #[derive(Clone, Default)]
 struct Register {
     value: Arc<Mutex<String>>,
@@ -123,7 +123,7 @@ fn set_option(options: &mut Options, name: &str, value: &str) {
     }
 }
 
-/// `name=value` for these fields of a value, which are numbers or switches.
+/// Formats these fields of a value as `name=value`. They are numbers or booleans.
 macro_rules! fields {
     ($value:expr, $prefix:literal: $($field:ident)*) => {
         [$(format!("{}{}={}", $prefix, stringify!($field), u64::from($value.$field))),*].join(" ")

@@ -1,4 +1,4 @@
-/* What the drivers in C and C++ share: the text of the answers. Each function writes to `shown`. */
+/* Formats responses for the C and C++ drivers. Each function writes to `shown`. */
 #ifndef SHOW_H
 #define SHOW_H
 
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The answer to the present line, without its first word. */
+/* The response to the current line, without its first word. */
 static char shown[1 << 16];
 
 static void show(const char *format, ...)
@@ -73,13 +73,13 @@ static void show_recovered(const raftcore_recovered *it, const char *folder)
     show(" folder=%s", folder);
 }
 
-/* What the task of `lead` writes to standard error. */
+/* Logs the start or the stop of the `lead` task to standard error. */
 static void tell_task(uint64_t host, const char *verb, uint64_t term)
 {
     fprintf(stderr, "host %lld %s its task in term %lld\n", (long long)host, verb, (long long)term);
 }
 
-/* Writes the answer to standard output, and begins the next one. */
+/* Writes the response to standard output, and begins the next one. */
 static void reply(raftcore_status status, int32_t detail, const char *message)
 {
     const char *kind = status == RAFTCORE_OK                    ? "ok"

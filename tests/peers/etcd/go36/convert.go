@@ -16,7 +16,7 @@ type (
 	snapshot = pb.Snapshot
 )
 
-// storage is a memory storage. It can have the membership at a later applied index.
+// storage is a memory storage that can report the membership of a later applied index.
 type storage struct {
 	*raft.MemoryStorage
 	conf *pb.ConfState

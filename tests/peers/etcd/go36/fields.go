@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Fields implements [interop.Upstream]. It reads an absent field as zero, and an empty one, too.
+// Fields implements [interop.Upstream]. It treats absent and empty fields as zero.
 func (Upstream) Fields(form interop.Form, encoded []byte) (string, error) {
 	decoded, err := decode(form, encoded)
 	if err != nil {

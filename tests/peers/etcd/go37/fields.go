@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Fields implements [interop.Upstream]. It reads an absent field as zero, and an empty one, too.
+// Fields implements [interop.Upstream]. It treats absent and empty fields as zero.
 func (Upstream) Fields(form interop.Form, encoded []byte) (string, error) {
 	decoded, err := decode(form, encoded)
 	if err != nil {

@@ -2,7 +2,7 @@ package upstream
 
 import "fmt"
 
-// logger prints nothing, and panics where upstream reports an error in this way.
+// logger prints nothing, but panics where upstream's logger would.
 type logger struct{}
 
 func (logger) Debug(...any)            {}

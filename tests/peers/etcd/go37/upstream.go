@@ -68,10 +68,10 @@ type member struct {
 	readies     uint64
 	// Pending work of the storage threads, by the number of its Ready.
 	appends, applies map[uint64]message
-	objections       []*interop.Objection
+	memberErrors     []*interop.MemberError
 }
 
-// fill reads a disk, which either kind of member may have written.
+// fill loads the member's storage from a disk, which either implementation may have written.
 func (m *member) fill(d *interop.Disk) {
 	if d.Snapshot != nil {
 		m.storage.restore(d.Snapshot.Encoded)
@@ -84,19 +84,19 @@ func (m *member) fill(d *interop.Disk) {
 	m.storage.fill(d.HardState, d.Entries)
 }
 
-// try keeps the errors of the node. Upstream reports some errors with a panic, which ends the test.
+// try records an error of the node. Upstream reports some errors with a panic, which ends the test.
 func (m *member) try(call string, err error) error {
 	reason := interop.Broken
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, raft.ErrStepPeerNotFound):
-		reason = interop.Stranger
+		reason = interop.UnknownPeer
 	case errors.Is(err, raft.ErrProposalDropped):
 		reason = interop.Dropped
 	}
-	o := &interop.Objection{Reason: reason, Call: call, Text: err.Error()}
-	m.objections = append(m.objections, o)
+	o := &interop.MemberError{Reason: reason, Call: call, Text: err.Error()}
+	m.memberErrors = append(m.memberErrors, o)
 	return o
 }
 
@@ -141,8 +141,8 @@ func (m *member) ReportSnapshot(id uint64, arrived bool) {
 
 func (m *member) HasReady() bool { return m.node.HasReady() }
 
-// Ready returns all packets as packets to send after the write, as upstream requires. With
-// asynchronous storage writes, the message to the append thread contains those that wait.
+// Ready marks all packets to be sent after the write, as upstream requires. With asynchronous
+// storage writes, only the packets inside the message to the append thread must wait.
 func (m *member) Ready() *interop.Ready {
 	rd := m.node.Ready()
 	m.outstanding = rd
@@ -195,7 +195,7 @@ func (m *member) ApplyDone(r *interop.Ready) {
 	m.respond(work.Responses)
 }
 
-// respond delivers a storage thread's responses for the node. The others are packets.
+// respond steps a storage thread's responses to this node. Responses to other nodes become packets.
 func (m *member) respond(responses []message) {
 	for _, response := range responses {
 		if target(response) == m.id {
@@ -249,15 +249,15 @@ func (m *member) Log() []interop.Entry {
 	return fromEntries(entries)
 }
 
-func (m *member) Objections() []*interop.Objection {
-	o := m.objections
-	m.objections = nil
+func (m *member) Errors() []*interop.MemberError {
+	o := m.memberErrors
+	m.memberErrors = nil
 	return o
 }
 
 func (m *member) Close() {}
 
-// must panics on errors that only a mistake in the tests can cause.
+// must panics on errors that only a bug in the tests can cause.
 func must(err error) {
 	if err != nil {
 		panic(err)

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// Case is a test for clusters of both kinds. It runs once for each of its lineups and seeds.
+// Case is a test for clusters that mix both implementations. It runs once for each of its lineups
+// and seeds.
 type Case struct {
 	Name    string
 	Lineups []Lineup
@@ -22,12 +23,13 @@ type Case struct {
 	Run    func(*Cluster)
 }
 
-// Each kind is the first member, which leads first, in one lineup, and the last in another.
+// Each implementation is the first member, which leads first, in one lineup, and the last in
+// another.
 var (
 	three = []Lineup{"ouu", "uoo"}
 	both  = []Lineup{"ouu", "uoo", "oou", "uuo"}
 	five  = []Lineup{"oouuu", "uuooo"}
-	// With upstream's previous version, where there is a host program for it.
+	// Lineups that include upstream's previous version, if there is a host program for it.
 	mixed = []Lineup{"ouv", "vou", "uvo", "vovuo"}
 	all   = slices.Concat(both, five, mixed)
 )
@@ -148,7 +150,7 @@ func host(t *testing.T, variable string, seed uint64) *Host {
 		}
 		running[variable] = h
 	}
-	// Not the seed of this program: its members would have the same timeouts.
+	// Use a different seed than this program, or both sets of members would draw the same timeouts.
 	h.Reset(seed ^ 0x686f_7374)
 	return h
 }

@@ -132,7 +132,7 @@ func (c *Cluster) anyChange(n *Node) {
 	_ = n.member.ProposeConfChange(change)
 }
 
-// Without this, a seed would not reproduce a failure.
+// Checks that a seed gives the same run twice, so that it can reproduce a failure.
 func toldTwice(c *Cluster) {
 	var ours Kind // in this process, or nil
 	if c.host == nil {

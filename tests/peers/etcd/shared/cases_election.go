@@ -2,7 +2,7 @@ package interop
 
 import "fmt"
 
-// Elections in both directions: each candidate needs votes of the other kind.
+// Elections in both directions: each candidate needs votes from the other implementation.
 func elections() (cases []Case) {
 	for _, preVote := range []bool{false, true} {
 		for _, checkQuorum := range []bool{false, true} {
@@ -89,7 +89,7 @@ func staleLogIsDenied(c *Cluster) {
 	if !c.defaults.CheckQuorum {
 		stale.member.Campaign()
 	} else {
-		// Its request counts only when the leader is not heard.
+		// Voters consider the candidate's request only when they have no active leader.
 		c.Crash(1)
 		c.Ticks(2 * ElectionTicks)
 		stale.member.Campaign()
@@ -119,7 +119,7 @@ func absentMemberReturns(c *Cluster) {
 	}
 	c.Net.Heal(c.now)
 	if c.defaults.PreVote {
-		// It campaigns before it hears from the leader.
+		// The member campaigns before it receives a message from the leader.
 		absent.member.Campaign()
 	}
 	c.Ticks(4 * ElectionTicks)
@@ -147,8 +147,8 @@ func leaderWithoutQuorum(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// While there is a leader, the members ignore a candidate. The leader's next message brings it
-// back.
+// While there is a leader, the members ignore a candidate. The leader's next message makes the
+// candidate a follower again.
 func leaseDeniesVotes(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -191,7 +191,7 @@ func preVoteSwitchedOn(c *Cluster) {
 		c.Node(high).config.PreVote = true
 		c.Restart(high)
 		c.Net.Partition()
-		c.Until("the one that can win does", 200, func() bool { return c.Leads(long) })
+		c.Until("the node with the longer log wins", 200, func() bool { return c.Leads(long) })
 		c.Restart(1)
 	}
 	c.Checker.Settle()
@@ -216,7 +216,7 @@ func forgottenLeader(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A group whose membership is stored, not written as entries.
+// A group whose initial membership is in the storage, and not in log entries.
 func groupGiven(c *Cluster) {
 	c.FoundGiven(c.lineup)
 	c.Until("somebody leads", 400, func() bool { return c.Leader() != nil })

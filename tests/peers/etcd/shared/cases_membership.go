@@ -23,7 +23,7 @@ func membership() []Case {
 
 func leadOn(c *Config) { c.StepDownOnRemoval = false }
 
-// single is a change of one member in the older form.
+// single returns a change of one member, as a version 1 ConfChange.
 func single(operation int, id uint64) ConfChange {
 	return ConfChange{V1: true, Changes: []Change{{operation, id}}, Context: []byte("v1")}
 }
@@ -49,7 +49,7 @@ func with(ids []uint64, more ...uint64) []uint64 {
 	return append(append([]uint64(nil), ids...), more...)
 }
 
-// A learner of each kind joins, catches up, is promoted, leads, and leaves again.
+// A learner of each implementation joins, catches up, is promoted, leads, and leaves again.
 func learnerIsPromoted(c *Cluster) {
 	c.Found(c.lineup)
 	voters := c.founders()
@@ -91,7 +91,7 @@ func jointAuto(c *Cluster) {
 		c.Replicate(next, 1)
 		next++
 	}
-	// A single step through a joint membership.
+	// A change of a single member, through a joint membership.
 	c.MakeLeader(1)
 	demote := ConfChange{Transition: JointImplicit, Changes: []Change{{AddLearner, 2}}}
 	c.Change(1, demote, ConfState{Voters: without(voters, 2), Learners: []uint64{2}})
@@ -213,14 +213,14 @@ func leaderIsDemoted(c *Cluster) {
 	})
 	c.Replicate(c.Leader().ID, 2)
 	c.Checker.Settle()
-	// The node is needed again.
+	// Add the removed node again for the next step.
 	c.Change(c.Leader().ID, single(AddVoter, 1), ConfState{Voters: []uint64{1, 2, 3}})
 	c.MakeLeader(1)
 	c.Checker.Settle()
 }
 
-// The leader crashes in a joint membership that it is about to leave. The next one, of the other
-// kind, leaves it.
+// The leader crashes in a joint membership that it is about to leave. The next leader, of the other
+// implementation, leaves it.
 func autoLeaveByNextLeader(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -247,7 +247,7 @@ func autoLeaveByNextLeader(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A change that is not possible now becomes an empty entry, with leaders of both kinds.
+// A change that is not possible now becomes an empty entry, with leaders of both implementations.
 func refusedChanges(c *Cluster) {
 	c.Found(c.lineup)
 	for _, leader := range []uint64{1, 3} {

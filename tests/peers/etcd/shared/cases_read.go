@@ -60,7 +60,7 @@ func readsUnderFaults(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A new leader does not know how far the previous one had committed.
+// A new leader does not know the previous leader's commit index.
 func readBeforeCommit(c *Cluster) {
 	c.Found(c.lineup)
 	for _, leader := range []uint64{1, 3} {

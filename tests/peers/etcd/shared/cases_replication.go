@@ -126,7 +126,7 @@ func uncommittedLimit(c *Cluster) {
 			c.Fatalf("a proposal above the limit: %v", err)
 		}
 	}
-	// p9 has two bytes, the others three.
+	// The payload p9 has two bytes, and the later payloads three.
 	if taken != 7 {
 		c.Fatalf("%d proposals were taken under the limit", taken)
 	}
@@ -134,7 +134,7 @@ func uncommittedLimit(c *Cluster) {
 }
 
 func isDropped(err error) bool {
-	var o *Objection
+	var o *MemberError
 	return errors.As(err, &o) && o.Reason == Dropped
 }
 

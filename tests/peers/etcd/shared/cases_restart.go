@@ -15,7 +15,8 @@ func restarts() []Case {
 		{"crashes_under_harsh_faults", both, 6, nil, Harsh, crashesUnderLoad},
 		{"all_restart_at_once", all, 3, nil, Mild, restartAtOnce},
 		{"candidate_dies_before_its_write", both, 1, plain, Clean, candidateDies},
-		// Upstream's candidate fails here with asynchronous storage writes.
+		// Upstream's candidate fails this case with asynchronous storage writes, so the candidate
+		// is raftcore's.
 		{"candidate_dies_async", []Lineup{"uoo", "uuo"}, 1, plainAsync, Clean, candidateDies},
 		{"async_writes", all, 3, async, Clean, asyncWrites},
 		{"async_writes_under_faults", all, 4, async, Harsh, replicationUnderFaults},

@@ -45,7 +45,7 @@ func laggingFollower(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// The member's own response is enough for the leader.
+// Without ReportSnapshot, the member's own response is enough for the leader to continue.
 func snapshotNotReported(c *Cluster) {
 	c.silent = true
 	laggingFollower(c)
@@ -100,7 +100,7 @@ func newMemberBySnapshot(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A snapshot in a joint membership contains all of it.
+// A snapshot in a joint membership contains both voter sets.
 func snapshotWhileJoint(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)

@@ -14,7 +14,7 @@ func transfers() []Case {
 	}
 }
 
-// Every node transfers to every other, during the lease.
+// Every node transfers leadership to every other node, during its lease.
 func transferAround(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -52,7 +52,7 @@ func transferUnderFaults(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A follower forwards the request, whether it is the target or not.
+// A follower forwards the transfer request, whether it is the target or not.
 func transferAskedAtFollower(c *Cluster) {
 	c.Found(c.lineup)
 	for _, to := range []uint64{3, 2} {

@@ -1,7 +1,7 @@
 package interop
 
-// Members are replaced one by one by members of the other kind, on the same disk and with the same
-// id: an upgrade of a running group, and the way back.
+// Members are replaced one by one by members of the other implementation, on the same disk and with
+// the same id: a rolling upgrade, and its rollback.
 func upgrades() []Case {
 	same := []Lineup{"uuu", "ooo", "uuuuu", "uou", "vvv", "vvuoo"}
 	lease := func(c *Config) { c.LeaseBasedReads = true }
@@ -82,7 +82,7 @@ func upgradeWhileJoint(c *Cluster) {
 	for _, id := range c.founders() {
 		c.Replicate(id, 1)
 		c.swap(id)
-		c.Until("the group is joint still", 200, func() bool { return c.hasMembership(joint) })
+		c.Until("the group is still joint", 200, func() bool { return c.hasMembership(joint) })
 	}
 	c.Change(c.Leader().ID, ConfChange{}, ConfState{Voters: []uint64{1, 3}, Learners: []uint64{2}})
 	c.Checker.Settle()

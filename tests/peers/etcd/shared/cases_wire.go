@@ -55,7 +55,7 @@ func (c *Cluster) checkBytes(form Form, encoded []byte, writer string) {
 	}
 	again, err := c.host.Reencode(form, theirs)
 	if err != nil || !bytes.Equal(again, ours) {
-		c.Fatalf("upstream encodes\n%s\nand raftcore makes of it\n%x, not\n%x (%v)",
+		c.Fatalf("upstream encodes\n%s\nand raftcore reencodes it as\n%x, not\n%x (%v)",
 			want, again, ours, err)
 	}
 	if writer == oursLabel && form != FormConfChange && !bytes.Equal(ours, encoded) {
@@ -109,7 +109,7 @@ func (r *recorder) everyKindOnce(leader *Node) {
 		if n == leader {
 			continue
 		}
-		// Forwarded, or answered.
+		// A follower forwards these requests, and the leader responds to them.
 		c.Replicate(n.ID, 1)
 		c.ReadUntilAnswered(n.ID)
 		_ = n.member.ProposeConfChange(ConfChange{
@@ -134,7 +134,7 @@ func bytesAfterChaos(c *Cluster) {
 	c.checkDisks()
 }
 
-// checkDisks does the same for the stored data.
+// checkDisks runs checkBytes on the stored data.
 func (c *Cluster) checkDisks() {
 	for _, n := range c.nodes {
 		name := n.Kind.Name()

@@ -58,7 +58,7 @@ func (j *Checker) observe(n *Node, r *Ready) {
 	for _, read := range r.Reads {
 		floor, asked := j.reads[string(read.Context)]
 		if !asked {
-			j.c.Fatalf("node %d answers a read %q that nobody asked", n.ID, read.Context)
+			j.c.Fatalf("node %d answers a read %q that was never requested", n.ID, read.Context)
 		}
 		if read.Index < floor {
 			j.c.Fatalf("node %d answers a read with %d, but %d was committed before it was asked",
@@ -96,7 +96,7 @@ func (j *Checker) apply(n *Node, e Entry) {
 		return
 	}
 	if !j.proposed[string(e.Data)] {
-		j.c.Fatalf("node %d applies %q, which nobody proposed", n.ID, e.Data)
+		j.c.Fatalf("node %d applies %q, which was never proposed", n.ID, e.Data)
 	}
 	if _, ok := j.applied[string(e.Data)]; !ok {
 		j.applied[string(e.Data)] = e.Index
@@ -116,9 +116,9 @@ func (j *Checker) canonical(e Entry) string {
 	return fmt.Sprintf("%d/%d type %d %s %q", e.Term, e.Index, e.Type, change, change.Context)
 }
 
-// objections fails the test on errors that a correct group does not cause.
-func (j *Checker) objections(n *Node, objections []*Objection) {
-	for _, o := range objections {
+// checkErrors fails the test on errors that a correct group does not cause.
+func (j *Checker) checkErrors(n *Node, memberErrors []*MemberError) {
+	for _, o := range memberErrors {
 		if o.Reason >= Refused {
 			j.c.Fatalf("node %d (%s) objects: %s: %s", n.ID, n.Kind.Name(), o.Call, o.Text)
 		}

@@ -25,10 +25,10 @@ type Cluster struct {
 	nodes    []*Node
 	defaults Config
 	lineup   Lineup
-	// Slow is the part of the phases in which a node does not handle its Ready.
+	// Slow is the fraction of the phases in which a node does not handle its Ready.
 	Slow  float64
 	trace trace
-	// silent means that arrived snapshots are not reported.
+	// If silent is set, delivered snapshots are not reported to their sender.
 	silent bool
 	// spySender is called for each packet that is sent, with its sender.
 	spySender func(*Node, Packet)
@@ -101,14 +101,14 @@ func (c *Cluster) Join(id uint64, kind rune) *Node {
 	return c.add(id, c.kinds[kind], &Disk{}, nil)
 }
 
-// kindOf returns the kind for a letter.
+// kindOf returns the letter of a node's implementation.
 func (c *Cluster) kindOf(id uint64) rune {
 	for letter, kind := range c.kinds {
 		if kind.Name() == c.Node(id).Kind.Name() {
 			return letter
 		}
 	}
-	panic("a node of no kind")
+	panic("unknown kind of node")
 }
 
 func (c *Cluster) add(id uint64, kind Kind, d *Disk, peers []uint64) *Node {
@@ -169,7 +169,7 @@ func (c *Cluster) Phase() {
 		}
 	}
 	for _, n := range c.Nodes() {
-		c.Checker.objections(n, n.member.Objections())
+		c.Checker.checkErrors(n, n.member.Errors())
 	}
 }
 
@@ -244,7 +244,7 @@ func (c *Cluster) send(n *Node, packets []Packet) {
 	}
 }
 
-// work handles what a node wants done, and reports whether there was anything.
+// work handles a node's Ready, and reports whether there was one.
 func (c *Cluster) work(n *Node) bool {
 	worked := false
 	if n.member.HasReady() {
@@ -343,7 +343,7 @@ func (c *Cluster) apply(n *Node, committed []Entry) {
 func (c *Cluster) Crash(id uint64) {
 	n := c.Node(id)
 	c.trace.note(c.now, "node %d crashes", id)
-	c.Checker.objections(n, n.member.Objections())
+	c.Checker.checkErrors(n, n.member.Errors())
 	// A term that was not written is lost.
 	delete(c.Checker.terms, id)
 	n.crash()
@@ -374,7 +374,7 @@ func (c *Cluster) Replace(id uint64, kind rune) {
 	c.Restart(id)
 }
 
-// Forget removes a node that is no member.
+// Forget deletes a node that is no longer a member.
 func (c *Cluster) Forget(id uint64) {
 	c.Crash(id)
 	for i, n := range c.nodes {

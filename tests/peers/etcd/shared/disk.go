@@ -6,15 +6,15 @@ type Disk struct {
 	HardState []byte
 	Snapshot  *Snapshot
 	Entries   []Entry
-	// Applied is the applied index that the application stored, with the membership there. A member
-	// that starts with it does not return the entries up to there again. Zero if the application
-	// stores none.
+	// Applied is the applied index that the application stored, together with the membership at
+	// that index. A member that starts with it does not return those entries again. Zero if the
+	// application stores none.
 	Applied   uint64
 	ConfState *ConfState
 	Machine   Machine
 }
 
-// Save makes a write durable. A write is durable completely or, without this call, not at all.
+// Save makes a write durable, atomically.
 func (d *Disk) Save(w *Write) {
 	if w.Snapshot != nil {
 		d.Snapshot, d.Entries = w.Snapshot, nil

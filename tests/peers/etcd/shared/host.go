@@ -89,7 +89,7 @@ func (h *Host) flush() {
 		return
 	}
 	if _, err := h.in.Write(h.frames); err != nil {
-		panic(fmt.Sprintf("the host does not listen: %v", err))
+		panic(fmt.Sprintf("writing to the host failed: %v", err))
 	}
 	h.frames = h.frames[:0]
 	pending := h.pending
@@ -97,11 +97,11 @@ func (h *Host) flush() {
 	for _, done := range pending {
 		var length [4]byte
 		if _, err := io.ReadFull(h.out, length[:]); err != nil {
-			panic(fmt.Sprintf("the host does not answer: %v", err))
+			panic(fmt.Sprintf("reading from the host failed: %v", err))
 		}
 		body := make([]byte, binary.LittleEndian.Uint32(length[:]))
 		if _, err := io.ReadFull(h.out, body); err != nil {
-			panic(fmt.Sprintf("the host does not answer: %v", err))
+			panic(fmt.Sprintf("reading from the host failed: %v", err))
 		}
 		done(answer{code: body[0], hasReady: body[1] != 0, body: body[2:]})
 	}

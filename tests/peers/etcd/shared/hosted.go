@@ -48,7 +48,7 @@ func (h Hosted) New(c Config, d *Disk, peers []uint64) Member {
 	if d.ConfState != nil {
 		m.conf = *d.ConfState
 	}
-	// A configuration error is an objection.
+	// A configuration error is recorded as a member's error.
 	_, _ = m.now(opCreate, "create", createArgs(c, d, peers))
 	return m
 }
@@ -102,52 +102,51 @@ func createArgs(c Config, d *Disk, peers []uint64) []byte {
 func PeerContext(id uint64) []byte { return []byte{'@', byte('0' + id)} }
 
 type hosted struct {
-	host       *Host
-	upstream   Upstream
-	handle     uint64
-	hasReady   bool
-	conf       ConfState
-	objections []*Objection
+	host         *Host
+	upstream     Upstream
+	handle       uint64
+	hasReady     bool
+	conf         ConfState
+	memberErrors []*MemberError
 }
 
 // later sends a command without waiting for its answer.
 func (m *hosted) later(op byte, call string, args []byte) {
 	m.host.queue(op, m.handle, args, func(a answer) {
 		m.hasReady = a.hasReady
-		if o := objection(call, a); o != nil {
-			m.objections = append(m.objections, o)
+		if o := memberError(call, a); o != nil {
+			m.memberErrors = append(m.memberErrors, o)
 		}
 	})
 }
 
-// now sends a command and waits. It returns an objection as an error, and keeps it as well if
-// callers do not expect it.
-// expects is kept as well.
+// now sends a command and waits. It returns a member's error, and also records it if callers do not
+// expect it.
 func (m *hosted) now(op byte, call string, args []byte) (reader, error) {
 	a := m.host.call(op, m.handle, args)
 	m.hasReady = a.hasReady
-	if o := objection(call, a); o != nil {
+	if o := memberError(call, a); o != nil {
 		if o.Reason >= Refused {
-			m.objections = append(m.objections, o)
+			m.memberErrors = append(m.memberErrors, o)
 		}
 		return reader{}, o
 	}
 	return reader{a.body}, nil
 }
 
-func objection(call string, a answer) *Objection {
+func memberError(call string, a answer) *MemberError {
 	reason := Broken
 	switch a.code {
 	case 0:
 		return nil
 	case 1:
-		reason = Stranger
+		reason = UnknownPeer
 	case 2:
 		reason = Dropped
 	case 3:
 		reason = Refused
 	}
-	return &Objection{Reason: reason, Call: call, Text: string(a.body)}
+	return &MemberError{Reason: reason, Call: call, Text: string(a.body)}
 }
 
 func (m *hosted) Tick() { m.later(opTick, "tick", nil) }
@@ -170,11 +169,11 @@ func (m *hosted) ProposeConfChange(c ConfChange) error {
 
 func (m *hosted) Campaign() { m.later(opCampaign, "campaign", nil) }
 
-// Transfer ignores the error for a target that is no voter, as upstream does.
+// Transfer ignores the error for a target that is not a voter, as upstream does.
 func (m *hosted) Transfer(to uint64) error {
 	a := m.host.call(opTransfer, m.handle, appendU64(nil, to))
 	m.hasReady = a.hasReady
-	if o := objection("transfer", a); o != nil {
+	if o := memberError("transfer", a); o != nil {
 		return o
 	}
 	return nil
@@ -270,10 +269,10 @@ func (m *hosted) Log() []Entry {
 	return in.entries()
 }
 
-func (m *hosted) Objections() []*Objection {
+func (m *hosted) Errors() []*MemberError {
 	m.host.flush()
-	o := m.objections
-	m.objections = nil
+	o := m.memberErrors
+	m.memberErrors = nil
 	return o
 }
 

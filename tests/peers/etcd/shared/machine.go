@@ -6,8 +6,8 @@ import (
 	"hash/fnv"
 )
 
-// Machine is the replicated state machine, a hash over everything that was applied. Two are equal
-// only if they applied the same payloads at the same indexes.
+// Machine is the replicated state machine, a hash over everything that was applied. Two machines
+// are equal only if they applied the same payloads at the same indexes.
 type Machine struct {
 	Index uint64
 	Count uint64

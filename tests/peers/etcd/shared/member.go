@@ -46,8 +46,8 @@ const (
 	PreCandidate
 )
 
-// Config is the configuration of a member. The options that only raftcore has are set as upstream
-// behaves.
+// Config is the configuration of a member. The options that only raftcore has are set to match
+// upstream's behaviour.
 type Config struct {
 	ID   uint64
 	Seed uint64
@@ -175,14 +175,14 @@ type Ready struct {
 	Reads     []ReadState
 }
 
-// Reason is the kind of an objection.
+// Reason is the kind of a member's error.
 type Reason int
 
-// The kinds of objection. In a correct group, only the first two occur.
+// The kinds of errors. In a correct group, only the first two occur.
 const (
-	// Stranger: a response of a node that is no member.
-	Stranger Reason = iota + 1
-	// Dropped: a proposal that is not taken now.
+	// UnknownPeer: a response from a node that is not a member.
+	UnknownPeer Reason = iota + 1
+	// Dropped: a proposal was dropped.
 	Dropped
 	// Refused: an invalid message. Upstream panics where it detects one.
 	Refused
@@ -190,17 +190,17 @@ const (
 	Broken
 )
 
-// Objection is an error of a member.
-type Objection struct {
+// MemberError is an error that a member reported.
+type MemberError struct {
 	Reason Reason
 	Call   string
 	Text   string
 }
 
-func (o *Objection) Error() string { return o.Call + ": " + o.Text }
+func (o *MemberError) Error() string { return o.Call + ": " + o.Text }
 
-// Member is a node of either kind. Calls without a result may be delayed until the next call with
-// one; their errors are in Objections.
+// Member is a node of either implementation. Calls without a result may be delayed until the next
+// call with a result; Errors returns their errors.
 type Member interface {
 	Tick()
 	Step(p Packet)
@@ -225,7 +225,7 @@ type Member interface {
 	ConfState() ConfState
 	State() State
 	Log() []Entry
-	Objections() []*Objection
+	Errors() []*MemberError
 	Close()
 }
 

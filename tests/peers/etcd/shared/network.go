@@ -8,7 +8,7 @@ import (
 
 // Faults is the quality of a network.
 type Faults struct {
-	// Loss and Dup are the parts of the packets that are dropped and repeated.
+	// Loss and Dup are the fractions of the packets that are dropped and duplicated.
 	Loss, Dup float64
 	// A packet takes up to MaxDelay phases, so packets can overtake each other.
 	MaxDelay int
@@ -38,7 +38,7 @@ type Network struct {
 	held []flight
 }
 
-// A flight is a packet on its way. A forwarded request names its first sender, so the packet's
+// A flight is a packet in transit. A forwarded request names its original sender, so the packet's
 // sender is stored separately.
 type flight struct {
 	at, number uint64

@@ -43,7 +43,7 @@ func (c *Cluster) MakeLeader(id uint64) {
 		}
 		c.Within(6, func() bool { return c.Leads(id) })
 	}
-	c.Fatalf("node %d does not come to lead\n%s", id, c.describe())
+	c.Fatalf("node %d does not become the leader\n%s", id, c.describe())
 }
 
 // mostUpToDate returns a node with the most up-to-date log: this one, if possible.

@@ -43,7 +43,7 @@ type server struct {
 	readies map[uint64]map[uint64]*Ready
 }
 
-// answer runs one command. An objection becomes a code and a reason.
+// answer runs one command. A member's error becomes a code and a reason.
 func (s *server) answer(in *reader) []byte {
 	op, handle := in.u8(), in.u64()
 	switch op {
@@ -64,9 +64,9 @@ func (s *server) answer(in *reader) []byte {
 	m := s.members[handle]
 	body := s.run(m, s.readies[handle], op, in)
 	answer := appendBool([]byte{0}, m.HasReady())
-	if objections := m.Objections(); len(objections) > 0 {
-		answer[0] = byte(objections[0].Reason)
-		body = []byte(objections[0].Text)
+	if memberErrors := m.Errors(); len(memberErrors) > 0 {
+		answer[0] = byte(memberErrors[0].Reason)
+		body = []byte(memberErrors[0].Text)
 	}
 	return append(answer, body...)
 }

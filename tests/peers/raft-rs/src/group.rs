@@ -31,7 +31,7 @@ pub struct Change {
     pub transition: u8,
 }
 
-/// The members, as one of them knows them.
+/// The membership as one node sees it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Members {
     pub voters: Vec<u64>,
@@ -83,14 +83,14 @@ pub trait Member {
 #[derive(Clone, Debug)]
 pub enum Op {
     Campaign(u64),
-    /// Ticks without a message until the node campaigns.
+    /// Ticks a node, without delivering messages, until it campaigns.
     Timeout(u64),
     TickAll(u32),
     Propose(u64, Vec<u8>),
     Change(u64, Change),
     Transfer(u64, u64),
     Compact(u64, u64),
-    /// A node starts that will become a member.
+    /// Starts a node that will become a member.
     Begin(u64),
     /// Delivers the messages that are on their way, but not the responses to them: the libraries
     /// send different numbers of messages.
@@ -117,7 +117,7 @@ impl<M: Member> Group<M> {
         match op {
             Op::Campaign(id) => self.on(*id, M::campaign),
             Op::Timeout(id) => self.on(*id, |member| {
-                // Enough for every random timeout, but not for two.
+                // Tick enough for any random timeout, but not for two timeouts.
                 for _ in 1..2 * ELECTION_TICKS {
                     member.tick();
                 }

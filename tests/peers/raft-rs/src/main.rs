@@ -1,7 +1,7 @@
 //! Runs the same schedules on a group of raft-rs and on one of raftcore, without faults, and
 //! compares after each step: leader, term, vote, log, commit index, applied index, members.
 //!
-//! `run` says how to start it.
+//! The script `run` describes the arguments.
 
 mod group;
 mod ours;
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_of_difference_is_seen() {
+    fn comparison_detects_every_kind_of_difference() {
         let same = looks(b"a");
         assert_eq!((same[&1].leads, same[&3].log[&2].clone()), (true, (1, 0, b"a".to_vec())));
         assert_eq!(difference(&same, &looks(b"a")), None);
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proposal_that_only_one_group_takes_is_seen() {
+    fn comparison_detects_a_proposal_in_only_one_group() {
         let setup = group::Setup { pre_vote: false, check_quorum: false, message_bytes: 0 };
         let mut ours = Group::<Ours>::new(&[1, 2, 3], &setup);
         let mut theirs = Group::<Theirs>::new(&[1, 2, 3], &setup);

@@ -1,5 +1,5 @@
-//! The schedule of a seed: the founders, the configuration and the operations. They are drawn with
-//! the state of raftcore's group in view, so that most of them have an effect.
+//! The schedule of a seed: the founders, the configuration and the operations. They are chosen
+//! based on the state of raftcore's group, so that most of them have an effect.
 
 use std::collections::BTreeMap;
 
@@ -40,9 +40,9 @@ pub fn next(random: &mut Rng, setup: &Setup, looks: &BTreeMap<u64, Look>) -> Vec
     else {
         let voters: Vec<u64> = looks.iter().filter(|l| is_voter(*l.0, l.1)).map(|l| *l.0).collect();
         let id = pick(random, &voters);
-        // As often as it takes to reach the highest term. A leader with a lower term would step
-        // down when it meets the node with that term, which can be before or after its first entry
-        // is committed.
+        // Campaign as often as it takes to reach the highest term. A leader with a lower term would
+        // step down when it meets the node with that term, which can be before or after its first
+        // entry is committed.
         let top = looks.values().map(|look| look.term).max().unwrap_or(0);
         let behind = (top - looks[&id].term).max(1);
         let mut ops = vec![Op::Campaign(id); behind as usize];
@@ -53,7 +53,7 @@ pub fn next(random: &mut Rng, setup: &Setup, looks: &BTreeMap<u64, Look>) -> Vec
     let voters: Vec<u64> = members.voters.clone();
     let all: Vec<u64> = looks.keys().copied().filter(|id| is_member(*id, look)).collect();
     if !voters.contains(leader) {
-        // It was elected by the outgoing voters.
+        // This leader was elected by the outgoing voters.
         return vec![Op::Transfer(*leader, pick(random, &voters)), Op::Settle];
     }
     match random.u64(..12) {
@@ -97,8 +97,8 @@ fn proposals(random: &mut Rng, all: &[u64]) -> Vec<Op> {
     ops
 }
 
-/// A change of up to three members. The leader stays a voter, because the libraries differ on
-/// purpose in what happens to one that does not.
+/// A change of up to three members. The leader stays a voter, because the libraries deliberately
+/// treat a demoted leader differently.
 fn change(random: &mut Rng, leader: u64, look: &Look, looks: &BTreeMap<u64, Look>) -> Vec<Op> {
     let mut ops = Vec::new();
     if !look.members.outgoing.is_empty() {

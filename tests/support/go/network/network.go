@@ -14,11 +14,12 @@ import (
 type Direction int
 
 const (
-	There Direction = iota // what the sender of messages says
-	Back                   // what it is answered, or asked
+	There Direction = iota // from the sender of Raft messages
+	Back                   // to the sender of Raft messages
 )
 
-// Link is what happens to the connections from one member to another. Faults that overlap count.
+// Link holds the faults on the connections from one member to another. Overlapping faults are
+// counted.
 type Link struct {
 	mu      sync.Mutex
 	cuts    int
@@ -28,7 +29,7 @@ type Link struct {
 	open    map[*pair]bool
 }
 
-// pair is a connection through a proxy: the end of the sender of messages, and the other.
+// pair is a proxied connection: the socket of the message sender, and the socket of the receiver.
 type pair struct {
 	ends [2]net.Conn
 	done chan struct{}
@@ -82,14 +83,14 @@ func (l *Link) closeAll() {
 	}
 }
 
-// Cut breaks off all connections, and new ones too until the function that it returns is called.
+// Cut closes all connections, and new ones too, until the returned function is called.
 func (l *Link) Cut() func() {
 	l.change(func() { l.cuts++; l.closeAll() })
 	return func() { l.change(func() { l.cuts-- }) }
 }
 
-// Block holds back what goes in a direction. The function that it returns ends that: then what was
-// held back arrives late, or, if it is to be lost, its connections are broken off.
+// Block holds back the traffic in one direction until the returned function is called. The held
+// data then arrives late or, if lose is set, its connections are closed.
 func (l *Link) Block(d Direction, lose bool) func() {
 	l.change(func() { l.blocked[d]++ })
 	return func() {
@@ -108,7 +109,7 @@ func (l *Link) Slow(by time.Duration) func() {
 	return func() { l.change(func() { l.delay -= by }) }
 }
 
-// pass waits until something may go on its way; false when the connection is closed before.
+// pass waits until data may be forwarded. It returns false if the connection is closed first.
 func (l *Link) pass(p *pair, d Direction) bool {
 	for {
 		l.mu.Lock()
@@ -130,7 +131,7 @@ type chunk struct {
 	due  time.Time
 }
 
-// carry carries bytes from one end to the other, each at its time.
+// carry copies bytes from one end to the other, with the link's delay.
 func (l *Link) carry(p *pair, d Direction, first []byte) {
 	defer p.close()
 	chunks := make(chan chunk, 64)

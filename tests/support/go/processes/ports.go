@@ -7,7 +7,8 @@ import (
 	"sync"
 )
 
-// The system gives ports from 32768 on to outgoing connections, also while a member is down.
+// Avoid the ephemeral ports from 32768 on, which outgoing connections can take while a member is
+// down.
 const (
 	firstPort = 20000
 	portCount = 12000
@@ -17,7 +18,7 @@ const (
 var (
 	portMutex sync.Mutex
 	unused    []int
-	// A hundred ports belong to the test process that holds the first of them for UDP.
+	// A test process reserves a block of 100 ports by binding the first of them for UDP.
 	reservations []net.PacketConn
 )
 

@@ -14,10 +14,10 @@ import (
 	"time"
 )
 
-// Patience is the watchdog of every wait. Only a test that hangs reaches it, also under load.
+// Patience is the timeout of every wait. Only a hanging test reaches it, even under load.
 const Patience = 3 * time.Minute
 
-// Await waits until a condition holds. It returns false if the watchdog ends the wait.
+// Await waits until a condition holds. It returns false after the timeout Patience.
 func Await(isSo func() bool) bool {
 	for end := time.Now().Add(Patience); !isSo(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
@@ -126,10 +126,10 @@ func (p *Process) IsRunning() bool { return p.lastRun().isRunning() }
 // Pid is the id of the process that was started last.
 func (p *Process) Pid() int { return p.lastRun().command.Process.Pid }
 
-// Freeze makes the process stand still until Thaw.
+// Freeze suspends the process until Thaw.
 func (p *Process) Freeze() { p.lastRun().signal(syscall.SIGSTOP) }
 
-// Thaw lets a frozen process go on.
+// Thaw resumes a frozen process.
 func (p *Process) Thaw() { p.lastRun().signal(syscall.SIGCONT) }
 
 // Kill ends the process if it runs, and returns when its files and ports are free.
@@ -139,7 +139,7 @@ func (p *Process) Kill() {
 	}
 }
 
-// Stop asks a process that was started to end. It is an error unless it does, with exit code 0.
+// Stop asks a started process to exit. It returns an error unless the process exits with code 0.
 func (p *Process) Stop() error {
 	r := p.end(syscall.SIGTERM)
 	if !Await(func() bool { return !r.isRunning() }) {
@@ -160,7 +160,7 @@ func (p *Process) end(signal syscall.Signal) *run {
 	return r
 }
 
-// MayEnd says whether the test expects that the process ends by itself from now on.
+// MayEnd sets whether the process is allowed to exit by itself from now on.
 func (p *Process) MayEnd(may bool) { p.locked(func() { p.mayEnd = may }) }
 
 // Err reports each time that the process has ended unexpectedly.
@@ -169,7 +169,7 @@ func (p *Process) Err() (err error) {
 	return err
 }
 
-// Tail is the name of the log and its last lines.
+// Tail returns the name of the log and its last lines.
 func (p *Process) Tail() string {
 	text, _ := os.ReadFile(p.Log)
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")

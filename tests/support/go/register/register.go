@@ -9,18 +9,18 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Input is what a client asked of one key. A deletion writes the empty value.
+// Input is a client's operation on one key. A deletion writes the empty value.
 type Input struct {
 	Key     string
 	IsWrite bool
 	Value   string
 }
 
-// Output is the answer that a client got.
+// Output is the response that a client got.
 type Output struct {
 	Value string // what a read returned
-	Index uint64 // where the log has a write; log indexes begin at 1, and not all stores tell them
-	// A write without an answer may take effect at any time after it was sent, or never.
+	Index uint64 // the log index of a write; 0 if the store does not report it
+	// A write without a response may take effect at any time after it was sent, or never.
 	IsUnknown bool
 }
 
@@ -63,23 +63,24 @@ var model = porcupine.Model{
 var ErrViolation = errors.New("not linearizable")
 
 const (
-	checkTimeout   = 2 * time.Minute
-	pictureTimeout = 5 * time.Second
+	checkTimeout     = 2 * time.Minute
+	visualizeTimeout = 5 * time.Second
 )
 
-// Check returns what is wrong with a history, or nil. The picture of a history that is not
-// linearizable is written to a file.
-func Check(history []porcupine.Operation, picture string) error {
+// Check returns an error unless a history is linearizable. It writes a visualization of a violation
+// to the file htmlPath.
+func Check(history []porcupine.Operation, htmlPath string) error {
 	switch porcupine.CheckOperationsTimeout(model, history, checkTimeout) {
 	case porcupine.Ok:
 		return nil
 	case porcupine.Unknown:
 		return fmt.Errorf("not decided within %v whether it is linearizable", checkTimeout)
 	}
-	// This form continues after a violation, with keys that can take minutes.
-	_, info := porcupine.CheckOperationsVerbose(model, history, pictureTimeout)
-	if err := porcupine.VisualizePath(model, info, picture); err != nil {
-		return fmt.Errorf("%w, and there is no picture: %v", ErrViolation, err)
+	// The verbose check continues after a violation, and some keys can take minutes, so it has a
+	// short timeout.
+	_, info := porcupine.CheckOperationsVerbose(model, history, visualizeTimeout)
+	if err := porcupine.VisualizePath(model, info, htmlPath); err != nil {
+		return fmt.Errorf("%w, and its visualization failed: %v", ErrViolation, err)
 	}
-	return fmt.Errorf("%w: %s shows it", ErrViolation, picture)
+	return fmt.Errorf("%w: %s shows it", ErrViolation, htmlPath)
 }

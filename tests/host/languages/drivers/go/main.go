@@ -1,6 +1,6 @@
-// The driver of the scripts in Go: see ../../README.md. Its forms are blocking and async.
+// The script driver for Go: see ../../README.md. Its call styles are blocking and async.
 //
-// It finds options, fields and the calls of a group by their names.
+// It finds options, fields and the methods of a group by name, with reflection.
 package main
 
 import (
@@ -138,7 +138,7 @@ func optionsOf(words []string) host.Options {
 
 var wordStart = regexp.MustCompile(`\B[A-Z]`)
 
-// fields returns those of a struct, with the names and the numbers of C.
+// fields formats the fields of a struct, with the names and the enum numbers of the C API.
 func fields(of any) (text string) {
 	for field, value := range reflect.ValueOf(of).Fields() {
 		name, shown := wordStart.ReplaceAllString(field.Name, "_$0"), value.Interface()
@@ -161,7 +161,7 @@ func fields(of any) (text string) {
 	return text
 }
 
-// call calls a method in the form of this driver, and returns its results.
+// call calls a method in this driver's style, and returns its results.
 func call(ctx context.Context, on any, name string, words []string) (results []any, err error) {
 	waits, method := os.Args[1] == "blocking", ""
 	for part := range strings.SplitSeq(name, "_") {
@@ -207,7 +207,7 @@ func (r replica) read(ctx context.Context, name string) (string, error) {
 type slot struct {
 	host *host.Host
 	id   uint64
-	// The group that steps call, and all that were opened.
+	// The group that the script's steps call, and all groups that were opened.
 	replica
 	replicas map[uint64]replica
 	session  any
@@ -230,7 +230,7 @@ func (s *slot) open(path string, words []string) (err error) {
 	return err
 }
 
-// openMany takes words such as 2 and 3:1@ADDRESS,2@ADDRESS.
+// openMany opens the groups that words such as 2 and 3:1@ADDRESS,2@ADDRESS describe.
 func (s *slot) openMany(words []string) error {
 	var list []host.NewGroup
 	for _, word := range words {
@@ -245,7 +245,7 @@ func (s *slot) openMany(words []string) error {
 	return err
 }
 
-// membersOf takes a word such as 1@ADDRESS,2@ADDRESS.
+// membersOf parses a word such as 1@ADDRESS,2@ADDRESS.
 func membersOf(word string) map[uint64]string {
 	members := map[uint64]string{}
 	for member := range strings.SplitSeq(word, ",") {
@@ -256,7 +256,7 @@ func membersOf(word string) map[uint64]string {
 	return members
 }
 
-// must ends the driver if one of its own files fails.
+// must ends the driver after an error on one of its own files.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)

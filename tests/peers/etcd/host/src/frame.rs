@@ -1,4 +1,4 @@
-//! The encoding of commands and answers: little-endian numbers, and bytes after their length.
+//! The encoding of commands and responses: little-endian numbers, and length-prefixed bytes.
 
 use std::fmt;
 
@@ -21,7 +21,7 @@ pub(crate) enum Failure {
 }
 
 impl Failure {
-    /// The code of the answer.
+    /// The response code for this failure.
     pub(crate) const fn code(&self) -> u8 {
         match self {
             Self::Node(Error::Refused(Refusal::NotAMember(_))) => 1,
@@ -65,7 +65,7 @@ impl From<DecodeError> for Failure {
     }
 }
 
-/// A command, while it is decoded.
+/// A decoder for a command.
 pub(crate) struct Input(Bytes);
 
 impl Input {
@@ -112,7 +112,7 @@ impl Input {
     }
 }
 
-/// An answer, while it is encoded.
+/// An encoder for a response.
 #[derive(Default)]
 pub(crate) struct Output(Vec<u8>);
 
@@ -134,7 +134,7 @@ impl Output {
         self.0.extend(bytes);
     }
 
-    /// Text to the end of the answer.
+    /// Writes text that extends to the end of the response.
     pub(crate) fn text(&mut self, text: &str) {
         self.0.extend(text.bytes());
     }
@@ -170,7 +170,7 @@ impl Output {
         self.u8(state.auto_leave.into());
     }
 
-    /// An entry, decoded and as a disk stores it.
+    /// Writes an entry twice: field by field, and in its stored encoding.
     pub(crate) fn entry(&mut self, entry: &Entry) {
         self.u64(entry.term.0);
         self.u64(entry.index.0);

@@ -27,7 +27,7 @@ mod op {
     pub(crate) const DROP: u8 = 2;
     pub(crate) const REENCODE: u8 = 3;
     pub(crate) const RESET: u8 = 4;
-    /// From here on the commands are for a node: see `member`.
+    /// Commands with this number or a higher one address a node: see `member`.
     pub(crate) const FIRST_FOR_A_MEMBER: u8 = 10;
 }
 
@@ -44,8 +44,8 @@ fn main() -> io::Result<()> {
     output.flush()
 }
 
-/// The next command, or `None` at the end of the input. Answers are buffered only while the next
-/// command has already arrived.
+/// Reads the next command, or `None` at the end of the input. Responses are buffered only while the
+/// next command has already arrived.
 fn read_frame(
     input: &mut BufReader<impl Read>,
     output: &mut impl Write,
@@ -63,7 +63,8 @@ fn read_frame(
     Ok(Some(frame.into()))
 }
 
-/// An answer: a code, whether the node has a Ready, and the result or the error.
+/// Runs a command and encodes the response: a code, whether the node has a Ready, and the result or
+/// the error.
 fn answer(members: &mut Members, input: Input) -> Vec<u8> {
     let mut input = input;
     let mut result = Output::default();

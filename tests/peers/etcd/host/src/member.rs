@@ -45,7 +45,7 @@ mod flag {
     pub(crate) const VERIFIED_LEASES: u32 = 128;
 }
 
-/// A memory storage. It can have the membership at a later applied index.
+/// A memory storage that can report the membership of a later applied index.
 struct Disk {
     memory: MemoryStorage,
     /// The membership with which the node starts, if it is not that of the snapshot.
@@ -208,7 +208,7 @@ impl Member {
         Ok(())
     }
 
-    /// The outstanding Ready is handled.
+    /// Advances the outstanding Ready.
     fn advance(&mut self, output: &mut Output) -> Result<(), Failure> {
         let ready =
             self.outstanding.take().ok_or(Failure::Impossible("no Ready is outstanding"))?;
@@ -342,7 +342,7 @@ fn write_message(out: &mut Output, message: &Message) {
     out.bytes(&wire::encode(message));
 }
 
-/// A snapshot, decoded and as a disk stores it.
+/// Writes a snapshot twice: field by field, and in its stored encoding.
 fn write_snapshot(out: &mut Output, snapshot: &raftcore::Snapshot) {
     out.u64(snapshot.term().0);
     out.u64(snapshot.index().0);
@@ -384,7 +384,7 @@ fn write_work(append: &StorageAppend, out: &mut Output) {
     out.list(to_peers, write_message);
 }
 
-/// Empty if there is none: the encoding of a changed hard state is never empty.
+/// Writes empty bytes for `None`: the encoding of a changed hard state is never empty.
 fn write_hard_state(state: Option<HardState>, out: &mut Output) {
     out.bytes(&state.map(|state| wire::encode_hard_state(&state)).unwrap_or_default());
 }

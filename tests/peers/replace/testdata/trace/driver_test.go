@@ -31,7 +31,7 @@ type driver interface {
 	stop()
 }
 
-// starter makes a member that starts a group, or without peers one that restarts or joins.
+// starter creates a member that bootstraps a group or, without peers, restarts or joins.
 type starter func(c *raft.Config, peers []raft.Peer) driver
 
 type rawNode struct{ *raft.RawNode }
@@ -58,7 +58,8 @@ func (rn rawNode) showProgress() {
 	show("BasicStatus", status)
 	rn.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
 		if status.RaftState != raft.StateLeader {
-			// Differs: upstream has the numbers of the last change of term or role here.
+			// Differs from upstream, which reports the progress as of the last change of term or
+			// role.
 			p = tracker.Progress{State: p.State, IsLearner: p.IsLearner}
 		}
 		show(fmt.Sprint("WithProgress ", id), kind, p)
@@ -74,7 +75,8 @@ func startNode(c *raft.Config, peers []raft.Peer) driver {
 	return node{raft.RestartNode(c)}
 }
 
-// call ends a call that blocks, such as a proposal without a leader, in virtual time.
+// call runs act with a timeout in virtual time, for calls that block, such as a proposal without a
+// leader.
 func call(act func(ctx context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

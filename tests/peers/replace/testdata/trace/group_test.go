@@ -20,14 +20,14 @@ type group struct {
 	start   starter
 	members []*member
 	network []message
-	// The number of reads, and the term of the last one until it is answered.
+	// The number of reads, and the term of the last read while it is pending.
 	reads    int
 	readTerm uint64
 	// Whether membership changes remove voters and are joint. Otherwise the group has reads and
 	// leadership transfers.
 	//
-	// Differs: a change to a smaller quorum answers the reads that it confirms at once, and a
-	// leader leaves a joint membership as soon as a transfer has failed.
+	// Differs: in raftcore, a change to a smaller quorum immediately answers the reads that the new
+	// quorum confirms, and a leader leaves a joint membership as soon as a transfer has failed.
 	shrinks bool
 }
 
@@ -75,8 +75,8 @@ func randomConfig(r *rand.Rand) raft.Config {
 	rarely := func() bool { return r.IntN(6) == 0 }
 	c := raft.Config{
 		ElectionTick: 10, HeartbeatTick: 1 + r.IntN(2), Logger: quiet,
-		// Differs: the size of an entry does not count fields that are zero. With these limits a
-		// list has one entry or all.
+		// Differs: raftcore's entry size does not count zero fields. With these limits a list has
+		// one entry or all.
 		MaxSizePerMsg:             pick[uint64](r, 0, math.MaxUint64),
 		MaxInflightMsgs:           pick(r, 1, 3, 256),
 		MaxUncommittedEntriesSize: pick[uint64](r, 0, 0, 0, 30),
@@ -107,11 +107,11 @@ func (g *group) deliver() {
 	}
 	from, to := g.members[number(sent, "From")-1], g.members[number(sent, "To")-1]
 	isSnapshot, isLost := number(sent, "Type") == uint64(pb.MsgSnap), g.r.IntN(20) == 0
-	// Differs: a membership change that a snapshot has overtaken is skipped.
+	// Differs: raftcore skips a membership change that a snapshot has overtaken.
 	if isSnapshot && (to.outstanding != nil || len(to.applies) > 0) {
 		isLost = true
 	}
-	// Differs: a leader does not repeat a snapshot that the member ignores because it is not in it.
+	// Differs: raftcore's leader does not resend a snapshot whose membership lacks the receiver.
 	if isSnapshot && !isIn(membersOf(snapshotOf(sent)), to.id) {
 		isLost = true
 	}
@@ -184,7 +184,7 @@ func (g *group) call(m *member) {
 // tick lets time pass. Only a leader acts on it: upstream's election timeouts cannot be seeded.
 func (m *member) tick() {
 	m.show("Tick")
-	// Differs: a leader whose append thread hangs gives up its leadership.
+	// Differs: raftcore's leader steps down if its append thread hangs.
 	m.write()
 	if m.leads() {
 		m.Tick()
@@ -242,8 +242,8 @@ func (g *group) transfer(m *member) {
 }
 
 func (g *group) read(m *member) {
-	// Differs: reads are confirmed as in 3.7, where an answer counts for all earlier reads too, and
-	// a repeated request is a new one. So 3.6 gets one read at a time.
+	// Differs: raftcore confirms reads as 3.7 does, where a response covers all earlier reads too,
+	// and a repeated request is a new one. So 3.6 gets one read at a time.
 	term := number(m.Status().HardState, "Term")
 	if !m.mayRead() || is36 && term <= g.readTerm {
 		return
@@ -261,7 +261,7 @@ func (g *group) stepOwn(m *member) {
 	entries := []entry{
 		newEntry(0, 0, pb.EntryNormal, payload(g.r)), newEntry(0, 0, pb.EntryNormal, payload(g.r)),
 	}
-	// Differs: a follower forwards a membership change in a message of its own.
+	// Differs: raftcore's follower forwards a membership change in a separate message.
 	if m.leads() && g.mayChange() && g.r.IntN(2) == 0 {
 		kind, data, err := pb.MarshalConfChange(g.randomChange())
 		check(err)

@@ -1,6 +1,6 @@
 package trace
 
-// What an application does with the Readies of a member.
+// The application's handling of a member's Readies.
 
 import (
 	"fmt"
@@ -45,9 +45,9 @@ func (m *member) start(peers []raft.Peer) {
 	m.settle()
 }
 
-// settle follows each call on the member.
+// settle runs after each call on the member.
 //
-// Differs: a Node fixes a Ready when it offers it, so it is received at once.
+// Differs: raftcore's Node finalizes a Ready when it offers it, so receive it at once.
 func (m *member) settle() {
 	if _, isNode := m.driver.(node); isNode {
 		for m.ready() {
@@ -92,7 +92,7 @@ func (m *member) ready() bool {
 
 func (m *member) showReady(rd raft.Ready) {
 	messages := rd.Messages
-	// Differs: a snapshot sets MustSync.
+	// Differs: in raftcore, a snapshot sets MustSync.
 	rd.Messages, rd.MustSync = nil, rd.MustSync || !raft.IsEmptySnap(rd.Snapshot)
 	m.show("Ready", rd, rd.SoftState != nil)
 	for _, sent := range messages {
@@ -102,7 +102,7 @@ func (m *member) showReady(rd raft.Ready) {
 
 // withoutCommitHints returns a copy of a message as upstream would have made it.
 //
-// Differs: vote requests and responses have the sender's commit index in their context.
+// Differs: raftcore's vote requests and responses have the sender's commit index in their context.
 func withoutCommitHints(m message) message {
 	m = overTheWire(m)
 	switch pb.MessageType(number(m, "Type")) {
@@ -117,9 +117,10 @@ func withoutCommitHints(m message) message {
 	return m
 }
 
-// shown returns what is compared of a message.
+// shown returns the parts of a message that are compared.
 //
-// Differs: a heartbeat has the number of a read, as in 3.7, where 3.6 has the read's context.
+// Differs: raftcore's heartbeat has the number of a read, as in 3.7, where 3.6 has the read's
+// context.
 func shown(m message) message {
 	m = withoutCommitHints(m)
 	kind := pb.MessageType(number(m, "Type"))
@@ -143,7 +144,7 @@ func (m *member) store(snap snapshot, entries []entry, hard hardState) {
 func (m *member) apply(entries []entry) {
 	for _, e := range entries {
 		m.applied = number(e, "Index")
-		// Programs know a new leader's entry by its nil.
+		// Programs recognize a new leader's empty entry by its nil data.
 		m.show("applies", m.applied, e.Data == nil)
 		var change pb.ConfChangeI
 		switch pb.EntryType(number(e, "Type")) {
@@ -221,7 +222,7 @@ func (m *member) respond(work message) {
 }
 
 func (m *member) compact() {
-	// Differs: an append whose entries are compacted before its Ready is taken is left out.
+	// Differs: raftcore drops an append whose entries are compacted before its Ready is taken.
 	m.drain()
 	hard, _, _ := m.storage.InitialState()
 	if m.applied == 0 || m.applied > number(hard, "Commit") || len(m.appends) > 0 ||
@@ -242,18 +243,18 @@ func (m *member) isNewLeader() bool {
 	return status.RaftState == raft.StateLeader && term != number(status.HardState, "Term")
 }
 
-// Differs: reads that wait for a leader's first commit end with its term, and wait on a single
-// voter too.
+// Differs: in raftcore, reads that wait for a leader's first commit end with its term, and wait on
+// a single voter too.
 func (m *member) mayRead() bool { return !m.group.shrinks && !m.isNewLeader() }
 
 // mayPropose prepares the member for a proposal, and reports whether it can get one.
 func (m *member) mayPropose() bool {
-	// Differs: Advance commits once, where upstream commits once for each proposal of the Ready.
-	// That shows only if the leader's own write completes the quorum.
+	// Differs: raftcore's Advance commits once, where upstream commits once for each proposal of
+	// the Ready. That shows only if the leader's own write completes the quorum.
 	if m.group.shrinks && !m.group.config.AsyncStorageWrites && m.leads() {
 		m.drain()
 	}
-	// Differs: the limit of uncommitted entries also counts those of earlier leaders.
+	// Differs: raftcore's limit on uncommitted entries also counts the entries of earlier leaders.
 	return m.group.config.MaxUncommittedEntriesSize == 0 || !m.isNewLeader()
 }
 

@@ -1,6 +1,6 @@
 package trace
 
-// The stored membership counts as it is, also where the log has changes that it lacks.
+// The stored membership is used as it is, even if the log has changes that it lacks.
 
 import (
 	"math/rand/v2"

@@ -11,7 +11,7 @@ import (
 
 // storageCalls calls every method of a MemoryStorage.
 //
-// Differs: upstream panics at an index beyond the log, so there is none.
+// Differs: upstream panics at an index beyond the log, so no call uses such an index.
 func storageCalls(r *rand.Rand) {
 	s := raft.NewMemoryStorage()
 	if r.IntN(2) == 0 {

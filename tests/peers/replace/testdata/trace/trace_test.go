@@ -1,8 +1,8 @@
 // Package trace makes seeded calls on go.etcd.io/raft/v3 and prints every result. It is built once
 // with upstream and once with the replacement, and the outputs must be equal.
 //
-// Where a comment says "Differs", the calls or the output avoid a difference that the guide's page
-// "Coming from etcd's raft" explains.
+// A comment that begins with "Differs" marks where the calls or the output avoid a known difference
+// from upstream. The guide's page "Coming from etcd's raft" explains these differences.
 package trace
 
 import (
@@ -78,7 +78,7 @@ func text(value any) string {
 
 // fields prints every exported field that is not zero.
 //
-// Differs: a field that is zero may be nil or a pointer to zero.
+// Differs: a zero field may be nil in one library and a pointer to zero in the other.
 func fields(v reflect.Value) string {
 	if v = reflect.Indirect(v); !v.IsValid() || v.IsZero() {
 		return ""
