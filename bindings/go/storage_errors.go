@@ -37,7 +37,7 @@ var (
 	// ErrUnknownGroup: the folder has no such group.
 	ErrUnknownGroup = errors.New("raft: no such group")
 	// ErrGroupExists: the folder has such a group already.
-	ErrGroupExists = errors.New("raft: the group exists already")
+	ErrGroupExists = errors.New("raft: the group already exists")
 	// ErrUnknownSnapshot: a newer snapshot has replaced this snapshot, or it was never stored here.
 	ErrUnknownSnapshot = errors.New("raft: no such snapshot")
 )
