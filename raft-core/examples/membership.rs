@@ -23,8 +23,8 @@ fn main() -> Result<(), Error> {
     let newcomer = id(4);
     add(&mut cluster, leader, newcomer, ConfChangeKind::AddLearner)?;
     // ANCHOR: newcomer
-    // The change is applied, so this snapshot names the new member. It would ignore one that does
-    // not: after the start of the log was cut off, each new member needs a new snapshot.
+    // The change is applied, so this snapshot names the new member. A member ignores a snapshot
+    // that does not name it, so after a compaction each new member needs a new snapshot.
     cluster.member(leader).compact()?;
     cluster.join(newcomer)?;
     // ANCHOR_END: newcomer

@@ -1,5 +1,5 @@
-/* The bytes of log entries, changes of members and snapshots, as in PROTOCOL.md. Decoders accept
- * any bytes and return false when they are malformed. */
+/* Encodes log entries, membership changes and snapshots, as in PROTOCOL.md. Decoders accept any
+ * bytes and return false when they are malformed. */
 #include "codec.h"
 
 #include <string.h>

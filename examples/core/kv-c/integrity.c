@@ -1,4 +1,4 @@
-/* Is everything on the disk what was written there?
+/* Detects corrupted data on the disk.
  *
  * SQLite detects damage to its own structure, but not to the stored values. So each row has a CRC
  * over its other columns, as a constraint, and `PRAGMA integrity_check` checks all of them at the

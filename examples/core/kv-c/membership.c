@@ -1,5 +1,5 @@
-/* Changes of members: checked when they are asked for, and applied. Each change is applied to the
- * library once, before the transaction that stores the result. */
+/* Membership changes: validates requests and applies committed changes. Each change is applied to
+ * the library once, before the transaction that stores the result. */
 #include <event2/event.h>
 #include <event2/http.h>
 #include <inttypes.h>

@@ -1,6 +1,6 @@
-/* What each Ready says is to be stored, sent, applied and answered. node_on_ready takes a Ready.
- * Its messages are sent, it is committed, the other messages are sent, requests are answered, and
- * it is advanced: the order that raftcore.h requires. */
+/* Handles each Ready: stores, sends, applies and answers requests. node_on_ready takes a Ready. Its
+ * messages are sent, it is committed, the other messages are sent, requests are answered, and it is
+ * advanced: the order that raftcore.h requires. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* What is on the disk: the log, Raft's hard state, and the applied state.
+/* Persistent storage: the log, Raft's hard state, and the applied state.
  *
  * The log and the applied state share a file, so one COMMIT, one fsync, makes a whole Ready
  * durable: the entries, the hard state, and the applied changes. The key-value tables are therefore

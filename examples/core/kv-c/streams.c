@@ -1,4 +1,4 @@
-/* Messages to the other nodes without asking each time. See streams.h. */
+/* Streams messages to the other nodes over long-lived responses. See streams.h. */
 #include "streams.h"
 
 #include <event2/bufferevent.h>

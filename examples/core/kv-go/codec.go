@@ -1,5 +1,5 @@
-// The bytes of log entries, changes of members and snapshots, as in PROTOCOL.md. Any bytes
-// decode to a value or an error.
+// Encodes log entries, membership changes and snapshots, as in PROTOCOL.md. Any bytes decode to a
+// value or an error.
 
 package main
 

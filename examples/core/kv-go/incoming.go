@@ -1,6 +1,5 @@
-// Messages from the other nodes and what they ask for: POST /raft, GET /stream, GET /status. The
-// input is untrusted: the headers are checked first, then the frames, and the library checks the
-// messages.
+// Requests from the other nodes: POST /raft, GET /stream, GET /status. The input is untrusted: the
+// headers are checked first, then the frames, and the library checks the messages.
 
 package main
 

@@ -1,7 +1,7 @@
-// Is everything on the disk what was written there? Each record of etcd's log has a checksum over
-// itself and all earlier records, so damage in the middle is detected. The last record may be torn
-// by a power loss or a failed write, and is then truncated. A damaged record can look the same, so
-// a separate file, the sync mark, records what the log must contain.
+// Detects corrupted data on the disk. Each record of etcd's log has a checksum over itself and all
+// earlier records, so damage in the middle is detected. The last record may be torn by a power loss
+// or a failed write, and is then truncated. A damaged record can look the same, so a separate file,
+// the sync mark, records what the log must contain.
 
 package main
 

@@ -1,4 +1,4 @@
-// The raft node: its start from what is stored, ticks, and what clients and peers ask of it.
+// The raft node: startup from storage, ticks, and calls from clients and peers.
 
 package main
 

@@ -1,5 +1,5 @@
-// What each Ready says is to be stored, sent, applied and answered. onReady takes a Ready. Then
-// its messages are sent, its entries stored and applied, requests answered, and it is advanced. A
+// Handles each Ready: stores, sends, applies and answers requests. onReady takes a Ready. Then its
+// messages are sent, its entries stored and applied, requests answered, and it is advanced. A
 // leader sends the messages before it stores the entries, other nodes after that.
 
 package main

@@ -1,4 +1,4 @@
-// GET /_/status: what this node knows, as JSON. PROTOCOL.md names the parts.
+// GET /_/status: this node's status, as JSON. PROTOCOL.md names the parts.
 
 package main
 

@@ -1,6 +1,6 @@
-// What is on the disk: the log, Raft's hard state, and the applied state. It is in
-// etcd's formats: a write-ahead log and snapshots. The applied state is restored from the last
-// snapshot and the log after it.
+// Persistent storage: the log, Raft's hard state, and the applied state. It is in etcd's formats: a
+// write-ahead log and snapshots. The applied state is restored from the last snapshot and the log
+// after it.
 
 package main
 

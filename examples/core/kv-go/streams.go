@@ -1,6 +1,6 @@
-// Messages to the other nodes without asking each time. GET /stream has an endless response, which
-// carries the messages of one node to another. A batch of messages then costs one write instead of
-// a request and a response. While there is no stream, messages are sent by POST.
+// Streams messages to the other nodes over long-lived responses. GET /stream has an endless
+// response, which carries the messages of one node to another. A batch of messages then costs one
+// write instead of a request and a response. While there is no stream, messages are sent by POST.
 
 package main
 

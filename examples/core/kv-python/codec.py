@@ -1,4 +1,4 @@
-"""The bytes of log entries, changes of members and snapshots, as in PROTOCOL.md.
+"""Encodes log entries, membership changes and snapshots, as in PROTOCOL.md.
 
 Decoders accept any bytes, and return a value or raise Malformed.
 """

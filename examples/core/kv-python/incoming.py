@@ -1,4 +1,4 @@
-"""Messages from the other nodes and what they ask for: POST /raft, GET /stream, GET /status.
+"""Requests from the other nodes: POST /raft, GET /stream, GET /status.
 
 Nothing is trusted: the headers are checked first, then the frames, and the library checks the
 messages.

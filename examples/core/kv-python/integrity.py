@@ -1,4 +1,4 @@
-"""Is everything on the disk what was written there?
+"""Detects corrupted data on the disk.
 
 SQLite detects damage to its own structure, but not to the data in it. So each row has a CRC over
 its other columns, as a constraint: `PRAGMA integrity_check` reads them all at the start.

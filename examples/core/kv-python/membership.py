@@ -1,4 +1,4 @@
-"""Changes of members: checked when they are asked for, and applied.
+"""Membership changes: validates requests and applies committed changes.
 
 Each change is applied to the library once, before the transaction that stores the result.
 """

@@ -1,4 +1,4 @@
-"""What each Ready says is to be stored, sent, applied and answered.
+"""Handles each Ready: stores, sends, applies and answers requests.
 
 `run` takes a Ready, sends its early messages, commits it to disk, sends the other messages, answers
 requests, and advances: the order that the library requires.

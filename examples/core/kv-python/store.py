@@ -1,4 +1,4 @@
-"""What is on the disk: the log, Raft's hard state, and the applied state.
+"""Persistent storage: the log, Raft's hard state, and the applied state.
 
 All of it is in one SQLite file, so one COMMIT with one sync makes a whole Ready durable: the
 entries, the hard state, and the changes of the applied state. The tables of the applied state are

@@ -1,4 +1,4 @@
-"""Messages to the other nodes without asking each time.
+"""Streams messages to the other nodes over long-lived responses.
 
 GET /stream has an endless response, which carries all messages from one node to another. A batch of
 messages then costs one write instead of a request and a response. While there is no stream,
