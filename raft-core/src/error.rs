@@ -3,7 +3,7 @@
 //! | error | cause | what to do |
 //! |---|---|---|
 //! | [`Error::Refused`] | a peer or the network | drop the message; check the peer if it recurs |
-//! | [`Error::Dropped`] | a temporary condition | retry later, or at the leader |
+//! | [`Error::Dropped`] | the state of the node or group | retry later, or at the leader |
 //! | [`Error::Misuse`] | the caller | fix the calling program |
 //! | [`Error::Storage`] | the storage | fix the storage and call again |
 //! | [`Error::Faulted`] | the storage or a bug in raftcore | create a new node from the stored state |

@@ -321,8 +321,9 @@ impl<S: Storage> Node<S> {
     ///
     /// # Errors
     /// [`Error::Dropped`] with the reason for the drop, or [`Misuse::BadConfChange`] when no node
-    /// could apply the change. A change that is not allowed in the current configuration is not an
-    /// error: see [`ConfChangeOutcome::Replaced`].
+    /// could apply the change, for example because it removes all voters. It is not an error if
+    /// another change is pending, or if the change does not fit the joint state: see
+    /// [`ConfChangeOutcome::Replaced`].
     pub fn propose_conf_change(
         &mut self,
         change: &AnyConfChange,

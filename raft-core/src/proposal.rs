@@ -40,8 +40,8 @@ pub enum Proposed {
 pub enum ConfChangeOutcome {
     /// The change is in this leader's log, but not committed yet.
     Appended(Position),
-    /// The change is not allowed in the current configuration, so the leader appended an empty
-    /// entry instead.
+    /// Another change may be pending, or this change does not fit the joint state, so the leader
+    /// appended an empty entry instead.
     Replaced {
         /// The position of the empty entry.
         position: Position,

@@ -7,7 +7,8 @@ use crate::options::Options;
 use crate::pending::Pending;
 pub use crate::stack::{raise_stack_size, thread_for_program};
 
-/// Reports that the leader task of this term has failed. The host warns and gives up leadership.
+/// Reports that the leader task of this term has failed. The host warns and ends the term: the
+/// member hands over, or starts a new term.
 pub fn report_failed_task(group: &Group, term: u64) {
     let resign = OperationKind::Resign { term, has_failed: true };
     drop(Pending::of(|callback| group.start(resign, callback)));

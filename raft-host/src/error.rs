@@ -10,11 +10,13 @@ use std::fmt;
 pub enum ErrorKind {
     /// The call had no effect and never will. It can be retried.
     NotAccepted = 1,
-    /// The command may have been applied, or may still be. Retry it only in a
-    /// [`Session`](crate::Session).
+    /// The command may have been applied, or may still be. To avoid applying it twice, retry it
+    /// only with [`Session::repeat`](crate::Session::repeat), or with
+    /// [`Group::propose_once`](crate::Group::propose_once) and the same request id, within
+    /// [`Options::request_window`](crate::Options::request_window).
     OutcomeUnknown = 2,
-    /// The call had no effect, and this process cannot continue in this group or in any group. Fix
-    /// the cause, and restart the process.
+    /// The call had no effect, and this process cannot continue, either in this group alone or in
+    /// all groups. Fix the cause, and restart the process.
     CannotContinue = 3,
     /// The state machine rejected the command, before it changed anything.
     Rejected = 4,

@@ -6,7 +6,8 @@ use std::fmt::{self, Write};
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Event {
-    /// The group's leader has changed. The leader itself reports this once it has caught up.
+    /// The group's leader or term has changed. The leader itself reports this once it has caught
+    /// up.
     Leader {
         /// The id of the group.
         group: u64,
@@ -54,7 +55,7 @@ pub enum Event {
         /// What went wrong.
         reason: String,
     },
-    /// This process has stopped in a group.
+    /// This process cannot continue in a group.
     Stopped {
         /// The group, or zero for all of them.
         group: u64,

@@ -37,7 +37,8 @@ pub struct Metrics {
     /// Days until the certificate in use or an intermediate certificate expires; negative
     /// afterwards. `None` without TLS.
     pub certificate_days: Option<f64>,
-    /// Days until the first certificate in the authority file expires. `None` without TLS.
+    /// Days until the earliest expiry of a certificate in the authority file; negative afterwards.
+    /// `None` without TLS.
     pub authority_days: Option<f64>,
 }
 

@@ -27,8 +27,8 @@ impl Group {
         self.ask(Ask::Transfer(host), converting(callback, drop));
     }
 
-    /// Returns when another member leads. If this member leads, it hands over to the most
-    /// up-to-date voter.
+    /// Returns when another member leads. If this member leads, it hands over to the healthiest
+    /// other voter, preferably one that is not being removed.
     ///
     /// # Errors
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when this member is the only
@@ -75,7 +75,8 @@ impl Group {
     }
 
     /// Waits until this member can stop without costing the group its quorum: enough other voters
-    /// have responded, and have applied up to this member's commit index.
+    /// have responded, and have applied up to the commit index that this member had when the call
+    /// started.
     ///
     /// # Errors
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) at the timeout, and at once if the

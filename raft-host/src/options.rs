@@ -77,8 +77,8 @@ pub struct Options {
     /// How long, in [`At::time`](crate::At::time), a group remembers a request id that this host
     /// proposes. Default 10 minutes.
     pub request_window: Duration,
-    /// The size limit of a group's table of request ids and their results. Above it, the group
-    /// refuses new ids from this host. Default 64 MiB, at most 1 GiB.
+    /// The size limit of a group's table of request ids and their results. Once the table reaches
+    /// it, the group refuses new ids from this host. Default 64 MiB, at most 1 GiB.
     pub max_request_bytes: u64,
     /// Mutual TLS for all connections. Default none: then this host uses only loopback addresses,
     /// unless `allow_unencrypted_network` is set.

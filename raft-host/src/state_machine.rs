@@ -132,9 +132,10 @@ pub trait StateMachine: Send {
         Ok(None)
     }
 
-    /// Tells a language binding the group's active format version. It is 1 until the first call.
-    /// Every member can read the encodings of that version, so `save`, `freeze` and results may use
-    /// them from now on. A state machine that encodes its own bytes ignores this.
+    /// Tells a language binding the version of the host's format that is active in the group. It is
+    /// 1 until the first call. Every member can read the encodings of that version, so `save`,
+    /// `freeze` and results may use them from now on. A state machine that encodes its own bytes
+    /// ignores this.
     #[doc(hidden)]
     fn set_format_version(&mut self, version: u32) {
         let _ = version;

@@ -102,7 +102,7 @@ pub(crate) struct Group {
     pub(crate) hard_state: HardState,
     /// The membership of the snapshot, or the initial membership if there is no snapshot.
     pub(crate) snapshot_members: ConfState,
-    /// The membership that the program stored last, with the index of the last change it includes.
+    /// The membership that the program stored last, and the index up to which it is current.
     pub(crate) members: Option<(Index, ConfState)>,
     /// The first index at which the node that uses this storage knows its membership. Not
     /// persisted.

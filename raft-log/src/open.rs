@@ -97,7 +97,8 @@ fn create(disk: &dyn Disk, names: &[String], options: &Options) -> Result<(), Er
         |name: &str| [NEW_SEGMENT, NEW_IDENTITY].contains(&name) || name == segment_name(1);
     let is_log = |name: &String| segment_number(name).is_some() || snapshot::number(name).is_some();
     if let Some(name) = names.iter().find(|name| !is_ours(name) && *name != "lost+found") {
-        // Any file besides the first log file means that the folder has been used.
+        // Another log file or a snapshot means that a log was in use here. Any other file is
+        // foreign.
         return Err(if is_log(name) {
             Error::missing(IDENTITY)
         } else {

@@ -13,7 +13,8 @@ use crate::sector::{self, PAYLOAD, SECTOR};
 use crate::writer::segment_name;
 
 impl Shared {
-    /// Reads the durable entries of a run. The result includes entries that later records replace.
+    /// Reads the durable entries of a run. The result includes entries that the rest of the run,
+    /// which is not durable yet, replaces.
     pub(crate) fn read_run(&self, id: u64, run: &Run) -> Result<Entries, Error> {
         let end = lock(&self.state).synced_address.min(run.address + u64::from(run.len));
         let (mut address, mut found) = (run.address, Vec::new());

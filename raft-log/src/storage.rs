@@ -157,7 +157,7 @@ impl GroupStorage {
         })
     }
 
-    /// Buffers a `StorageAppend` of a node with asynchronous storage writes. Deliver its responses
+    /// Buffers a `StorageAppend` of a node with asynchronous storage writes. Deliver its `replies`
     /// after the next [`Folder::sync`].
     ///
     /// # Errors

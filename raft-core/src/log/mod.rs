@@ -410,8 +410,9 @@ impl<S: Storage> Log<S> {
         self.recent.drop_before(self.durable.next());
     }
 
-    /// Returns the next batch of entries to apply. Further entries wait until this batch is
-    /// applied. The caller has checked that there are committed entries.
+    /// Returns the next batch of entries to apply. If the size limit is reached or cuts the batch
+    /// short, further entries wait until applied entries are acknowledged. The caller has checked
+    /// that there are committed entries.
     pub(crate) fn take_committed(&mut self) -> Result<Entries, StorageError> {
         let end = self.max_appliable();
         let budget = self.max_applying_bytes.saturating_sub(self.applying_bytes);

@@ -251,9 +251,10 @@ impl Progress {
         is_overdue
     }
 
-    /// Called when the member acknowledges `index`, before the match index is updated. If `index`
-    /// is below the pending snapshot, the member has ignored the snapshot, for example because it
-    /// is not in its membership. The snapshot was not lost, so the timeout is not doubled.
+    /// Called when the member acknowledges `index`, before the match index is updated. Resets the
+    /// doubling of the snapshot timeout. If the member was sent an unusable snapshot, for example
+    /// one whose membership excludes it, and `index` does not raise the match index, the member has
+    /// ignored that snapshot.
     pub(crate) fn on_accepted(&mut self, index: Index) {
         (self.lost_snapshots, self.rejections_of_match) = (0, 0);
         if index > self.match_index {

@@ -74,7 +74,8 @@ pub(crate) enum LocalKind {
     Appended {
         /// The node's term when the work was issued.
         term: Term,
-        /// The last durable entry, if the work had entries.
+        /// The last entry that is durable after this work; `None` if all entries were already
+        /// durable.
         last: Option<Position>,
         /// The durable snapshot, if the work had one.
         snapshot: Option<Arc<Snapshot>>,
