@@ -190,8 +190,8 @@ public:
         return detail::get<raftcore_node_propose_conf_change_entry>(
             sized<proposed>(), raw(), kind, data.data(), data.size());
     }
-    /// Applies the membership change in a committed entry. Returns the new membership, or nothing
-    /// if a newer snapshot already contains the change.
+    /// Applies the membership change in a committed entry whose kind is not RAFTCORE_ENTRY_NORMAL.
+    /// Returns the new membership, or nothing if a newer snapshot already contains the change.
     result<std::optional<membership>> apply(const entry &change)
     {
         return applied<raftcore_node_apply_conf_change_entry>(&change);

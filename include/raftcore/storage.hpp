@@ -278,8 +278,8 @@ public:
     {
         return detail::fill<raftcore_storage_record>(raw(), key);
     }
-    /// Starts writing a snapshot of the application's state after `index`, with the membership at
-    /// that index.
+    /// Starts writing a snapshot of the application's state after `index`, with the stored members
+    /// and the later changes in the log. After a veto, pass a `snapshot` with the members instead.
     result<snapshot_writer> write_snapshot(uint64_t index)
     {
         snapshot about{};

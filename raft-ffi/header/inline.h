@@ -43,7 +43,7 @@
  *     for (const raftcore_message *m = NULL; (m = raftcore_message_next(messages, m));)
  *
  * These functions are inline: the library does not export them. Through an FFI, compute the address
- * of element i as items + i * stride.
+ * of element i as items + i * stride, counted in bytes.
  * --------------------------------------------------------------------------------------------- */
 
 static inline const void *raftcore_array_at(const void *items, size_t stride, size_t i)

@@ -48,23 +48,24 @@
  * nodes and any storage. A log function may also call its own node.
  *
  * PROCESS. The library installs no signal handler and no atexit function, and prints nothing except
- * a host's warnings. It starts threads only for a host (raftcore_host.h), and for a folder, which
- * may use a short-lived thread to fill its next log file with zeros. If the process runs out of
- * memory, the failing allocation prints a message to standard error and calls abort(). A single
- * length that is too large to allocate gives RAFTCORE_ERR_TOO_LARGE instead. The calls are not
- * async-signal-safe: let a signal handler write to a descriptor of your own. After a fork, only one
- * process may keep using a node; with a folder, it must be the process that opened the folder. The
- * other process may destroy or ignore the node, and must not watch its descriptor, which both
- * share. Fork only while no other thread is inside a call, because its lock would stay locked in
- * the child.
+ * where raftcore_host.h says so, as for a host's warnings. It starts threads only for a host
+ * (raftcore_host.h), and for a folder, which may use a short-lived thread to fill its next log file
+ * with zeros. If the process runs out of memory, the failing allocation prints a message to
+ * standard error and calls abort(). A single length that is too large to allocate gives
+ * RAFTCORE_ERR_TOO_LARGE instead. The calls are not async-signal-safe: let a signal handler write
+ * to a descriptor of your own. After a fork, only one process may keep using a node; with a folder,
+ * it must be the process that opened the folder. The other process may destroy or ignore the node,
+ * and must not watch its descriptor, which both share. Fork only while no other thread is inside a
+ * call, because its lock would stay locked in the child.
  *
  * OWNERSHIP. A function copies its arguments, unless its comment says otherwise. Results are of two
  * kinds. A Ready and everything it points to belongs to the node. It is valid until it is given
  * back successfully (by raftcore_node_advance, raftcore_node_release, raftcore_node_next or
- * raftcore_node_next_among), or the node is destroyed. Every other returned object belongs to the
- * caller, who frees it with the function that the comment names, never with free(). A destroyed
- * object must not be used. A debug build of the library returns RAFTCORE_ERR_MISUSE for such a
- * call, and aborts on a second destroy; a release build cannot detect either.
+ * raftcore_node_next_among), or the node is destroyed. Every other object that a function writes to
+ * an output argument belongs to the caller, unless its comment says otherwise. The caller frees it
+ * with the function that the comment names, never with free(). A destroyed object must not be used.
+ * A debug build of the library returns RAFTCORE_ERR_MISUSE for such a call, and aborts on a second
+ * destroy; a release build cannot detect either.
  *
  * ERRORS. A call returns RAFTCORE_OK or a negative status. Except for the -5xx group, a failed call
  * leaves the node unchanged; "Status codes" lists the two exceptions that Raft requires. A failed
@@ -123,7 +124,9 @@ extern "C" {
  * 10. raftcore_node_advance reports that the Ready is done.
  *
  * At shutdown, call raftcore_node_destroy and raftcore_storage_destroy. A long-running program also
- * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact.
+ * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact. At a
+ * restart it must then restore its state from the stored snapshot and set raftcore_config.applied
+ * before it creates the node: see raftcore_storage_open.
  *
  * The other forms of step and propose are for batches, for members in one process and for bindings.
  * A C program can skip every function whose comment begins with "For bindings only".

@@ -49,7 +49,7 @@ pub const RAFTCORE_ERR_NULL: raftcore_status = -301;
 /// struct's alignment. Or a struct_size is above 4096, which means that it was not set. Or the
 /// struct is larger than this library's and its extra bytes are not zero.
 pub const RAFTCORE_ERR_STRUCT_SIZE: raftcore_status = -302;
-/// A kind, flag or option has an invalid value, or a reserved field is not zero.
+/// A kind, flag or option has an invalid value, or a field that must be zero is not zero.
 pub const RAFTCORE_ERR_ENUM: raftcore_status = -303;
 /// The configuration is invalid, or does not match the stored state. The error's detail is one of
 /// the RAFTCORE_CONFIG_ numbers.
@@ -151,8 +151,8 @@ pub const RAFTCORE_ERR_CANNOT_CONTINUE: raftcore_status = -502;
 /// folder nothing is lost: repeat the call later, as after RAFTCORE_ERR_DISK_FULL.
 pub const RAFTCORE_ERR_OS: raftcore_status = -600;
 
-/// A host's command may have been applied, or may still be applied. Repeat it only with a request
-/// id or in a session.
+/// A host's command may have been applied, or may still be applied. Repeat it only if it was sent
+/// with a request id or in a session, and then with the same id or with raftcore_session_repeat.
 pub const RAFTCORE_ERR_OUTCOME_UNKNOWN: raftcore_status = -700;
 
 /// A host's state machine rejected the command without changing its state.
@@ -220,8 +220,8 @@ pub const RAFTCORE_DROP_TRANSFERRING: i32 = 2;
 pub const RAFTCORE_DROP_TOO_MUCH_UNCOMMITTED: i32 = 3;
 /// Detail of RAFTCORE_ERR_DROPPED: this node is the leader but was removed from the group.
 pub const RAFTCORE_DROP_NOT_A_MEMBER: i32 = 4;
-/// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and proposal forwarding is
-/// disabled.
+/// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and may not forward the proposal:
+/// forwarding is disabled, or the payloads are kept.
 pub const RAFTCORE_DROP_FORWARDING_DISABLED: i32 = 5;
 /// Detail of RAFTCORE_ERR_DROPPED: too many reads are pending.
 pub const RAFTCORE_DROP_TOO_MANY_READS: i32 = 6;

@@ -15,7 +15,7 @@ use crate::storage::callbacks::raftcore_finalizer_fn;
 pub type raftcore_event_kind = i32;
 /// An event that has no specific kind.
 pub const RAFTCORE_EVENT_OTHER: raftcore_event_kind = 0;
-/// The group's leader has changed; host is zero if there is no leader. The leader itself gets this
+/// The group's leader has changed; host is zero if no leader is known. The leader itself gets this
 /// event once its state is up to date.
 pub const RAFTCORE_EVENT_LEADER: raftcore_event_kind = 1;
 /// The members of a group have changed.

@@ -93,7 +93,7 @@ pub struct raftcore_group_state {
     pub host: u64,
     /// This host's member number in the group; zero before it is a member.
     pub number: u64,
-    /// The id of the leader's host, or zero if there is no leader.
+    /// The id of the leader's host, or zero if this host knows no leader.
     pub leader: u64,
     /// The term.
     pub term: u64,
@@ -109,7 +109,7 @@ pub struct raftcore_group_state {
     pub members: raftcore_members,
     /// Before the first start: the founders that have not answered yet.
     pub waits_for: raftcore_ids,
-    /// The reason why the group has stopped on this host; NULL while it runs.
+    /// The reason why the group has stopped on this host; NULL if it has not stopped.
     pub stopped: *const c_char,
     /// 1: this member has caught up and sees a leader, so it can serve clients.
     pub is_ready: u32,

@@ -236,7 +236,7 @@ pub struct raftcore_recoveries {
     pub stride: usize,
 }
 
-/// Recovers groups that have lost their quorum from the surviving hosts' folders, and writes the
+/// Uses the surviving hosts' folders to recover groups that have lost their quorum, and writes the
 /// list of recovered groups to out. The surviving hosts must be stopped, and the lost hosts must
 /// never run again.
 ///

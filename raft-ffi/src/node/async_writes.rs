@@ -39,9 +39,10 @@ pub unsafe extern "C" fn raftcore_node_storage_response(
     })
 }
 
-/// Gives back a Ready of a node with asynchronous storage writes. This frees the Ready's memory,
-/// but does not report its work as done. Fails with RAFTCORE_ERR_STALE_READY when it is not
-/// outstanding, RAFTCORE_ERR_ASYNC_STORAGE_WRITES when async_storage_writes is off.
+/// Gives back a Ready of a node with asynchronous storage writes. After success the Ready's memory
+/// is invalid. The call does not report the Ready's work as done. Fails with
+/// RAFTCORE_ERR_STALE_READY when it is not outstanding, RAFTCORE_ERR_ASYNC_STORAGE_WRITES when
+/// async_storage_writes is off.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_release(
     node: *mut raftcore_node,

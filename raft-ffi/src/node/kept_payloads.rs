@@ -4,10 +4,10 @@
 //! binding passes only lengths, so nothing is copied. The library counts the lengths against its
 //! limits as if it had the bytes. In a Ready or a storage, such an entry has a data.data of NULL
 //! and a nonzero data.len; the binding finds the payload by index and term. Only non-empty payloads
-//! of RAFTCORE_ENTRY_NORMAL entries can be kept. The library cannot encode or store such an entry,
-//! so the node must not have RAFTCORE_FORM_ENCODED in its message_forms, nor a storage in a folder.
-//! Any other node rejects kept payloads with RAFTCORE_ERR_MISUSE, also when they come from another
-//! node or a memory storage.
+//! of RAFTCORE_ENTRY_NORMAL entries can be kept. The library cannot encode such an entry or write
+//! it to disk, so the node must not have RAFTCORE_FORM_ENCODED in its message_forms, nor a storage
+//! in a folder. Any other node rejects kept payloads with RAFTCORE_ERR_MISUSE, also when they come
+//! from another node or a memory storage.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 

@@ -1,7 +1,9 @@
 //! Proposals, reads and membership changes.
 //!
-//! Most programs need only raftcore_node_propose, and raftcore_node_propose_conf_change to change
-//! the members. The other forms of propose take batches, or changes that are already encoded.
+//! Most programs propose with raftcore_node_propose, and with raftcore_node_propose_conf_change to
+//! change the members. The other forms of propose take batches, or changes that are already
+//! encoded. A committed change takes effect only when the program applies it, usually with
+//! raftcore_node_apply_conf_change_entry.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 

@@ -24,7 +24,8 @@ use crate::storage::backend::Held;
 use crate::values::message::{self, raftcore_message, raftcore_messages};
 
 /// Passes an encoded message from a peer to the node. The bytes are copied. RAFTCORE_ERR_REFUSED
-/// means that the message is invalid: drop it and continue.
+/// means that the node did not accept the message, and the error's detail gives the reason: drop it
+/// and continue.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step(
     node: *mut raftcore_node,

@@ -53,7 +53,8 @@ pub struct raftcore_folder_options {
     /// The size of a log file in bytes. Compaction frees disk space in whole files. Default 16 MiB.
     pub segment_bytes: u64,
     /// Disk space in bytes that is reserved for writes accepted before the disk became full. It
-    /// must cover the proposals of all groups that are not written yet. Default 16 MiB.
+    /// must cover the most that all groups together can have proposed and not yet written. Default
+    /// 16 MiB.
     pub reserve_bytes: u64,
     /// The memory limit for recent entries, in bytes. Older entries are read from disk when a node
     /// needs them. Default 64 MiB.

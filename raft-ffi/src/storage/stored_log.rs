@@ -12,8 +12,8 @@
 //! destroy it in either order. Its functions may be called from any thread while a node uses it.
 //! Functions that write fail with RAFTCORE_ERR_NOT_MEMORY when it is a table of callbacks. In a
 //! folder, raftcore_storage_append, raftcore_storage_set_hard_state and
-//! raftcore_storage_apply_snapshot sync before they return, so they can fail and be retried as
-//! raftcore_folder_sync can. Other writes are durable after the next sync.
+//! raftcore_storage_apply_snapshot sync before they return. Other writes are durable after the next
+//! sync. A write to a folder can fail as raftcore_folder_sync does, and is retried in the same way.
 
 #![allow(non_camel_case_types, reason = "the names are those of the C header")]
 
