@@ -26,9 +26,11 @@ pub(crate) const TICKS_PER_ELECTION: u32 = 10;
 #[derive(Debug)]
 pub(crate) struct Settings {
     pub(crate) options: Options,
-    /// The address that this host advertises; `None` keeps the one that its groups have.
+    /// The address that this host advertises. With `None`, the groups keep the address that they
+    /// have stored for this host.
     pub(crate) address: Option<String>,
-    /// Until this time, a founder waits for members of an existing group to connect to this host.
+    /// Until this time, this host does not found a group: members of an existing group may still
+    /// connect to it.
     pub(crate) founding_wait_ends: Option<Duration>,
 }
 
@@ -48,7 +50,7 @@ pub(crate) struct Context {
     pub(crate) pages: Pages,
     /// The groups that this host leads.
     pub(crate) led: BTreeSet<GroupId>,
-    /// Whether the host hands over all groups, because it is being closed.
+    /// Whether the host hands over leadership in all groups, because it is being closed.
     pub(crate) is_closing: bool,
     /// The total size of the entries that are stored but not applied, over all groups.
     pub(crate) backlog_bytes: u64,
@@ -59,7 +61,7 @@ pub(crate) struct Context {
     pub(crate) spare_ready: Option<Ready>,
     /// Frames that wait for the next sync.
     pub(crate) after_sync: Vec<(Endpoint, Frame)>,
-    /// Whether the peer directory must be rebuilt from the groups' members.
+    /// Whether the directory of other hosts' addresses must be rebuilt from the groups' members.
     pub(crate) have_members_changed: bool,
     pub(crate) seed: u64,
 }

@@ -1,4 +1,5 @@
-//! The host's folder: its owner, its incarnation, and when it is synced.
+//! The host's data folder: which host owns it, which run of that host uses it (the incarnation),
+//! and when it is synced.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,14 +19,16 @@ pub(crate) struct Disk {
     pub(crate) folder: Folder,
     /// The host's own records, which belong to no group.
     records: GroupStorage,
-    /// The current incarnation. Its epoch is durable after a successful [`sync`](Self::sync).
+    /// Identifies this run of the host, and holds the folder's epoch (a count of syncs). The epoch
+    /// is durable after a successful [`sync`](Self::sync).
     incarnation: Incarnation,
     is_owner_recorded: bool,
     /// Whether peers or callers are waiting for a write to become durable.
     needs_sync: bool,
     /// Whether the unsynced writes include a promise to another host, such as a vote or an entry.
     has_promise: bool,
-    /// Whether the host refuses commands for lack of disk space. It clears only after a delay.
+    /// Whether the host refuses commands for lack of disk space. The flag is cleared only some time
+    /// after space is free again.
     pub(crate) is_space_short: bool,
     pub(crate) space: Space,
     pub(crate) sync_times: SyncTimes,
@@ -58,7 +61,7 @@ pub(crate) struct Stored {
 }
 
 impl Disk {
-    /// Checks that this host may run on the folder, and records the new incarnation. A rejected
+    /// Checks that this host may run on the folder, and records this new run in it. A rejected
     /// folder is not modified.
     pub(crate) fn open(
         folder: Folder,
@@ -77,7 +80,7 @@ impl Disk {
                 founder = founder.or(stored.founders.owner_of(id));
             }
         }
-        // A folder in format version 1 records its host only if that host was a founder.
+        // A folder in format version 1 records its host id only if that host founded a group.
         if let Some(owner) = owner.or(founder).filter(|owner| *owner != host) {
             return Err(Failure::WrongHost { owner, opener: host });
         }
@@ -124,7 +127,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Records the known incarnations of another host's folders.
+    /// Records the latest known run and epoch (sync count) for each of another host's folders.
     pub(crate) fn record_other(
         &mut self,
         host: HostId,
@@ -134,7 +137,8 @@ impl Disk {
         HostRecords::write_other(&self.records, host, known)
     }
 
-    /// Records that this folder is an old copy, so that no later start uses it.
+    /// Records that another host has refused this folder as an outdated copy, so that no later
+    /// start uses the folder.
     pub(crate) fn record_refusal(&mut self, reason: &str) -> Result<(), Error> {
         HostRecords::write_refusal(&self.records, reason)?;
         self.folder.sync()
@@ -155,8 +159,8 @@ impl Disk {
         self.needs_sync
     }
 
-    /// Makes all writes durable. A promise and the epoch that covers it are stored in the same
-    /// sync.
+    /// Makes all writes durable. A promise to another host, such as a vote, is stored in the same
+    /// sync as the raised epoch counter that exposes older copies of the folder.
     pub(crate) fn sync(&mut self) -> Result<(), Error> {
         if std::mem::take(&mut self.has_promise) {
             self.incarnation.epoch += 1;
@@ -172,7 +176,8 @@ impl Disk {
     /// Sets how many old files the log keeps for reuse. Returns whether it has deleted files.
     pub(crate) fn limit_spare_files(&mut self, count: usize) -> bool {
         let has_deleted = self.folder.set_max_spare_files(count);
-        // The log stops if it cannot sync the deletion. The next sync reports that to the engine.
+        // If the log cannot sync the deletion of the files, it stops. The next sync reports that
+        // failure to the engine.
         self.needs_sync |= has_deleted;
         has_deleted
     }

@@ -42,15 +42,17 @@ pub trait Environment {
         Ok(())
     }
 
-    /// Reports that the peer of a connection is a host: its hello has passed all checks.
+    /// Reports that the peer of a connection is a raftcore host: its handshake frame has passed all
+    /// checks.
     fn on_identified(&mut self, connection: u64) {
         let _ = connection;
     }
 
-    /// Closes a connection after its accepted bytes are sent. The engine gets no notification.
+    /// Closes a connection once the bytes that `send` has accepted are transmitted. The engine gets
+    /// no notification.
     fn close(&mut self, connection: u64);
 
-    /// Moves the new calls into an empty list.
+    /// Moves the application's new calls into `requests`, which is empty.
     fn take_requests(&mut self, requests: &mut Vec<Request>);
 
     /// Like `take_requests`, for calls that [`Ask`] cannot express. The default returns none.
@@ -78,7 +80,7 @@ pub trait Environment {
     fn publish(&mut self, metrics: &Metrics);
 }
 
-/// A call on the host.
+/// A call that the application makes on the host, such as a proposal or a read.
 pub struct Request {
     /// The id of the group.
     pub group: u64,
@@ -111,7 +113,8 @@ pub struct Operation {
     pub(crate) call: u64,
     pub(crate) deadline: Duration,
     pub(crate) kind: OperationKind,
-    /// How many requests of the same batch were made before this operation.
+    /// How many `Request`s of the same batch were made before this operation. This preserves the
+    /// order of the calls.
     pub(crate) requests_before: usize,
 }
 
@@ -128,7 +131,7 @@ impl Operation {
 #[doc(hidden)]
 #[non_exhaustive]
 pub enum OperationKind {
-    /// Open a group. `members` overrides the initial members of the options.
+    /// Open a group. `members` overrides the initial members in the host's options.
     Open {
         machine: Box<dyn StateMachine>,
         members: Option<BTreeMap<u64, String>>,
@@ -147,7 +150,8 @@ pub enum OperationKind {
     },
     WaitForNewer(u64),
     WatchLeadership(u64),
-    /// The leader task of this term has ended, because it failed or because the host stalled.
+    /// Give up leadership in this term. The application's leader-only task has ended, because it
+    /// failed or because the host stalled.
     Resign {
         term: u64,
         has_failed: bool,

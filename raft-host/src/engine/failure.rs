@@ -9,7 +9,8 @@ use raftcore::{Index, StorageError};
 use super::ids::{GroupId, HostId};
 use crate::error::Error;
 
-/// The cause of a stop. Its message names the cause and, where there is one, the remedy.
+/// Why a group or a job has stopped. The message names the cause and, where there is one, the
+/// remedy.
 #[derive(Debug)]
 pub(crate) enum Failure {
     Log(raftcore_log::Error),
@@ -25,9 +26,10 @@ pub(crate) enum Failure {
     },
     /// An entry or a snapshot has a format that this release cannot read.
     UnknownFormat,
-    /// A durable state machine returned a mark that the host did not write.
+    /// A durable state machine returned a mark (the host's metadata that it persists with its
+    /// state) that the host did not write.
     UnknownMark,
-    /// A durable state machine belongs to another member.
+    /// The database of a durable state machine belongs to another member.
     ForeignState,
     /// A durable state machine has the state of this other group.
     StateOfGroup(GroupId),
@@ -41,7 +43,8 @@ pub(crate) enum Failure {
         owner: HostId,
         opener: HostId,
     },
-    /// Another host has seen a later state of the folder. The message comes from that host.
+    /// This folder is an outdated copy: another host has seen a later state of it. The message
+    /// comes from that host.
     OldCopy(String),
     /// The restore of a backup into this folder did not finish.
     RestoreInterrupted,
@@ -51,7 +54,7 @@ pub(crate) enum Failure {
     Removed,
     /// The program has closed the group.
     Closed,
-    /// The group's state machine has a later version than the program supports.
+    /// The group has been upgraded to a later state machine version than the program supports.
     TooOld {
         group: u32,
         supported: u32,
@@ -145,7 +148,8 @@ impl fmt::Display for Failure {
     }
 }
 
-/// Returns the remedy if `reason` reports that the state machine cannot decode this command.
+/// Returns advice for the operator if `reason` reports that the state machine cannot decode this
+/// command.
 ///
 /// This matches on the message, because a string is all that state machines of every language and
 /// release report, and all that a stopped host's folder stores.

@@ -7,7 +7,7 @@ use std::hash::{BuildHasherDefault, Hasher};
 /// A map keyed by ids. Its iteration order is arbitrary.
 pub(crate) type IdMap<K, V> = HashMap<K, V, BuildHasherDefault<IdHasher>>;
 
-/// Hashes a number.
+/// A cheap hasher for one integer id.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct IdHasher(u64);
 

@@ -92,7 +92,7 @@ pub(super) enum Finished {
     ChunkChecked {
         group: GroupId,
         index: Index,
-        /// `None` after the last chunk.
+        /// The reader for the rest of the snapshot; `None` after the last chunk.
         rest: Result<Option<SnapshotReader>, Failure>,
     },
     ChunkWritten {
@@ -116,7 +116,7 @@ impl Job {
         matches!(self.0, Work::Call { .. } | Work::SaveCopy { .. } | Work::Drop { .. })
     }
 
-    /// The group that waits for the job, or zero.
+    /// The id of the group that waits for the job, or zero if none does.
     pub(crate) fn group(&self) -> u64 {
         self.0.group().map_or(0, |group| group.0)
     }

@@ -9,7 +9,7 @@
 //! A turn sends new entries before it syncs, so that all members sync in parallel. Responses and
 //! results that depend on the disk follow the sync. A turn visits only the groups that have work.
 
-// Each module imports only those above it.
+// Each module below imports only the modules that are declared before it.
 
 mod failure;
 mod id_map;

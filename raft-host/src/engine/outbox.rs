@@ -31,7 +31,7 @@ pub(crate) struct Outbox {
     /// The latest warnings, oldest first, with the time when each was reported.
     host_warnings: VecDeque<(Event, Duration)>,
     group_warnings: VecDeque<(Event, Duration)>,
-    /// The counters of the host, without groups.
+    /// The host's own counters, without those of its groups.
     pub(crate) metrics: Metrics,
     /// The latest clock reading, used only to measure durations. Everything else uses the time at
     /// which the turn began.
@@ -92,8 +92,8 @@ impl Outbox {
             return;
         }
         if recent.len() == REMEMBERED_WARNINGS {
-            // A fault often affects all groups. Their warnings would evict each other, and all be
-            // repeated.
+            // A fault often affects all groups. In a bounded list their warnings would evict each
+            // other, and so all be repeated.
             if group.is_some() {
                 let reason = "too many warnings about groups: some are suppressed".to_owned();
                 return self.warn(now, None, reason);

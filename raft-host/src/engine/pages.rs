@@ -12,12 +12,12 @@ use crate::options::Options;
 
 #[derive(Debug)]
 pub(crate) struct Pages {
-    /// The limit for `bytes`, and for the shares of all groups together.
+    /// The memory limit for `bytes`. The per-group shares also add up to this limit.
     budget: u64,
     bytes: u64,
     waiting: VecDeque<GroupId>,
-    /// The group that may exceed the budget, and the time after which it counts as hung and the
-    /// next group may.
+    /// The one group that may exceed the memory budget, and the time after which it counts as hung
+    /// and the next group takes its place.
     extra: Option<(GroupId, Duration)>,
     patience: Duration,
 }
@@ -28,12 +28,12 @@ impl Pages {
         Self { budget, bytes: 0, waiting: VecDeque::new(), extra: None, patience }
     }
 
-    /// The total size of the pages that all groups hold.
+    /// The total size of the committed entries that all groups hold in memory.
     pub(crate) const fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// Whether any group may load a page without queueing.
+    /// Whether any group may load more committed entries without queueing.
     pub(crate) fn is_free(&self) -> bool {
         self.bytes <= self.budget && self.waiting.is_empty()
     }
@@ -61,12 +61,12 @@ impl Pages {
             && (self.bytes <= self.budget || self.extra.is_none_or(|(_, until)| now >= until))
     }
 
-    /// Returns the next group that may load a page.
+    /// Returns the next queued group that may load a page of committed entries.
     pub(crate) fn call_next(&mut self, now: Duration) -> Option<GroupId> {
         self.has_next(now).then(|| self.waiting.pop_front())?
     }
 
-    /// Records that a group has used its turn to load a page.
+    /// Records that a queued group has loaded its page of committed entries.
     pub(crate) fn on_turn(&mut self, group: GroupId, now: Duration) {
         if self.bytes > self.budget {
             self.extra = Some((group, now + self.patience));

@@ -12,7 +12,7 @@ use super::ids::{Endpoint, MemberId};
 use super::state::members::{Member, Members};
 use super::state::{State, prefix};
 
-/// The size of one read of the log.
+/// How many bytes of entries are read from the log at a time.
 const PAGE_BYTES: u64 = 1 << 20;
 
 /// The member table and configuration as of some entry.

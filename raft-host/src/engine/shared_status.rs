@@ -15,7 +15,8 @@ pub(crate) struct SharedStatus(Arc<Mutex<Contents>>);
 #[derive(Debug, Default)]
 struct Contents {
     groups: IdMap<u64, Entry>,
-    /// The groups that the folder stores. The set is accurate only for groups that are not open.
+    /// The groups that the host's folder stores. The set is accurate only for groups that are not
+    /// open.
     stored: BTreeSet<u64>,
     /// The host's own counters. Their `groups` field is empty.
     host: Metrics,

@@ -14,29 +14,33 @@ const SECTOR_BYTES: u64 = 512;
 
 #[derive(Debug, Default)]
 pub(crate) struct Space {
-    /// Whether only the log's reserve was left at the last sync.
+    /// Whether only the log's emergency reserve of disk space was left at the last sync.
     pub(crate) is_short: bool,
     /// The space left in the log's allocated files at the last sync.
     allocated: u64,
-    /// The part of the reserve that is for votes and for the records that free space.
+    /// The part of the log's emergency reserve that is kept for votes, and for the log records that
+    /// free space.
     for_records: u64,
     segment_bytes: u64,
-    /// The free space at the last survey, and the part of it that the next snapshot does not need.
+    /// The free disk space at the last measurement (survey), and the part of it that the next
+    /// snapshot does not need.
     free: u64,
     spare: u64,
     free_without_log: u64,
-    /// The size of the entries admitted for the next sync.
+    /// The size of the entries that were allowed into the log since the last sync.
     admitted: u64,
-    /// The expected size of the snapshots that were being written at the last survey, or since.
+    /// The expected size of the snapshots that were being written at the last disk usage survey, or
+    /// have started since.
     claimed: u64,
-    /// The log's growth since the last survey, and the growth at which the next survey is due.
+    /// The log's growth since the last disk usage survey, and the growth at which the next survey
+    /// is due.
     growth: u64,
     growth_per_survey: u64,
     is_survey_due: bool,
     last_survey: Duration,
-    /// Whether the last survey found little space.
+    /// Whether the last disk usage survey found little free space.
     is_tight: bool,
-    /// Whether a snapshot has failed for lack of space since the last survey.
+    /// Whether a snapshot has failed for lack of space since the last disk usage survey.
     pub(crate) has_snapshot_failed: bool,
 }
 
@@ -91,7 +95,7 @@ impl Space {
         count > 0 || !is_any_refused
     }
 
-    /// Counts applied entries as growth too, because they may have been written before startup.
+    /// Counts applied entries as log growth too, because they may have been written before startup.
     pub(crate) const fn on_applied(&mut self, bytes: u64) {
         self.growth += bytes;
     }
@@ -145,7 +149,8 @@ impl Space {
             || (self.claimed > 0 || self.is_short) && now >= self.last_survey + tick
     }
 
-    /// Records a survey's result: the usage, and the size of the snapshots in progress.
+    /// Records the result of a disk usage survey: the usage, and the size of the snapshots in
+    /// progress.
     pub(crate) fn on_survey(&mut self, usage: &Usage, claimed: u64, is_tight: bool, now: Duration) {
         self.free = usage.free_bytes.unwrap_or(u64::MAX);
         self.free_without_log = usage.free_without_log();

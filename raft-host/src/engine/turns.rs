@@ -9,7 +9,8 @@ pub(crate) struct Turns {
     running: BTreeSet<GroupId>,
     waiting: VecDeque<GroupId>,
     is_waiting: BTreeSet<GroupId>,
-    /// The groups whose turn has come. A group that does not start now loses its turn.
+    /// The groups that have reached the front of the queue. A group that does not start now loses
+    /// its place.
     called: Vec<GroupId>,
 }
 

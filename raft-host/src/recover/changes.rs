@@ -1,14 +1,15 @@
 //! Executes the recovery decisions, in an order that is safe to interrupt at any point.
 //!
-//! 1. Each folder that changes is marked, so that no host starts on it.
+//! 1. Each folder that changes is marked as being recovered, so that no host starts on it.
 //! 2. Each folder that drops data is copied into a subfolder.
 //! 3. The groups are dropped from those folders. A retry then finds one history per group, and
 //!    makes the same decision.
-//! 4. The best survivors continue as sole members, and old-copy refusals are lifted.
-//! 5. The marks are removed.
+//! 4. The best survivors continue as sole members, and folders that were refused as old copies
+//!    become usable again.
+//! 5. The "being recovered" marks are removed.
 //!
-//! When a single folder is recovered, the last three steps share one sync. So the folder matches
-//! either its report or the outcome.
+//! When a single folder is recovered, the last three steps share one sync. So after a crash the
+//! folder either still matches its survivor report, or is fully recovered.
 
 use raftcore::{Entry, HardState, Index, Storage, Term};
 use raftcore_log::{Folder, GroupStorage};
@@ -23,24 +24,25 @@ use crate::engine::{
 };
 use crate::error::Error;
 
-/// The changes that the decisions require in one folder.
+/// The changes that a quorum recovery makes in one folder.
 pub(super) struct Changes<'a> {
     folder: &'a Folder,
     own: &'a Survey,
-    /// A digest of the other surveys.
+    /// A digest of the other folders' surveys (summaries of their contents).
     others: u64,
     continuing: Vec<&'a Decision>,
     leaving: Vec<u64>,
     /// If this folder is an old copy: the groups that have started, whose founding it may not have
     /// recorded.
     started: Vec<u64>,
-    /// The mark of an earlier call that was interrupted.
+    /// The "being recovered" mark of an earlier recovery that was interrupted.
     unfinished: Option<Unfinished>,
-    /// The subfolder for the folder's copy, if the folder drops data.
+    /// The subfolder that receives a copy of this folder, if the recovery drops data from it.
     pub(super) set_aside: Option<String>,
 }
 
-/// A digest of surveys. It only needs to distinguish an operator's sets of reports.
+/// A digest of folder summaries. It only needs to distinguish the different sets of reports that an
+/// operator may pass.
 pub(super) fn digest<'a>(surveys: impl Iterator<Item = &'a Survey>) -> u64 {
     let each = surveys.map(|survey| crc32c::crc32c(report::write(survey).as_bytes()));
     each.map(|checksum| u64::from(checksum) + 1).fold(0, u64::wrapping_add)
@@ -63,8 +65,8 @@ impl<'a> Changes<'a> {
                 || decision.is_some_and(|it| it.leaving.contains(&place))
                 || recovered.is_some() && !records.is_restoring
             {
-                // Also if the folder is not a member: a stored founding or invitation could give it
-                // a stale member identity.
+                // Drop the group even if the folder is not a member: a stored founding or
+                // invitation could give it a stale member identity.
                 leaving.push(group);
             }
         }
@@ -168,7 +170,8 @@ pub(super) fn carry_out(
     let all: Vec<&Changes<'_>> = all.iter().filter(|changes| !changes.is_empty()).collect();
     let prepared = all.iter().try_for_each(|changes| changes.begin());
     if let Err(error) = prepared.and_then(|()| all.iter().try_for_each(|changes| changes.copy())) {
-        // Report the first error, not this one. A leftover mark does not block a retry.
+        // Report the recovery's error, not an error of this cleanup. A leftover "being recovered"
+        // mark does not block a retry.
         all.iter().filter(|it| !it.is_resumed()).for_each(|changes| _ = changes.mark(None));
         return Err(error);
     }

@@ -7,10 +7,10 @@ use raftcore::{Index, Position, Term};
 
 use crate::engine::{MemberIdentity, raised_term};
 
-/// A summary of a folder's contents, which is the input to the decision.
+/// A summary of a folder's contents, from which a quorum recovery decides.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Survey {
-    /// `None` for some folders in format version 1.
+    /// The id of the folder's host. `None` for some folders in format version 1.
     pub(super) host: Option<u64>,
     pub(super) folder: u128,
     /// How often a host was started on the folder.
@@ -48,7 +48,7 @@ pub(super) enum Snapshot {
 }
 
 impl Survivor {
-    /// This survey, reduced to the fields of a report in format 1.
+    /// This folder summary, reduced to the fields that a report in format 1 has.
     pub(super) fn in_format_one(&self) -> Self {
         Self { next_voters: None, snapshot: Snapshot::Intact, ..self.clone() }
     }
@@ -79,7 +79,7 @@ pub(super) struct Decision {
     pub(super) group: u64,
     pub(super) outcome: Outcome,
     /// The folder with the newest log among the intact folders, if there are any. In a tie, the
-    /// last one.
+    /// last such folder in the list.
     pub(super) best: usize,
     /// The folder with the newest log of all.
     pub(super) newest: usize,
@@ -91,7 +91,8 @@ pub(super) struct Decision {
     pub(super) leaving: Vec<usize>,
 }
 
-/// Two folders have one group under different identities. Each would continue by itself.
+/// Two folders hold the same group id under different group identities. Each would continue as a
+/// separate group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct TwoHistories {
     pub(super) group: u64,
@@ -107,7 +108,7 @@ struct Found<'a> {
 }
 
 impl Found<'_> {
-    /// Whether the survivor can still vote and replicate as its old member.
+    /// Whether the survivor can still vote and replicate under its old member identity.
     fn counts(&self) -> bool {
         !self.is_old_copy && self.member.snapshot >= Snapshot::Superseded
     }
@@ -154,8 +155,8 @@ fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHi
     let leaves = |found: &&Found<'_>| match outcome {
         Outcome::Kept => !found.counts(),
         Outcome::Recovered => found.place != best.place,
-        // No intact copy exists, so a corrupt copy is dropped only if it keeps its host from
-        // starting.
+        // No survivor has an intact copy of the group, so a corrupt copy is dropped only if it
+        // keeps its host from starting.
         Outcome::LeftOut => found.is_old_copy || found.member.snapshot != Snapshot::Damaged,
     };
     Ok(Some(Decision {
@@ -177,8 +178,8 @@ fn one_history<'a>(group: u64, all: &[Found<'a>]) -> Result<Vec<Found<'a>>, TwoH
     let is_same = |found: &Found<'_>| {
         found.member.member_identity.identity == first.member.member_identity.identity
     };
-    // A recovery raises the term by a large step. Without that gap, the copy belongs to another
-    // cluster.
+    // A recovery raises the term by a large step. Without such a gap in the terms, a folder with
+    // another group identity belongs to another cluster.
     let latest = all.iter().filter(|it| is_same(it)).map(|it| it.member.term).max();
     let is_earlier = |it: &Found<'_>| {
         it.is_old_copy && !first.is_old_copy && latest >= Some(raised_term(it.member.term, 0))
@@ -194,7 +195,7 @@ mod tests {
     use super::*;
     use crate::engine::{GroupIdentity, MemberId};
 
-    /// The folder of one of two voters.
+    /// The summary of a folder that holds one of a group's two voters.
     fn survey(host: u64, identity: u64, last: u64, is_old_copy: bool) -> Survey {
         let member_identity =
             MemberIdentity { member: MemberId(host), identity: GroupIdentity(identity) };

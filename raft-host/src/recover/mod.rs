@@ -37,7 +37,7 @@ type RandomAndTime<'a> = &'a mut dyn FnMut() -> (u64, u64);
 pub struct Recovered {
     /// The id of the group.
     pub group: u64,
-    /// The folder of that member.
+    /// The folder of the group's only member.
     pub folder: PathBuf,
     /// The last entry that is kept. Later entries are lost.
     pub last: u64,
@@ -104,7 +104,7 @@ fn recover_all(
     }
     changes::carry_out(&all, random_and_time)?;
 
-    // The result includes what an interrupted call has done.
+    // The result also lists the groups that an interrupted earlier call has recovered.
     let is_resumed = all.iter().any(Changes::is_resumed);
     let starts =
         |folder| of_host(folder, HostRecords::read).map(|it| it.own.map_or(0, |it| it.start));

@@ -15,18 +15,20 @@ use crate::error::Error;
 pub struct RecoveryStep {
     /// The id of the group.
     pub group: u64,
-    /// What happens in this folder.
+    /// What the recovery does with the group in this folder.
     pub action: RecoveryAction,
     /// The host with the newest log among the intact survivors. `None` if the group is left out, or
     /// if that host's folder is from an early release and does not record its host.
     pub newest_host: Option<u64>,
-    /// The last entry of that host's log. If the group is recovered, later entries are lost.
+    /// The last entry in the log of `newest_host`. If the group is recovered, later entries are
+    /// lost.
     pub last: u64,
-    /// The last entry in this folder.
+    /// The last entry of the group's log in this folder.
     pub own_last: u64,
     /// How many voters the group has.
     pub voters: usize,
-    /// How many voters are among the survivors, and can still run as their old members.
+    /// How many voters are among the survivors, and can still run under their old member
+    /// identities.
     pub surviving_voters: usize,
 }
 
@@ -41,7 +43,7 @@ pub enum RecoveryAction {
     /// This folder's copy of the group is set aside: another survivor continues, or this copy is
     /// old or damaged. The host must be added again.
     Leave,
-    /// The group is left out: this folder is not a member, or no survivor has a usable log.
+    /// The recovery skips the group: this folder is not a member, or no survivor has a usable log.
     LeaveOut,
 }
 
@@ -53,11 +55,11 @@ pub struct RecoveryPlan {
     pub steps: Vec<RecoveryStep>,
     /// Sentences that name what is lost, damaged or left out.
     pub remarks: Vec<String>,
-    /// The groups that are left out because all their copies are damaged.
+    /// The groups that are not recovered because they are damaged on all survivors.
     pub damaged: Vec<u64>,
     /// The hosts that must be added afterwards, to groups that this folder is then a member of.
     pub rejoining: Vec<Rejoining>,
-    /// The report that describes this folder.
+    /// This folder's own survivor report.
     pub own_report: String,
     /// The subfolder with a copy of the folder from before the recovery.
     pub set_aside: Option<String>,
@@ -82,7 +84,8 @@ pub struct Rejoining {
 }
 
 impl RecoveryPlan {
-    /// Describes the decisions for the folder with this index in the list of surveys.
+    /// Describes the recovery decisions for the folder with this index in the list of folder
+    /// summaries.
     pub(super) fn new(
         (folder, place): (&Folder, usize),
         surveys: &[Survey],
@@ -109,7 +112,7 @@ impl RecoveryPlan {
             plan.steps.push(step);
         }
         for (group, records) in stored_groups(folder)? {
-            // A group that the folder has permanently left needs no remark.
+            // The operator needs no remark about a group that the folder has permanently left.
             if !own.groups.contains_key(&group)
                 && records.member_identity.is_none()
                 && !records.is_gone()

@@ -1,4 +1,5 @@
-//! The text format of a survey, which operators copy between machines.
+//! The text format of a survivor's report: a summary of its folder, which operators copy between
+//! machines.
 //!
 //! ```text
 //! raftcore-survivor 1
@@ -126,7 +127,7 @@ pub(super) fn read(text: &str) -> Result<Vec<Survey>, Defect> {
     Ok(surveys)
 }
 
-/// Pairs of a name and a value.
+/// The words of a report that are not parsed yet, as pairs of a name and a value.
 struct Fields<'a>(&'a [&'a str]);
 
 impl<'a> Fields<'a> {
@@ -140,7 +141,7 @@ impl<'a> Fields<'a> {
         self.value(name)?.parse().ok()
     }
 
-    /// Parses a term. The upper limit leaves a recovered group room for its elections.
+    /// Parses a term. The upper limit keeps the terms of a recovered group from overflowing.
     fn term(&mut self, name: &str) -> Option<Term> {
         self.number(name).filter(|term| *term < 1 << 62).map(Term)
     }

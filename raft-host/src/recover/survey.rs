@@ -1,4 +1,5 @@
-//! Surveys a survivor's folder. It reads all data that a member needs, and writes nothing.
+//! Summarizes a survivor's folder for a quorum recovery. It reads all data that a member needs, and
+//! writes nothing.
 
 use std::collections::BTreeMap;
 use std::io;

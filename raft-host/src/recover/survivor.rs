@@ -115,9 +115,9 @@ pub fn reporting_hosts(reports: &[&str]) -> Result<Vec<Option<u64>>, Error> {
     Ok(read_reports(reports)?.iter().map(|survey| survey.host).collect())
 }
 
-/// The inputs that all machines share, and the decisions made from them.
+/// The survivors' reports, which all machines share, and the recovery decisions made from them.
 struct Situation {
-    /// One survey per folder, in the same order on every machine.
+    /// One summary per surviving folder, in the same order on every machine.
     surveys: Vec<Survey>,
     /// The index of the opened folder in `surveys`.
     own: usize,
@@ -153,7 +153,8 @@ impl Situation {
         Ok(situation)
     }
 
-    /// Fails if this copy is damaged and the other machines may rely on it without knowing that.
+    /// Fails if a group in this folder is damaged, and the other machines may rely on this folder
+    /// without knowing that.
     fn check_damage(&self, now: &Survey) -> Result<(), Error> {
         let reported = &self.surveys[self.own].groups;
         let is_worse = |group: &u64| {
@@ -171,7 +172,7 @@ impl Situation {
         }
     }
 
-    /// Plans the changes. There are none if the recovery was already executed.
+    /// Plans the changes to this folder. There are none if the recovery was already executed.
     fn plan<'a>(
         &'a self,
         folder: &'a Folder,
@@ -200,7 +201,7 @@ fn repetition(
     let Some(before) = report::read(&last.own_report).ok().and_then(|mut it| it.pop()) else {
         return Ok(None);
     };
-    // If the host has run since, the call may be for a later quorum loss.
+    // If the host has run since that recovery, this call may be for a later loss of quorum.
     let is_same = last.others == digest(others.iter())
         && given.is_none_or(|given| *given == before || given == now)
         && last.starts == now.starts;
@@ -221,8 +222,8 @@ fn is_repaired_or_lost(before: &Survey, now: &Survey) -> bool {
     })
 }
 
-/// The survey of this folder as the other machines see it. They cannot know of damage since its
-/// report.
+/// The summary of this folder as the other machines see it. They cannot know of damage that
+/// happened after its report was made.
 fn own_survey(
     folder: &Folder,
     now: &Survey,
@@ -268,7 +269,7 @@ const fn order(survey: &Survey) -> (Option<u64>, u128) {
 
 const INSPECT_AGAIN: &str = "keep all survivors stopped, and inspect each of them again";
 
-/// Returns the surveys in the reports, sorted, and one for each folder.
+/// Parses the reports into folder summaries, sorted, and one for each folder.
 fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
     let mut surveys: Vec<Survey> = Vec::new();
     for (number, text) in (1..).zip(reports) {

@@ -25,11 +25,13 @@ pub(crate) use slot::{Span, Suspect, read_suspects};
 
 /// A command is blamed after this many runs have ended in it. A single crash may be unrelated.
 pub(crate) const CRASHES_TO_BLAME: u32 = 2;
-/// After a crash, this many commands are always applied one by one. Each costs two writes.
+/// After a crash, this many commands are always applied one by one. Each costs two writes to the
+/// replay file.
 const FREE_STEPS: u32 = 10_000;
-/// Commands of recent entries are applied one by one up to this total.
+/// After a crash, the commands of recent entries are also applied one by one, up to this total.
 const RECENT_STEPS: u32 = 100_000;
-/// How long one group's suspect command waits for another group's, which may never return.
+/// How long a command that is suspected of a crash waits for another group's suspected command,
+/// which may never return.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 0 } else { 5 });
 
 /// The replay file of a running host. Jobs share ownership, so the file stays if a job never ends.
@@ -44,16 +46,17 @@ pub(crate) struct ReplayFile {
 #[derive(Debug)]
 struct State {
     file: File,
-    /// The slot of each group, with its position in the file.
+    /// The record (slot) of each group, with its position in the replay file.
     slots: BTreeMap<u64, (usize, Slot)>,
-    /// The groups that are applying their suspect commands. A crash counts only against the last
-    /// group.
+    /// The groups that are applying commands suspected of an earlier crash. A new crash is blamed
+    /// only on the last of these groups.
     on_trial: Vec<u64>,
     steps: u32,
 }
 
 impl ReplayFile {
-    /// Opens the file, and carries over the last run's suspects. `start` is this run's start count.
+    /// Opens the replay file, and carries over the commands that were running when the last run
+    /// crashed. `start` is this run's start count.
     pub(crate) fn open(folder: &Path, start: u64) -> Option<Self> {
         let path = folder.canonicalize().ok()?.join(REPLAY_FILE);
         let suspects = read_suspects(folder, start.wrapping_sub(1));
@@ -81,8 +84,9 @@ impl ReplayFile {
         state.steps < limit || entries.is_some_and(|it| (it.0..=it.1).contains(&entry))
     }
 
-    /// Records that a state machine is about to apply these commands. Suspects run one at a time,
-    /// or a slow command would be blamed for each crash that another group causes.
+    /// Records that a state machine is about to apply these commands. Commands that are suspected
+    /// of a crash run one at a time, or a slow command would be blamed for each crash that another
+    /// group causes.
     pub(crate) fn enter(&self, group: u64, span: Span) {
         let mut state = lock(&self.state);
         state.steps = state.steps.saturating_add(1);
@@ -98,7 +102,7 @@ impl ReplayFile {
         state.write(group);
     }
 
-    /// Notes that the state machine has returned.
+    /// Records that the group's state machine has returned from applying its commands.
     pub(crate) fn leave(&self, group: u64) {
         let mut state = lock(&self.state);
         let Slot { running, suspect } = *state.slot(group);
@@ -118,7 +122,8 @@ impl ReplayFile {
         }
     }
 
-    /// Clears the suspect of a group that has advanced past it, or has stopped before it.
+    /// Stops suspecting a command of a crash, because its group has advanced past the command, or
+    /// has stopped before it.
     pub(crate) fn clear_suspect(&self, group: u64) {
         lock(&self.state).clear_suspect(group);
     }

@@ -10,7 +10,7 @@ use crate::codec::{Put, Take};
 
 /// The size of a slot. It divides the sector size, so a slot is written atomically.
 pub(super) const SLOT_BYTES: usize = 128;
-/// The rest of a longer file is not read.
+/// At most this many bytes of the replay file are read.
 const MAX_FILE_BYTES: u64 = 1 << 26;
 
 /// The commands that a state machine is given in one call.
@@ -78,7 +78,8 @@ impl Slot {
         seal(bytes)
     }
 
-    /// Decodes a slot of a crashed run. Returns the group and its suspect.
+    /// Decodes a record that a crashed run has left. Returns the group, and the commands that are
+    /// suspected of the crash.
     fn decode_suspect(mut from: Take<'_>) -> Option<(u64, Suspect)> {
         let (group, running) = (from.u64()?, Span::take(&mut from));
         let (suspect, crashes) = (Span::take(&mut from), from.u32()?);
@@ -91,7 +92,7 @@ impl Slot {
     }
 }
 
-/// Encodes the host's slot, which holds the start count.
+/// Encodes the first record of the file, which holds how often the host was started.
 pub(super) fn encode_start(start: u64) -> Vec<u8> {
     seal(start.to_le_bytes().to_vec())
 }
@@ -107,11 +108,12 @@ fn unseal(slot: &[u8]) -> Option<Take<'_>> {
     (crc32c::crc32c(bytes) == u32::from_le_bytes(*checksum)).then_some(Take(bytes))
 }
 
-/// Returns each group's suspect from the run with this start count, or `None` without a file. A
-/// file from another run yields no suspects: an earlier release may have applied them since.
+/// Returns each group's commands that are suspected of crashing the run with this start count, or
+/// `None` without a replay file. A file from another run yields no suspects: an earlier release may
+/// have applied those commands since.
 pub(crate) fn read_suspects(folder: &Path, start: u64) -> Option<Vec<(u64, Suspect)>> {
     let (file, mut bytes) = (std::fs::File::open(folder.join(REPLAY_FILE)).ok()?, Vec::new());
-    // Ignore a read error: unread slots blame no command.
+    // Ignore a read error: records that were not read only mean that no command is blamed.
     let _ = file.take(MAX_FILE_BYTES).read_to_end(&mut bytes);
     let mut slots = bytes.chunks_exact(SLOT_BYTES).map(unseal);
     if slots.next().flatten().and_then(|mut host| host.u64()) != Some(start) {

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// A host keeps this many unidentified clients even when descriptors are scarce, because every
-/// member starts as one.
+/// A host keeps this many unidentified connections even when file descriptors are scarce, because
+/// every member's connection starts as unidentified.
 const MIN_UNIDENTIFIED: usize = 8;
 const MAX_UNIDENTIFIED: usize = 256;
 const MAX_MEMBERS: usize = 1024;
@@ -24,13 +24,13 @@ pub(super) enum Stage {
     Talking,
     /// The client has finished the TLS handshake.
     Certified,
-    /// The client is a host whose address this host does not know, such as a leader that is adding
-    /// it.
+    /// The client is a raftcore host whose address this host does not know, such as a leader that
+    /// is adding this host.
     Unlisted,
     Member,
 }
 
-/// An accepted connection. Older ones have lower numbers.
+/// An accepted connection. Older connections have lower numbers.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Client {
     pub(super) connection: u64,
@@ -90,8 +90,8 @@ impl Limits {
         }
     }
 
-    /// How many connections are accepted between two reads. A member that connects during a flood
-    /// is then identified before later connections can evict it.
+    /// How many connections are accepted before the sockets are read again. A member that connects
+    /// during a flood is then identified before later connections can evict it.
     pub(super) const fn accepts_per_turn(self) -> usize {
         self.unidentified / 8
     }
@@ -116,7 +116,8 @@ impl Limits {
     }
 }
 
-/// Takes the oldest client from the most frequent IP address in the most frequent stage.
+/// Takes the connection to evict: the oldest one from the most frequent IP address, in the most
+/// frequent stage of identification.
 pub(super) fn take_victim(clients: &mut Vec<Client>) -> Option<Client> {
     let stage = most_frequent(clients.iter().map(|client| client.stage))?;
     let in_stage = || clients.iter().enumerate().filter(|(_, client)| client.stage == stage);
@@ -127,7 +128,7 @@ pub(super) fn take_victim(clients: &mut Vec<Client>) -> Option<Client> {
     Some(clients.swap_remove(place))
 }
 
-/// The most frequent stage. In a tie, the earliest stage.
+/// The stage of identification that most connections are in. In a tie, the earliest stage.
 fn most_frequent(stages: impl Iterator<Item = Stage>) -> Option<Stage> {
     let mut counts: BTreeMap<Stage, usize> = BTreeMap::new();
     stages.for_each(|stage| *counts.entry(stage).or_default() += 1);
@@ -138,7 +139,8 @@ fn most_frequent(stages: impl Iterator<Item = Stage>) -> Option<Stage> {
 mod tests {
     use super::*;
 
-    /// Clients from the oldest to the newest, each with its stage and the last byte of its IP.
+    /// Returns the connections that are evicted. `clients` go from the oldest to the newest, each
+    /// with its stage of identification and the last byte of its IP.
     fn closed(clients: &[(Stage, u8)], descriptor: usize) -> Vec<u64> {
         let client = |(connection, &(stage, ip))| Client {
             connection,

@@ -16,9 +16,9 @@ use crate::stack::thread_for_program;
 
 /// A callback or the disk counts as hung after this time.
 const HANG_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long closing waits for name lookups. They use nothing of the program or the folder.
+/// How long closing waits for DNS lookups. They use neither the program's data nor the folder.
 const LOOKUP_TIMEOUT: Duration = Duration::from_millis(100);
-/// How long closing waits for the engine's result after the hand-over deadline.
+/// How long closing waits for the engine's result after the deadline for handing over leadership.
 const HAND_OVER_GRACE: Duration = Duration::from_secs(1);
 
 /// The kind of work that a thread does.
@@ -112,9 +112,9 @@ impl Link {
         Ok(())
     }
 
-    /// Starts the thread that copies a backup. A simulation joins no threads, so there the
-    /// simulation's own thread does the copy. Otherwise the writer and the callback could outlive
-    /// it.
+    /// Starts the thread that writes a backup. A simulation joins no threads, so there the
+    /// simulation's own thread writes it. Otherwise the backup's writer and callback could outlive
+    /// the simulation.
     pub(crate) fn spawn_for_backup(
         self: &Arc<Self>,
         work: impl FnOnce(&Arc<Self>) + Send + 'static,
@@ -127,7 +127,8 @@ impl Link {
         self.spawn(ThreadKind::Backup, work)
     }
 
-    /// A closing host delivers its last events, but a slow receiver must not keep it open.
+    /// Whether events may still be delivered. A closing host delivers its last events, but a slow
+    /// receiver must not keep the host open.
     pub(super) fn may_deliver_events(&self) -> bool {
         self.closing_since.get().is_none_or(|since| since.elapsed() < HANG_TIMEOUT)
     }
@@ -174,8 +175,8 @@ impl Link {
                 (seen, last_progress) = (delivered(), Instant::now());
             }
             if last_progress.elapsed() > HANG_TIMEOUT {
-                // The message must not suggest a second call, because in C the first call frees the
-                // handle.
+                // The message must not suggest calling `close` again, because in C the first call
+                // frees the handle.
                 return Err(Error::stopped(format!(
                     "the host is not closed yet: {} hangs for more than {HANG_TIMEOUT:?}. The \
                      host closes when that call returns: keep the data that the callbacks use \
@@ -221,7 +222,7 @@ impl Drop for Runtime {
         self.stop_control();
         self.link.tell_threads_to_end();
         if !is_host_thread() {
-            // A destructor cannot report a thread that hangs.
+            // Ignore the error: a destructor cannot report a thread that hangs.
             let _ = self.link.wait_for_threads();
         }
     }

@@ -10,7 +10,7 @@ use super::single::SingleThread;
 use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
 
 struct Confined<T: Send + 'static> {
-    /// `None` once the value is taken.
+    /// The wrapped value; `None` once it is taken.
     value: Option<T>,
     thread: SingleThread,
 }

@@ -84,12 +84,12 @@ pub(super) struct Connection {
     pub(super) is_readable: bool,
     /// Whether the peer has closed the connection. It is then read to EOF.
     is_ending: bool,
-    /// The error of a failed write. Received bytes are read first, as they may contain the peer's
-    /// refusal.
+    /// The error of a failed write. It is reported only after the received bytes are read, as they
+    /// may say why the peer refused the connection.
     write_failure: Option<Broken>,
     /// Whether the peer is a host whose address this host knows.
     pub(super) is_listed: bool,
-    /// Whether the engine has accepted the peer's hello.
+    /// Whether the engine has accepted the peer's handshake frame.
     pub(super) is_identified: bool,
 }
 
@@ -154,15 +154,16 @@ impl Connection {
         if let Some(cause) = self.write_failure.take_if(|_| len == 0) {
             return Err(cause);
         }
-        // A short read has drained a plain socket. But Windows reports new data only after a read
-        // that would block.
+        // A short read has drained a socket without TLS. But Windows reports new data only after a
+        // read that would block.
         let may_have_more =
             cfg!(windows) || self.is_ending || self.stream.tls.is_some() || len == out.len();
         self.is_readable = len > 0 && may_have_more;
         Ok(len)
     }
 
-    /// `None` for a connection that this host has dialed.
+    /// Describes an accepted connection for the eviction rules. `None` for a connection that this
+    /// host has dialed.
     pub(super) fn as_client(&self, connection: u64) -> Option<Client> {
         let Origin::Accepted { ip } = self.origin else { return None };
         let stage = match &self.stream.tls {

@@ -32,9 +32,11 @@ impl Driver {
         self.system.tasks.drain(..)
     }
 
-    /// Runs the engine until another thread has taken over, or the host ends.
+    /// Runs the engine on this thread until another thread has taken the engine over, or the host
+    /// ends.
     pub(super) fn drive(self: Box<Self>, link: &Arc<Link>) {
-        // The previous thread may have left a turn unfinished.
+        // Run the pending application tasks first: the previous thread may have left a turn of the
+        // engine unfinished.
         let mut driver = link.pool.lend(self, link);
         let result = catch_unwind(AssertUnwindSafe(|| run(&mut driver, link)));
         let Some(mut driver) = driver else { return };
@@ -51,7 +53,7 @@ impl Driver {
     }
 }
 
-/// Runs the event loop. `slot` is empty afterwards if another thread has taken over.
+/// Runs the event loop. `slot` is empty afterwards if another thread has taken over the engine.
 fn run(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) -> io::Result<()> {
     let mut until = Duration::ZERO;
     while let Some(driver) = slot.as_mut().filter(|_| !link.is_closing()) {

@@ -21,7 +21,7 @@ pub(super) struct System {
     link: Arc<Link>,
     /// The queue for jobs that only do file I/O.
     files: Sender<Job>,
-    /// The application tasks to run once the engine is parked.
+    /// The application tasks to run once this thread has released (parked) the engine.
     pub(super) tasks: Vec<Task>,
 }
 
@@ -105,6 +105,6 @@ impl Environment for System {
         self.link.report(event);
     }
 
-    /// Nothing to do: the link reads the engine's shared status directly.
+    /// Nothing to do: the host's handles read the engine's shared status directly.
     fn publish(&mut self, _: &Metrics) {}
 }

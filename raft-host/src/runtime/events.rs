@@ -14,9 +14,10 @@ use crate::calls::lock;
 use crate::event::{Event, Subject};
 use crate::options::OnEvent;
 
-/// Limit for the events that have no subject. Beyond it, the oldest is dropped.
+/// The maximum number of queued events that no newer event replaces, because they have no
+/// `Subject`. Beyond it, the oldest is dropped.
 const MAX_OTHERS: usize = 1000;
-/// How often the thread joins the threads that have ended.
+/// How often the event thread joins the host's threads that have ended.
 const REAP_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
@@ -69,7 +70,8 @@ impl Events {
 
     /// Wakes the event thread at shutdown.
     pub(super) fn wake(&self) {
-        // Taking the lock ensures that the thread has seen the flag, or is waiting already.
+        // Taking the lock ensures that the event thread has seen the shutdown flag, or is waiting
+        // already.
         drop(lock(&self.queue));
         self.has_events.notify_all();
     }
@@ -88,8 +90,8 @@ pub(super) fn start(link: &Arc<Link>, on_event: Option<OnEvent>) -> io::Result<(
             if has_ended {
                 return;
             }
-            // Joining may block on the application's thread-local destructors, so this thread does
-            // it.
+            // Joining may block on the application's thread-local destructors, so the event thread
+            // does it.
             link.threads.reap();
             let queue = lock(&events.queue);
             if queue.count == 0 && !link.has_ended() {

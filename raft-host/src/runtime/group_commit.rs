@@ -8,19 +8,21 @@ use std::time::Duration;
 
 use crate::calls::Calls;
 
-/// Fewer completed writes than this are not worth a wait.
+/// Group commit does not wait for further writes if fewer writes than this have just completed.
 const MIN_WRITES: usize = 16;
-/// The wait lasts at most as long as this many syncs, which is about the cost of a second batch.
+/// The wait for further writes lasts at most as long as this many syncs, which is about the cost of
+/// a second batch.
 const SYNCS: u32 = 3;
 const MAX_WAIT: Duration = Duration::from_millis(1);
-/// The maximum number of waits that are skipped after a wait has timed out.
+/// The maximum number of group commit waits that are skipped after such a wait has timed out.
 const MAX_PAUSE: u32 = 255;
 
 /// The backoff state. Each wait that times out doubles the number of skipped waits, so callers that
 /// do not write again cost little.
 #[derive(Default)]
 pub(super) struct GroupCommit {
-    /// How many waits are still to be skipped, and how many will be after the next timeout.
+    /// How many group commit waits are still to be skipped, and how many will be skipped after the
+    /// next timeout.
     pause: u32,
     next_pause: u32,
 }
@@ -67,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn the_wait_ends_when_all_callers_have_written_again() {
+    fn the_group_commit_wait_ends_when_all_callers_have_written_again() {
         let calls = Calls::default();
         answer_writes(&calls, MIN_WRITES);
         std::thread::scope(|scope| {
@@ -80,14 +82,14 @@ mod tests {
     }
 
     #[test]
-    fn a_few_completed_writes_cause_no_wait() {
+    fn a_few_completed_writes_cause_no_group_commit_wait() {
         let calls = Calls::default();
         answer_writes(&calls, MIN_WRITES - 1);
         assert_eq!(calls.wait_for_writes(MIN_WRITES, MAX_WAIT), None);
     }
 
     #[test]
-    fn waits_back_off_when_callers_do_not_write_again() {
+    fn group_commit_waits_back_off_when_callers_do_not_write_again() {
         let (calls, mut group_commit, mut waits) = (Calls::default(), GroupCommit::default(), 0);
         for _ in 0..1000 {
             answer_writes(&calls, MIN_WRITES);

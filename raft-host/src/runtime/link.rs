@@ -31,13 +31,15 @@ pub(crate) struct Link {
     pub(crate) address: String,
     pub(crate) timeout: Duration,
     pub(crate) is_network_allowed: bool,
-    /// The addresses from the options, by host id. They apply until a group has replicated its own.
+    /// The addresses from the options, by host id. They apply until a group has replicated its
+    /// members' addresses.
     pub(crate) first_addresses: BTreeMap<u64, String>,
     pub(super) hand_over_timeout: Duration,
-    /// The removals that this host has requested, as `(group, host)`. An entry ends when the
-    /// removal is refused, or when this host adds the member again.
+    /// The member removals that this host has requested, as `(group, host)`. A pair is deleted when
+    /// the removal is refused, or when this host adds the member again.
     removals: Mutex<BTreeSet<(u64, u64)>>,
-    /// For each group: the flag that invalidates the handles from its last opening.
+    /// For each group: the flag that, when set, invalidates the handles that were returned when the
+    /// group was last opened.
     handles: Mutex<BTreeMap<u64, Arc<AtomicBool>>>,
     pub(super) calls: Calls,
     started: Instant,
@@ -56,7 +58,8 @@ pub(crate) struct Link {
     #[cfg(unix)]
     pub(super) problems: Mutex<super::control::Problems>,
     pub(super) shared_status: SharedStatus,
-    /// How many turns the engine has started. The watchdog thread uses it to detect progress.
+    /// How many turns of its event loop the engine has started. The watchdog thread uses this count
+    /// to detect progress.
     pub(super) turns: AtomicU64,
     /// The two metrics that the engine cannot know: it neither runs jobs nor reads certificates.
     pub(super) apply_times: Mutex<Histogram>,
@@ -159,7 +162,7 @@ impl Link {
         }
     }
 
-    /// Cancels a call and frees its slot, if the call only reads or waits.
+    /// Cancels a call and frees its place among the pending calls, if the call only reads or waits.
     pub(crate) fn cancel(&self, call: u64) {
         if self.process == this_process() && self.calls.cancel(call) {
             self.wake();
@@ -231,7 +234,8 @@ impl Link {
         self.events.wake();
     }
 
-    /// `None` in a forked process, where a thread of the parent may have left the lock held.
+    /// The member removals that this host has requested. `None` in a forked process, where a thread
+    /// of the parent may have left the lock held.
     pub(crate) fn removals(&self) -> Option<MutexGuard<'_, BTreeSet<(u64, u64)>>> {
         (self.process == this_process()).then(|| lock(&self.removals))
     }
@@ -261,7 +265,8 @@ impl Link {
         if self.process == this_process() { self.shared_status.index(group) } else { 0 }
     }
 
-    /// Empty in a forked process, where a thread of the parent may have left the lock held.
+    /// The host's metrics. They are empty in a forked process, where a thread of the parent may
+    /// have left the lock held.
     pub(crate) fn metrics(&self) -> Metrics {
         if self.process != this_process() {
             return Metrics::default();

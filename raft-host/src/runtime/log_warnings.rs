@@ -15,7 +15,8 @@ pub(crate) struct LogWarnings(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
-    /// Weak, because the link can own the folder, which owns this.
+    /// The host's shared state. The reference is weak, because that state can own the folder, which
+    /// owns this value.
     link: Weak<Link>,
     waiting: Vec<String>,
     given: Warnings,

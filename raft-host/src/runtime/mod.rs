@@ -51,7 +51,8 @@ pub(crate) use workers::random;
 pub(crate) struct Runtime {
     link: Arc<Link>,
     hand_over: Once,
-    /// `None` if the tool cannot reach this host, and when it closes.
+    /// The control channel for the CLI. `None` if the CLI cannot reach this host, and once the host
+    /// closes.
     #[cfg(unix)]
     control: std::sync::Mutex<Option<control::Control>>,
 }

@@ -24,7 +24,7 @@ pub(super) fn lookup(address: &str) -> Resolved {
     Err(format!("{address} cannot be resolved ({cause}): check the name, DNS and /etc/hosts"))
 }
 
-/// A connection that the engine has asked for.
+/// An outgoing connection that the engine has asked for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Dial {
     pub(super) connection: u64,
@@ -40,7 +40,7 @@ struct Name {
     last_answer: Option<Resolved>,
     was_slow: bool,
     last_asked: Duration,
-    /// Which of the addresses is tried next.
+    /// The index of the resolved address that is tried next.
     next: usize,
 }
 
@@ -57,15 +57,15 @@ impl Name {
     }
 }
 
-/// The result of resolving a dial.
+/// The result of resolving the name that a dial is for.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct Asked {
-    /// `None`: the dial waits for [`Names::on_resolved`].
+    /// The address to dial. With `None`, the dial waits for [`Names::on_resolved`].
     pub(super) address: Option<Result<SocketAddr, String>>,
     pub(super) must_start_lookup: bool,
 }
 
-/// The names that this host dials.
+/// The DNS names that this host dials, with their cached addresses and running lookups.
 pub(super) struct Names {
     names: BTreeMap<String, Name>,
     /// A lookup that takes longer than this counts as slow.
@@ -100,7 +100,8 @@ impl Names {
     ) -> Vec<(Dial, Result<SocketAddr, String>)> {
         let Some(entry) = self.names.get_mut(name) else { return Vec::new() };
         entry.was_slow = entry.lookup_began.take().is_some_and(|began| now > began + self.patience);
-        // A slow failure means that the name server is down. The last address probably still works.
+        // A lookup that fails slowly means that the name server is down. The last address probably
+        // still works.
         let keeps_addresses =
             entry.was_slow && answer.is_err() && matches!(entry.last_answer, Some(Ok(_)));
         if !keeps_addresses {

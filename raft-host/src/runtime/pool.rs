@@ -34,11 +34,12 @@ const MAX_MACHINES: usize = 60;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A task that takes longer than this is slow. It is also the watchdog thread's polling interval.
 pub(super) const SLOW: Duration = Duration::from_millis(5);
-/// A lane returns to the engine's thread after this many quick tasks in a row.
+/// A task queue (lane) that was moved to other threads returns to the engine's thread after this
+/// many quick tasks in a row.
 const QUICK_TASKS: u32 = 32;
 /// A task that takes longer than this causes a warning.
 pub(super) const LONG: Duration = Duration::from_secs(1);
-/// The minimum interval between two warnings about one lane.
+/// The minimum interval between two warnings about one task queue.
 pub(super) const REPORT_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
@@ -51,18 +52,20 @@ pub(super) struct Pool {
 
 #[derive(Default)]
 struct State {
-    /// The engine while no thread drives it. Unless `loan` is set, the next free thread takes it.
+    /// The engine while no thread drives it. The next free thread takes it, unless `loan` shows
+    /// that its own thread is only running an application task.
     parked: Option<Box<Driver>>,
     loan: Option<Loan>,
     loans: u64,
     /// The tasks that the engine's thread is to run, and their results.
     inline: VecDeque<Task>,
     results: Vec<Done>,
-    /// The lanes that do not run on the engine's thread, and those of them that wait for a thread.
+    /// The task queues that do not run on the engine's thread, and those of them that wait for a
+    /// thread.
     lanes: BTreeMap<Lane, SlowLane>,
     ready: VecDeque<Lane>,
     threads: usize,
-    /// The number of idle threads, and of threads that are running a lane.
+    /// The number of idle threads, and of threads that are running a task queue.
     idle: usize,
     busy: usize,
     /// Whether a thread was woken or started, and has not looked for work yet.
@@ -70,11 +73,11 @@ struct State {
     is_watch_asleep: bool,
 }
 
-/// Marks that the engine's thread has parked the engine to run an application task.
+/// Marks that the engine's thread has released (parked) the engine to run an application task.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Loan {
     number: u64,
-    /// How many tasks the thread has started since it parked the engine.
+    /// How many tasks the engine's thread has started since it released the engine.
     tasks: u64,
     lane: Lane,
     name: &'static str,
@@ -83,9 +86,9 @@ pub(super) struct Loan {
 #[derive(Default)]
 struct SlowLane {
     tasks: VecDeque<Task>,
-    /// Whether a thread is running the lane, or the lane is in `ready`.
+    /// Whether a thread is running this task queue, or the queue waits for a thread in `ready`.
     is_scheduled: bool,
-    /// The start time and name of the lane's current task.
+    /// The start time and name of this queue's current task.
     running: Option<(Instant, &'static str)>,
     quick_tasks_needed: u32,
     last_report: Option<Instant>,
@@ -93,7 +96,7 @@ struct SlowLane {
     is_reported: bool,
 }
 
-/// The state that the watchdog thread saw at its last check.
+/// The state of the thread pool that the watchdog thread saw at its last check.
 #[derive(Default)]
 pub(super) struct WatchState {
     loan: Option<Loan>,
@@ -153,7 +156,8 @@ impl Pool {
     pub(super) fn start(&self, driver: Driver, link: &Arc<Link>) -> io::Result<()> {
         let mut state = lock(&self.state);
         state.parked = Some(Box::new(driver));
-        // On failure drop the driver: it refers to the link, and would form a reference cycle.
+        // On failure drop the driver: it refers to the host's shared `Link`, and would form a
+        // reference cycle.
         self.wake_worker(&mut state, link).inspect_err(|_| state.parked = None)
     }
 
@@ -184,7 +188,7 @@ impl Pool {
     /// Runs tasks on threads other than the engine's.
     pub(super) fn run_aside(&self, tasks: impl IntoIterator<Item = Task>, link: &Arc<Link>) {
         let mut state = lock(&self.state);
-        // Earlier tasks of the same lanes may wait for the engine's thread.
+        // Earlier tasks of the same queues may still be waiting to run on the engine's thread.
         if state.loan.is_none() {
             std::mem::take(&mut state.inline).into_iter().for_each(|task| state.enqueue(task));
         }
@@ -194,8 +198,8 @@ impl Pool {
         self.try_wake_worker(&mut state, link);
     }
 
-    /// Runs the driver's tasks on this thread. Returns the driver, unless another thread has taken
-    /// it over.
+    /// Releases the engine, and runs its pending application tasks on this thread. Returns the
+    /// engine's driver, unless another thread has taken it over meanwhile.
     pub(super) fn lend(&self, mut driver: Box<Driver>, link: &Arc<Link>) -> Option<Box<Driver>> {
         let mut state = lock(&self.state);
         state.inline.extend(driver.take_tasks().filter_map(|task| link.single.take(task)));
@@ -260,7 +264,7 @@ impl Pool {
         }
     }
 
-    /// Runs the tasks of a lane until it has none. This thread counts as busy until then.
+    /// Runs the tasks of one queue until it is empty. This thread counts as busy until then.
     fn run_lane<'a>(&'a self, mut state: Guard<'a>, id: Lane, link: &Arc<Link>) -> Guard<'a> {
         while let Some(lane) = state.lanes.get_mut(&id) {
             if let Some((began, name)) = lane.running.take() {
@@ -287,9 +291,9 @@ impl Pool {
         state
     }
 
-    /// For the watchdog thread: takes the engine away from a thread that has kept it parked since
-    /// the last check. Then sleeps: for [`SLOW`] while the engine's thread runs tasks, and
-    /// otherwise for `pause` at most.
+    /// For the watchdog thread: takes the engine away from a thread that has been in application
+    /// code since the last check. Then sleeps: for [`SLOW`] while the engine's thread runs tasks,
+    /// and otherwise for `pause` at most.
     pub(super) fn watch(&self, last: &mut WatchState, pause: Duration, link: &Arc<Link>) {
         let mut state = lock(&self.state);
         let same_loan = |loan: &Loan| last.loan.is_some_and(|seen| seen.number == loan.number);
@@ -336,8 +340,8 @@ impl Pool {
     }
 }
 
-/// Releases the engine for another thread. The old thread keeps its lane, and other threads get the
-/// remaining tasks.
+/// Releases the engine for another thread. The old thread keeps the queue of its current task, and
+/// other threads get the remaining tasks.
 fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
     let now = Instant::now();
     let began = now.checked_sub(SLOW).filter(|_| is_slow).unwrap_or(now);

@@ -17,7 +17,7 @@ pub(crate) struct Setup {
     pub(super) options: Options,
     /// The resolved listen addresses. The list is not empty.
     pub(super) listen: Vec<SocketAddr>,
-    /// `None` without TLS.
+    /// This host's certificate and trusted authorities. `None` without TLS.
     pub(super) identity: Option<Identity>,
     pub(super) warnings: Vec<String>,
 }

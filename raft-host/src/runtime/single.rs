@@ -17,7 +17,7 @@ use super::task::{Lane, Purpose, Task};
 use crate::calls::{Callback, lock};
 use crate::event::Event;
 
-/// The settings of the single thread that a language binding can change.
+/// The settings that a language binding can change for the thread of the option `single_thread`.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ForBinding {
     /// Whether all callbacks are internal to the binding. They then run in the pool, so that calls
@@ -42,7 +42,8 @@ pub(super) enum Work {
 
 #[derive(Default)]
 pub(super) struct Single {
-    /// The queue, and whether it runs callbacks. Unset without the option `single_thread`.
+    /// The single thread's work queue, and whether that thread also runs callbacks. Unset without
+    /// the option `single_thread`.
     queue: OnceLock<(Weak<Sender<Work>>, bool)>,
     id: Arc<OnceLock<ThreadId>>,
     progress: Mutex<Progress>,
@@ -50,7 +51,7 @@ pub(super) struct Single {
 
 #[derive(Default)]
 struct Progress {
-    /// When the current task began, with its lane and its name.
+    /// When the current task began, with its task queue and its name.
     running: Option<(Instant, Lane, &'static str)>,
     last_report: Option<Instant>,
 }
@@ -71,7 +72,7 @@ pub(super) fn start(link: &Arc<Link>, binding: ForBinding) -> io::Result<Queue> 
 }
 
 impl Single {
-    /// Queues a task that belongs on this thread, and returns any other.
+    /// Queues a task that belongs on the single thread. Any other task is returned to the caller.
     pub(super) fn take(&self, task: Task) -> Option<Task> {
         let Some((queue, takes_callbacks)) = self.queue.get() else { return Some(task) };
         let belongs = match task.lane.purpose {
@@ -121,7 +122,8 @@ impl Single {
 }
 
 impl Link {
-    /// `None` without the option, after the thread's end, and in a forked process.
+    /// A handle to the thread of the option `single_thread`. `None` without that option, after the
+    /// thread has ended, and in a forked process.
     pub(super) fn single_thread(&self) -> Option<SingleThread> {
         let queue = self.single.queue.get()?.0.upgrade()?;
         let id = Arc::clone(&self.single.id);

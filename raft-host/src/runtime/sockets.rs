@@ -44,12 +44,13 @@ pub(super) struct Sockets {
     connections: BTreeMap<u64, Connection>,
     /// Closed connections that have not been reported to the engine yet.
     ended: Vec<(u64, String)>,
-    /// The TLS sessions of connections that have ended in this turn. The engine has not read their
-    /// last bytes yet, and a hello among them needs its certificate checked like any other.
+    /// The TLS sessions of connections that have ended in this turn of the event loop. The engine
+    /// has not read their last bytes yet, and a handshake frame among those bytes still needs the
+    /// peer's certificate checked.
     ended_sessions: BTreeMap<u64, Box<rustls::Connection>>,
     buffer: Vec<u8>,
     names: Names,
-    /// `None` without TLS.
+    /// This host's certificate and trusted authorities. `None` without TLS.
     identity: Option<Identity>,
     next_review: Duration,
     warnings: Warnings,
@@ -348,7 +349,7 @@ fn descriptor_number(socket: &TcpStream) -> usize {
     usize::try_from(std::os::fd::AsRawFd::as_raw_fd(socket)).unwrap_or(0)
 }
 
-/// Windows has no limit that the number of a socket could be compared with.
+/// Always zero: Windows has no descriptor limit that the number of a socket could be compared with.
 #[cfg(not(unix))]
 const fn descriptor_number(_: &TcpStream) -> usize {
     0

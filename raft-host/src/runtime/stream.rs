@@ -38,8 +38,8 @@ impl Stream {
         let Some(tls) = &mut self.tls else {
             let len = received(|| self.socket.read(out))?;
             let is_first = len > 0 && !std::mem::replace(&mut self.has_received, true);
-            // Detect a TLS alert or handshake record. Read as a frame length, these bytes are too
-            // large for a hello.
+            // Detect a TLS alert or handshake record. These bytes cannot start a plain connection:
+            // as a frame length, they exceed the limit for the first frame.
             if is_first && matches!(out[..len], [0x15 | 0x16, 3, 1..=4, ..]) {
                 return Err(Broken::UnexpectedTls);
             }

@@ -7,7 +7,7 @@ use super::Link;
 use crate::calls::{Reply, lock};
 use crate::engine::{Done, Job};
 
-/// Limit for the callbacks of one task.
+/// The maximum number of callbacks in one task.
 const MAX_REPLIES: usize = 256;
 
 /// Identifies a queue of tasks that run one at a time, in order.
@@ -20,7 +20,7 @@ pub(super) struct Lane {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Purpose {
     Machine,
-    /// Writes a frozen copy of the state.
+    /// Writes a snapshot from a point-in-time copy of the state.
     Snapshot,
     Callback,
     /// Completes a [`Pending`](crate::Pending). It need not wait for the program's callbacks.
@@ -32,7 +32,7 @@ impl Lane {
         matches!(self.purpose, Purpose::Machine | Purpose::Snapshot)
     }
 
-    /// Describes the lane's task with this name, for a warning.
+    /// Describes this queue's task with the given name, for a warning.
     pub(super) fn describe(self, name: &str) -> String {
         if self.is_for_machine() {
             format!("the state machine's {name}")
@@ -73,16 +73,16 @@ impl From<Reply> for Task {
 }
 
 impl Task {
-    /// Adds one of `count` replies to a list of tasks. It joins the last task if that has the same
-    /// lane.
+    /// Adds one of `count` replies to a list of tasks. The reply joins the last task if both belong
+    /// to the same task queue.
     #[inline(always)]
     pub(super) fn add_reply(tasks: &mut Vec<Self>, reply: Reply, count: usize) {
         match tasks.last_mut() {
             Some(Self { lane, work: Work::Replies(replies) })
                 if *lane == lane_of(&reply) && replies.len() < MAX_REPLIES =>
             {
-                // After a few replies for one lane, the rest are probably for it too, so reserve
-                // space.
+                // After a few replies for one task queue, the rest are probably for that queue too,
+                // so reserve space.
                 if replies.len() == 4 {
                     replies.reserve_exact(count.min(MAX_REPLIES).saturating_sub(4));
                 }

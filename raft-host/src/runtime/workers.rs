@@ -18,8 +18,8 @@ use crate::engine::Job;
 pub(super) const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 /// How long after a call's deadline the watchdog waits for the engine to time the call out.
 const GRACE: Duration = Duration::from_secs(1);
-/// From this election timeout on, a tick is as long as [`GRACE`]. The engine checks deadlines
-/// only at a tick, so it may miss one without hanging.
+/// With an election timeout of at least this length, a tick is as long as [`GRACE`]. The engine
+/// checks deadlines only at a tick, so it may miss a deadline without hanging.
 const LONG_ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A random number from the operating system.
@@ -27,7 +27,8 @@ pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(std::process::id())
 }
 
-/// Runs jobs that only use files, in order. The thread ends with the sender.
+/// Starts the thread that runs file I/O jobs, in order. The thread ends when the returned sender is
+/// dropped.
 pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
     let (sender, jobs) = channel::<Job>();
     link.spawn(ThreadKind::Files, move |link| {
@@ -40,8 +41,9 @@ pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
 }
 
 /// Starts the watchdog thread. It frees the engine from slow application calls, warns about long
-/// ones, and stands in for an engine that hangs on the disk. It runs no application code itself. It
-/// keeps the single thread alive while it may still have callbacks for it.
+/// ones, and times out calls while the engine hangs on the disk. It runs no application code
+/// itself. It keeps the thread of the option `single_thread` alive while it may still have
+/// callbacks for that thread.
 pub(super) fn start_watch(
     link: &Arc<Link>,
     election_timeout: Duration,

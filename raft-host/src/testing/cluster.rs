@@ -23,15 +23,15 @@ use crate::runtime::Link;
 /// The test cannot heal a partition during a call, so a call without a timeout would run forever.
 const MAX_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The planned crash of a member.
+/// The event of a scheduled crash of the member with this id.
 pub(super) struct Crash(pub(super) u64);
 
 pub(super) struct Cluster {
     pub(super) world: World<Crash>,
     referee: Arc<Mutex<Referee>>,
-    /// The members by host. `None` while a host is down.
+    /// The members by host index. `None` while a host is down.
     members: Vec<Option<Member>>,
-    /// The call results of the current turn.
+    /// The call results of the engine's current turn, which are delivered after the turn.
     answers: Vec<(u64, Answer)>,
 }
 
@@ -108,7 +108,8 @@ impl Cluster {
         }
     }
 
-    /// Executes a planned crash now, so that it does not hit a later step unexpectedly.
+    /// Executes a scheduled crash now, so that it does not hit a later step of the test
+    /// unexpectedly.
     pub(super) fn crash_if_planned(&mut self) {
         if let Some(Crash(member)) = self.world.take_planned() {
             self.crash(member);
@@ -137,7 +138,8 @@ impl Cluster {
         member.filter(|member| member.link.port.as_ref().is_some_and(|port| port.life == life))
     }
 
-    /// Makes a call, and runs until it completes. A watch is only started.
+    /// Makes a call, and runs the simulation until the call completes. A watch, which waits for a
+    /// later call, is only started.
     pub(super) fn call(
         &mut self,
         (id, life): (u64, u64),
@@ -168,12 +170,14 @@ impl Cluster {
         }
     }
 
-    /// Not generic, so that a caller's crate gets no second copy of the world's loop.
+    /// Advances virtual time. Not generic, so that a caller's crate gets no second copy of the
+    /// simulation's event loop.
     pub(super) fn advance(&mut self, time: Duration) {
         self.run_for(time.as_micros() as u64);
     }
 
-    /// Fails the calls that are still pending between two tasks, which can only be watches.
+    /// Fails the calls that are still pending while the simulation is idle. Only watches can be
+    /// pending then.
     pub(super) fn refuse_watches(&mut self) {
         let error = Error::misuse(
             "a watch does not advance virtual time, and the test has done nothing for 30 seconds: \

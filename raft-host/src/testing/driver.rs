@@ -18,14 +18,15 @@ use crate::stack::thread_for_program;
 
 pub(super) const ENDED: &str = "the simulation has ended";
 
-/// After this much real time without a task, the test is probably blocked in a watch.
+/// After this much real time without a request from the test, the test is probably blocked in a
+/// watch call.
 const MAX_IDLE: Duration = Duration::from_secs(30);
 
 /// Makes a call from its number and its deadline.
 pub(super) type MakeCall = Box<dyn FnOnce(u64, Duration) -> Call + Send>;
 
 enum Task {
-    /// A call on one incarnation of a member.
+    /// A call on a member during one run of that member, between a start and a crash.
     Call((u64, u64), Duration, Reply, MakeCall),
     Run(Box<dyn FnOnce(&mut Cluster) + Send>),
     End,
@@ -51,7 +52,7 @@ impl Drop for Reply {
     }
 }
 
-/// Receives the calls from the handles of one incarnation of a member.
+/// Receives the calls from a member's group handles, during one run of that member.
 pub(crate) struct Port {
     member: u64,
     pub(super) life: u64,
@@ -77,7 +78,7 @@ impl Port {
 
 pub(super) struct Driver {
     tasks: Sender<Task>,
-    /// `None` only while this is dropped.
+    /// The simulation's thread. `None` only while this value is being dropped.
     thread: Option<JoinHandle<()>>,
     starts: u64,
 }
@@ -101,7 +102,7 @@ impl Driver {
         Ok(Self { tasks, thread: Some(thread), starts: 0 })
     }
 
-    /// Creates the port for the next incarnation of a member.
+    /// Creates the receiver of calls for the next run of a member.
     pub(super) fn port(&mut self, member: u64) -> Port {
         self.starts += 1;
         Port { member, life: self.starts, tasks: self.tasks.clone(), clock: AtomicU64::new(0) }
@@ -119,7 +120,7 @@ impl Driver {
         lock(&result).take().ok_or_else(|| Error::stopped(ENDED))
     }
 
-    /// Not generic, so that the library has one copy of it.
+    /// Not generic, so that the library has only one compiled copy of this function.
     fn run_boxed(&self, act: Box<dyn FnOnce(&mut Cluster) + Send>) {
         let (pending, callback) = Pending::new();
         let reply = Reply(Some(callback));

@@ -27,8 +27,8 @@ pub(super) fn run_turn(harness: &mut impl Harness, host: usize) {
     state.engine = Some(engine);
 }
 
-/// The environment for one turn. Only disk operations take time, and the world's clock stays at the
-/// turn's start.
+/// The engine's environment for one turn of its event loop. Only disk operations take time, and the
+/// simulation's global clock stays at the turn's start.
 struct Turn<'a, H> {
     harness: &'a mut H,
     host: usize,
@@ -42,7 +42,7 @@ impl<H: Harness> Turn<'_, H> {
         &mut self.harness.world().hosts[self.host]
     }
 
-    /// How long the turn has taken.
+    /// How much virtual time the engine's current turn has taken.
     fn elapsed(&mut self) -> u64 {
         let operations = self.state().disk.operations() - self.operations;
         self.operations += operations;
@@ -50,7 +50,7 @@ impl<H: Harness> Turn<'_, H> {
         self.elapsed
     }
 
-    /// The world time that the turn has reached.
+    /// The global virtual time that the engine's current turn has reached.
     fn moment(&mut self) -> u64 {
         self.harness.world().now + self.elapsed()
     }
@@ -82,8 +82,8 @@ impl<H: Harness> Environment for Turn<'_, H> {
     }
 
     fn dial(&mut self, connection: u64, _host: u64, address: &str) {
-        // The host at the address is known only on arrival, so use the latency of the dialer's
-        // link.
+        // The host at the address is known only when the dial arrives, so use the latency from the
+        // dialing host to itself.
         let at = self.moment() + self.harness.latency(self.host, self.host);
         let event = Event::Accept(self.end(connection), parse_address(address));
         self.harness.world().add_at(at, event);

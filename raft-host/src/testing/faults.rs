@@ -1,16 +1,18 @@
-//! The faults that a seed chooses. A majority stays up and connected, so that calls succeed.
+//! The random faults of a simulation, chosen by its seed. A majority stays up and connected, so
+//! that calls succeed.
 
 use super::cluster::{Cluster, Crash};
 use super::world::{MILLIS, SECONDS};
 
-/// The actions that a step leaves to the test's thread, which creates the state machines.
+/// The actions of a random simulation step that the test's thread must perform, because it creates
+/// the state machines.
 pub(super) struct Step {
     /// The member that should take a snapshot first.
     pub(super) snapshot: Option<u64>,
     pub(super) restarts: Vec<u64>,
-    /// How long the cluster then runs.
+    /// How much virtual time passes after the step's actions.
     pub(super) pause: u64,
-    /// The member that gets the next calls. It is not down after the restarts.
+    /// The member that gets the test's next calls. It is running once the step's restarts are done.
     pub(super) client: u64,
     pub(super) number: u64,
 }

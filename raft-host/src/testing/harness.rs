@@ -13,20 +13,20 @@ const RETRANSMISSION: u64 = 100 * MILLIS;
 /// After this time a host learns that its dial has failed.
 const REFUSAL: u64 = 10 * MILLIS;
 
-/// The latencies and faults of a world. The defaults have no faults.
+/// The latencies and faults of a simulation. The default methods inject no faults.
 pub trait Conditions {
-    /// The time of one trip across the network.
+    /// The one-way network latency from one host to another.
     fn latency(&mut self, from: usize, to: usize) -> u64;
 
     /// When a job that a host submits at time `at` completes.
     fn job_due(&mut self, host: usize, job: &Job, at: u64) -> u64;
 
-    /// The time between an input and the turn that takes it.
+    /// The delay between an input's arrival and the engine's turn that handles it.
     fn reaction_time(&mut self) -> u64 {
         0
     }
 
-    /// Whether a call of a state machine that is usually quick takes as long as a job.
+    /// Whether a state machine call that usually runs at once is delayed like a background job.
     fn is_call_slow(&mut self, _host: usize) -> bool {
         false
     }
@@ -51,10 +51,11 @@ pub trait Conditions {
     }
 }
 
-/// The owner of a world: it makes the calls, injects the faults, and receives the hosts' outputs.
+/// The test code that owns a simulated world: it makes the calls, injects the faults, and receives
+/// the hosts' outputs.
 ///
-/// `on_answer`, `on_event` and `on_publish` come during a turn. They may queue calls, but must not
-/// stop a host.
+/// `on_answer`, `on_event` and `on_publish` are called while a host's engine is running. They may
+/// queue calls, but must not stop a host.
 pub trait Harness: Conditions + Sized {
     /// The harness's own events, which it schedules with [`World::add`].
     type Event;
@@ -83,7 +84,8 @@ pub trait Harness: Conditions + Sized {
         self.world().now = end;
     }
 
-    /// Handles the next event or turn, unless it comes after `end`. Returns whether there was one.
+    /// Handles the next event or engine turn, unless it is due after the time `end`. Returns
+    /// whether there was one.
     fn step(&mut self, end: u64) -> bool {
         let world = self.world();
         let turn = world.next_turn().filter(|(at, _)| *at <= end);
@@ -136,7 +138,8 @@ fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
     }
 }
 
-/// Runs a job at the moment `at`. Returns its result, unless that comes later.
+/// Runs a job at the virtual time `at`. Returns its result, unless the result is delayed to a later
+/// event.
 pub(super) fn run_job(harness: &mut impl Harness, host: usize, job: Job, at: u64) -> Option<Done> {
     let done = job.run();
     let time = harness.work_time(host);
@@ -155,7 +158,7 @@ fn engine_for_input<H: Harness>(harness: &mut H, host: usize) -> &mut Engine {
     world.hosts[host].engine.as_mut().expect("inputs come between the turns of a running host")
 }
 
-/// Gives the engine at this end an input, unless its process has ended.
+/// Gives an input to the engine at this end of a connection, unless its process has ended.
 fn tell_end(harness: &mut impl Harness, at: End, tell: &mut dyn FnMut(&mut Engine)) {
     if harness.world().is_alive(at) {
         tell(engine_for_input(harness, at.0));

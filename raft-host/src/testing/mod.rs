@@ -52,7 +52,7 @@ mod referee;
 #[doc(hidden)]
 mod world;
 
-// The test kit, which is built on those modules.
+// The test kit for applications, which is built on the modules above.
 mod cluster;
 mod driver;
 mod faults;

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// One end of a connection: a host, its incarnation, and its number for the connection.
+/// One end of a connection: a host, the number of its current run, and its number for the
+/// connection.
 pub type End = (usize, u64, u64);
 
 #[derive(Debug, Default)]
@@ -13,7 +14,7 @@ pub struct Network {
     arrivals: BTreeMap<End, u64>,
     /// The bytes in transit to each end. They keep their order, however long a chunk is delayed.
     in_transit: BTreeMap<End, VecDeque<Vec<u8>>>,
-    /// Nothing arrives at these ends before the given time.
+    /// No bytes arrive at these connection ends before the given time.
     holds: BTreeMap<End, u64>,
     /// No bytes pass from the first host of a pair to the second.
     pub cuts: BTreeSet<(usize, usize)>,
@@ -88,7 +89,7 @@ impl Network {
         self.holds.get(&at).copied().unwrap_or(0)
     }
 
-    /// The arrival time at this end for bytes that are sent now.
+    /// The time at which bytes that are sent now arrive at this end of a connection.
     pub(super) fn arrival(&mut self, at: End, now: u64, delay: u64) -> u64 {
         let last = self.arrivals.entry(at).or_default();
         *last = (now + delay).max(*last + 1);

@@ -1,4 +1,5 @@
-//! Wraps a program's state machine, and reports its state to the referee after each command.
+//! Wraps a program's state machine, and after each command reports its state to the referee, which
+//! compares the members.
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
@@ -10,8 +11,8 @@ use crate::calls::lock;
 use crate::engine::guarded;
 use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
 
-/// A state machine under test, with the forms in which it is compared and shown. Typed layers and
-/// language bindings implement it.
+/// A state machine under test, with the methods that compare its state and format its values for a
+/// failure report. Typed layers and language bindings implement this trait.
 #[doc(hidden)]
 pub trait Subject: Send {
     /// The state machine.
@@ -24,7 +25,7 @@ pub trait Subject: Send {
     /// is used.
     fn digest(&self) -> Option<io::Result<Vec<u8>>>;
 
-    /// Called before each command, and with `None` before each deadline.
+    /// Called before each command, and with `None` before each call of `on_deadline`.
     fn prepare(&mut self, command: Option<&[u8]>, at: At) {
         let _ = (command, at);
     }
@@ -34,7 +35,7 @@ pub trait Subject: Send {
         command.to_vec()
     }
 
-    /// Formats the function of the last read for a failure report.
+    /// Describes the function that the last read ran on the state machine, for a failure report.
     fn show_read_function(&self) -> Vec<u8> {
         b"a function".to_vec()
     }
@@ -48,8 +49,9 @@ pub trait Subject: Send {
 
 type Outcome = Result<Vec<u8>, ApplyError>;
 
-/// A state machine wrapper that reports to the referee. Its snapshots and marks start with the
-/// index of the last command, so that a restored state can be compared immediately.
+/// A state machine wrapper that reports to the referee, which compares the members. Its snapshots
+/// and persisted metadata start with the index of the last command, so that a restored state can be
+/// compared immediately.
 #[doc(hidden)]
 pub struct Observed {
     subject: Box<dyn Subject>,
@@ -76,7 +78,8 @@ impl Observed {
         Self { subject, member, referee, compare_results, index: 0, restored, has_read, version: 1 }
     }
 
-    /// The digest of the state, and its next deadline. A failure goes to the referee.
+    /// The digest of the state, and the state machine's next deadline. A failure to compute them is
+    /// reported as a failure of the simulation.
     fn look(&self) -> Option<(Value, Value)> {
         let machine = self.subject.machine();
         let saved = || {
@@ -109,13 +112,15 @@ impl Observed {
         Some(Observation { member, restored, has_read, command, result, state, deadline })
     }
 
-    /// Runs a read with this query, or with `None` a function, and reports what it has changed.
+    /// Runs a read, and reports a failure if it has changed the state. `query` is `None` for a read
+    /// that calls a function.
     fn observe_read(&self, query: Option<&[u8]>, read: &mut dyn FnMut()) {
         let before = self.look();
         read();
         self.has_read.set(true);
         let after = self.look();
-        // An unstable digest is no evidence that the read changed the state.
+        // A digest that differs between two calls on the same state is no evidence that the read
+        // changed the state.
         if before != after
             && self.look() == after
             && let Some((before, after)) = before.zip(after)
@@ -126,7 +131,8 @@ impl Observed {
         }
     }
 
-    /// Runs a command, or with `None` a deadline, and reports the result and the new state.
+    /// Runs a command, or `on_deadline` if the command is `None`, and reports the result and the
+    /// new state.
     fn observe(
         &mut self,
         command: Option<&[u8]>,
@@ -168,7 +174,8 @@ impl StateMachine for Observed {
             let outcome = self.observe(Some(command), at, &mut |machine| {
                 let mut one = Vec::new();
                 machine.apply_many(&[(command, at)], &mut one);
-                // A failure of the whole batch follows its results.
+                // If the whole batch fails, the state machine appends that failure after the
+                // command's result.
                 if let [_, Err(ApplyError::Failed(reason))] = &one[..] {
                     return Err(ApplyError::Failed(reason.clone()));
                 }
@@ -219,7 +226,8 @@ impl StateMachine for Observed {
         self.subject.machine_mut().restore(from)?;
         self.index = u64::from_le_bytes(index);
         self.restored = Some(self.index);
-        // With a version above 1, the state is complete only after the next `on_version`.
+        // With a state machine version above 1, a restored state is complete only after the next
+        // `on_version`.
         if self.version == 1
             && let Some((state, deadline)) = self.look()
         {

@@ -17,7 +17,7 @@ pub struct Failure {
     /// The `at.index` of the first command after which the members differ. `None` for other
     /// failures, such as a member that has stopped.
     pub index: Option<u64>,
-    /// What happened.
+    /// A description of the failure.
     pub reason: String,
 }
 
@@ -36,7 +36,8 @@ impl fmt::Debug for Failure {
 
 impl std::error::Error for Failure {}
 
-/// A command, a result or a state, of any size.
+/// The bytes of a command, a result or a state, of any size, kept for comparison and for the
+/// failure report.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub(super) struct Value {
     start: Vec<u8>,
@@ -94,9 +95,11 @@ pub(super) struct Observation {
 #[doc(hidden)]
 pub struct Referee {
     seed: u64,
-    /// The first observation of each command, with the active version, by command index.
+    /// For each command index: the active state machine version, and the result and state on the
+    /// first member that applied the command.
     history: BTreeMap<u64, (u32, Observation)>,
-    /// The first observation of each state that `on_version` has converted, by index and version.
+    /// For each command index and version: the state on the first member whose `on_version`
+    /// converted it.
     converted: BTreeMap<(u64, u32), Observation>,
     /// The command that each member has begun and not finished, with its index.
     unfinished: BTreeMap<u64, (u64, Value)>,
@@ -130,7 +133,8 @@ impl Referee {
         self.converted.retain(|(at, _), _| *at <= index);
     }
 
-    /// Notes a failure. Returns the first one, which may be the cause of this one.
+    /// Records a failure. Returns the simulation's first failure, which may be the cause of this
+    /// one.
     pub(super) fn fail(&mut self, index: Option<u64>, reason: String) -> Failure {
         self.failure.get_or_insert(Failure { seed: self.seed, index, reason }).clone()
     }
@@ -200,7 +204,8 @@ impl Referee {
         self.fail(None, text);
     }
 
-    /// A member has restored the snapshot that was made after the command with this index.
+    /// Checks the state of a member that has restored the snapshot taken after the command with
+    /// this index.
     pub(super) fn on_restored(&mut self, index: u64, member: u64, state: Value, deadline: Value) {
         let Some((1, first)) = self.history.get(&index) else { return };
         let seen = Observation { member, state, deadline, ..first.clone() };
@@ -237,7 +242,7 @@ impl Referee {
     }
 }
 
-/// The lines of a report about two observations of one command. `None` if they agree.
+/// The report lines that show how two members differ after the same command. `None` if they agree.
 fn differences(first: &Observation, second: &Observation) -> Option<String> {
     let mut text = String::new();
     for (what, a, b) in [

@@ -40,7 +40,7 @@ pub struct Setup<M> {
 }
 
 impl<M> Setup<M> {
-    /// The defaults, with this seed.
+    /// The default setup, with this seed.
     #[must_use]
     pub const fn new(seed: u64) -> Self {
         Self { seed, members: 3, digest: None, compare_results: true }
@@ -97,7 +97,7 @@ impl Simulation {
     /// each of its starts, and returns a fresh state machine, as a new process would.
     ///
     /// # Errors
-    /// The number of members is wrong, or a state machine fails at its start.
+    /// Fails if the number of members is out of range, or a state machine fails at its start.
     pub fn new<M: StateMachine + 'static>(
         setup: &Setup<M>,
         mut make: impl FnMut(u64) -> M + Send + 'static,
@@ -136,7 +136,7 @@ impl<G> Simulation<G> {
     /// The group on a member. Every restart creates a new handle; calls on older handles fail.
     ///
     /// # Errors
-    /// There is no such member.
+    /// Fails if there is no such member.
     pub fn group(&self, member: u64) -> Result<&G, Error> {
         Ok(&self.groups[self.place(member)?].1)
     }
@@ -151,7 +151,7 @@ impl<G> Simulation<G> {
     /// Lets virtual time pass, a week at most.
     ///
     /// # Errors
-    /// The time is too long.
+    /// Fails if `time` is longer than a week.
     pub fn advance(&mut self, time: Duration) -> Result<(), Error> {
         if time > MAX_ADVANCE {
             return Err(Error::misuse(format!("{time:?} is too long: advance by a week at most")));
@@ -162,7 +162,7 @@ impl<G> Simulation<G> {
     /// Partitions a member from all other members, until [`heal`](Self::heal).
     ///
     /// # Errors
-    /// There is no such member.
+    /// Fails if there is no such member.
     pub fn cut(&mut self, member: u64) -> Result<(), Error> {
         self.place(member)?;
         self.driver.run(move |cluster| cluster.cut(member))
@@ -180,7 +180,7 @@ impl<G> Simulation<G> {
     /// synced.
     ///
     /// # Errors
-    /// There is no such member.
+    /// Fails if there is no such member.
     pub fn crash(&mut self, member: u64) -> Result<(), Error> {
         self.place(member)?;
         self.driver.run(move |cluster| cluster.crash(member))
@@ -189,7 +189,7 @@ impl<G> Simulation<G> {
     /// Starts a member again with a new state machine. A member that runs is crashed first.
     ///
     /// # Errors
-    /// There is no such member, or its state cannot be restored.
+    /// Fails if there is no such member, or its state cannot be restored.
     pub fn restart(&mut self, member: u64) -> Result<(), Error> {
         self.crash(member)?;
         self.groups[member as usize - 1] = self.start(member)?;
@@ -201,7 +201,7 @@ impl<G> Simulation<G> {
     /// calls. Calls may fail, because faults are injected.
     ///
     /// # Errors
-    /// The first difference between members, or a member that has stopped.
+    /// Fails with the first difference between members, or if a member has stopped.
     pub fn run(&mut self, steps: u64, mut client: impl FnMut(&G, u64)) -> Result<(), Failure> {
         for _ in 0..steps {
             let (member, number) = self.step()?;
@@ -226,8 +226,8 @@ impl<G> Simulation<G> {
         })
     }
 
-    /// Heals all cuts, restarts the members that are down, and lets all catch up. Then each member
-    /// makes a snapshot and is restarted from it.
+    /// Heals all partitions, restarts the members that are down, and lets all catch up. Then each
+    /// member makes a snapshot and is restarted from it.
     ///
     /// # Errors
     /// As [`run`](Self::run), for the whole simulation. It also fails if steps ran but no command
@@ -255,7 +255,8 @@ impl<G> Simulation<G> {
         })
     }
 
-    /// Runs a part of the simulation unless it has failed, and returns its first failure.
+    /// Runs `act` unless the simulation has already failed, and returns the simulation's first
+    /// failure.
     fn checked<T>(&mut self, act: fn(&mut Self) -> Result<T, Error>) -> Result<T, Failure> {
         lock(&self.referee).verdict()?;
         let result = act(self);

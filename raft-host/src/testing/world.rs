@@ -19,13 +19,13 @@ pub const SECONDS: u64 = 1000 * MILLIS;
 pub const FIRST_DATE: u64 = 1_893_456_000 * SECONDS;
 
 pub(super) enum Event<E> {
-    /// A connection from this end reaches an address.
+    /// A connection request from this dialing end arrives at the dialed address.
     Accept(End, Option<u64>),
     Connected(End),
     Arrive(End),
     Closed(End),
     Job(usize, Box<Job>),
-    /// The result of a job whose work has taken time.
+    /// The result of a job on this host, delivered once the job's simulated duration has passed.
     Done(usize, Box<Done>),
     Harness(E),
 }
@@ -36,20 +36,21 @@ pub struct SimHost {
     pub disk: SimDisk,
     /// How long each operation of the disk takes during a turn.
     pub disk_latency: u64,
-    /// At most this many disk operations are charged between two readings of the host's clock.
+    /// At most this many disk operations add to virtual time between two readings of the host's
+    /// clock.
     pub timed_operations: u64,
     /// How much faster the host's clock runs than the world's, in parts per million.
     pub drift: u64,
-    /// The error of the host's wall clock.
+    /// The offset of the host's wall clock from the true time, in microseconds.
     pub date_error: i64,
-    /// The host has no turn and takes no input before this time.
+    /// The host's engine does not run and takes no input before this time.
     pub busy_until: u64,
-    /// The incarnation, which counts the host's stops. Events for one process must not reach the
-    /// next.
+    /// Identifies the host's current process by counting its stops. Events for one process must not
+    /// reach the next.
     pub life: u64,
     /// When the process was started. `None` while the host is down.
     started: Option<u64>,
-    /// `None` while the host is down, and during its turn.
+    /// The host's engine. `None` while the host is down, and while the engine is running a turn.
     pub(super) engine: Option<Engine>,
     pub(super) turn_at: u64,
     /// The calls that the engine has not taken yet.
@@ -94,7 +95,8 @@ pub struct World<E> {
 }
 
 impl<E> World<E> {
-    /// The hosts are down, and have empty disks. Host `n` has the address `n + 1`.
+    /// Creates a world whose hosts are down, and have empty disks. Host `n` has the address
+    /// `n + 1`.
     pub fn new(seed: u64, hosts: usize) -> Self {
         let mut random = Random::new(seed);
         let host = |address| SimHost::new(address, SimDisk::new(random.next()));
@@ -147,15 +149,15 @@ impl<E> World<E> {
         Ok(host.engine.insert(engine))
     }
 
-    /// Ends the process of a host, and returns its engine. Without power its disk loses what was
-    /// not synced. Its connections stay until the harness drops them.
+    /// Ends the process of a host, and returns its engine. In a power loss, the host's disk loses
+    /// what was not synced. The host's connections stay until the harness drops them.
     pub fn stop(&mut self, host: usize, loss: Option<PowerLoss>) -> Option<Engine> {
         let state = &mut self.hosts[host];
         if let Some(loss) = loss {
             state.disk = state.disk.restart(loss);
         }
         // Drop the host's jobs: one may own the state machine, which must be dropped before the
-        // next is created.
+        // next state machine is created.
         self.queue.retain(|_, event| match event {
             Event::Job(owner, _) | Event::Done(owner, _) => *owner != host,
             _ => true,
@@ -180,13 +182,13 @@ impl<E> World<E> {
         self.wake(host, 0);
     }
 
-    /// Schedules a turn for a host within this time.
+    /// Schedules a turn of a host's engine within this time.
     pub(super) fn wake(&mut self, host: usize, after: u64) {
         let host = &mut self.hosts[host];
         host.turn_at = host.turn_at.min(self.now + after);
     }
 
-    /// The next turn: its time and its host.
+    /// The time and the host of the next engine turn.
     pub(super) fn next_turn(&self) -> Option<(u64, usize)> {
         let running = self.hosts.iter().zip(0..).filter(|(host, _)| host.started.is_some());
         running.map(|(host, place)| (host.turn_at.max(host.busy_until).max(self.now), place)).min()

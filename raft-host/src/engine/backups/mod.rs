@@ -22,8 +22,9 @@ const MAX_CLOCK_TERM: u64 = 1 << 52;
 
 /// The new term of a restored or recovered group. `time` is Unix time in microseconds.
 ///
-/// Terms are fencing tokens, and the old group may have reached terms above `known`. `TERM_STEP`
-/// exceeds the terms of its elections, and the clock those of its restores and recoveries.
+/// Terms are fencing tokens, and the old group may have reached terms above `known`. Adding
+/// `TERM_STEP` passes any term that the old group reached by elections. Using the clock passes any
+/// term that it got from an earlier restore or recovery.
 pub(crate) fn raised_term(known: Term, time: u64) -> Term {
     Term(known.0.saturating_add(TERM_STEP).max(time.min(MAX_CLOCK_TERM)))
 }

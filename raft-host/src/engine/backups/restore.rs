@@ -26,7 +26,7 @@ use crate::engine::state::prefix;
 use crate::error::Error;
 use crate::restore::Restored;
 
-/// The parameters of the new groups, apart from their states.
+/// The settings of the groups that a restore creates. Their states come from the backups.
 pub(crate) struct Target<'a> {
     pub(crate) host: HostId,
     /// All hosts with their addresses, `host` among them.
@@ -40,7 +40,7 @@ pub(crate) struct Target<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Before {
     Nothing,
-    /// The folder has records of the group, but is not a member.
+    /// The folder has records of the group, but its host is not a member of the group.
     Vacant,
     /// An earlier restore of the group was interrupted.
     Marked,
@@ -73,8 +73,8 @@ impl Target<'_> {
             steps.push(Step { group, before: look(folder, header)?, staged: None });
         }
         let restored = self.prepare(backups, &mut steps, folder).inspect_err(|_| {
-            // Report the first error, not this one. A leftover mark does not block the next
-            // restore.
+            // Report the restore's error, not an error of `undo`. A leftover "being restored" mark
+            // does not block the next restore.
             let _ = undo(&steps, folder);
         })?;
         self.commit(steps, folder)?;
@@ -153,7 +153,7 @@ impl Target<'_> {
         failure.map_or(Ok(()), |failure| Err(Error::misuse(failure.to_string())))
     }
 
-    /// This host is the only voter at first.
+    /// The configuration of a restored group: this host is the only voter at first.
     fn conf_state(&self) -> ConfState {
         ConfState::with_voters([self.host.as_founder().0])
     }
@@ -174,8 +174,8 @@ impl Target<'_> {
 
     /// Writes the backup's snapshot to a file that the log does not reference yet.
     fn stage(&self, backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<Snapshot, Error> {
-        // Keep the index, because sessions expire by index. Raise the term, so that no database of
-        // the old group is mistaken for a later state of the new group.
+        // Keep the log index, because client sessions expire by index. Raise the term, so that no
+        // state machine database of the old group is mistaken for a later state of the new group.
         let term = raised_term(backup.header.term, self.time);
         let position = Position { term, ..backup.header.position };
         let mut writer = storage.write_snapshot(position, self.conf_state())?;
@@ -187,7 +187,8 @@ impl Target<'_> {
     }
 }
 
-/// Rejects a folder that is a member of the group, or that other founders may count as a member.
+/// Finds the group's state in the folder. Rejects a folder that already runs a member of the group,
+/// or that the group's other founders may count as a member.
 fn look(folder: &Folder, header: &Header) -> Result<Before, Error> {
     let Ok(storage) = folder.group(header.group.0) else { return Ok(Before::Nothing) };
     let records = GroupRecords::read(&storage)?;
@@ -195,7 +196,7 @@ fn look(folder: &Folder, header: &Header) -> Result<Before, Error> {
     if records.member_identity.is_none() && !has_founded {
         return Ok(if records.is_restoring { Before::Marked } else { Before::Vacant });
     }
-    // The first election of a restored group raises its term.
+    // A restored group that has run has a higher term than its snapshot, from its first election.
     let has_never_run = || -> Result<bool, Failure> {
         let Position { term, index } = storage.snapshot()?.position;
         Ok(index == header.position.index

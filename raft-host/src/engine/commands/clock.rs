@@ -29,8 +29,9 @@ pub(crate) fn agreed_offset(mut offsets: Vec<i128>, voters: usize) -> Option<i12
 /// The group's time on one member.
 #[derive(Debug, Default)]
 pub(crate) struct GroupClock {
-    /// The largest offset of any entry so far. If the group's time is ahead of the wall clocks, it
-    /// advances from this offset with the monotonic clock.
+    /// The largest offset (entry timestamp minus monotonic clock) of any entry so far. If the
+    /// group's time is ahead of the wall clocks, it advances from this offset with the monotonic
+    /// clock.
     floor: Option<i128>,
 }
 
@@ -40,8 +41,9 @@ impl GroupClock {
         self.floor = self.floor.max(Some(offset_of(time, now)));
     }
 
-    /// The timestamp for a new entry. The leader's own clock is used while it is close to the
-    /// agreed time. Without an agreed time, the group's time advances with the monotonic clock.
+    /// The timestamp for a new entry. The leader's own clock is used while it is close to the time
+    /// that a majority of voters agrees on. Without such a time, the group's time advances with the
+    /// monotonic clock.
     pub(crate) fn next(&mut self, clocks: Clocks, agreed: Option<i128>, tolerance: i128) -> u64 {
         let own = offset_of(clocks.time, clocks.now);
         let agreed = agreed.or(self.floor).unwrap_or(own);
@@ -56,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_minority_of_wrong_clocks_does_not_move_the_agreed_time_ahead() {
+    fn a_minority_of_wrong_clocks_does_not_move_the_groups_time_forward() {
         assert_eq!(agreed_offset(vec![900, 10, 11], 3), Some(11));
         assert_eq!(agreed_offset(vec![-900, 10, 11], 3), Some(10));
         assert_eq!(agreed_offset(vec![900, 10], 3), Some(10));
@@ -65,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_that_is_ahead_advances_and_one_that_is_behind_catches_up() {
+    fn group_time_keeps_advancing_if_ahead_of_the_wall_clocks_and_catches_up_if_behind() {
         let at = |now, time| Clocks { now: Duration::from_micros(now), time };
         let mut clock = GroupClock::default();
         clock.observe(5000, Duration::ZERO);

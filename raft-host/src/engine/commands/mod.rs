@@ -19,7 +19,7 @@ use crate::error::{Error, ErrorKind};
 use proposals::Proposals;
 use reads::Reads;
 
-/// The memory charged for a pending call, excluding its command.
+/// The bytes that a pending call counts against the memory limit, excluding its command.
 const CALL_BYTES: usize = 64;
 
 /// A call that waits until the group satisfies a condition.
@@ -39,10 +39,11 @@ pub(crate) enum Until {
     /// The removal of this member is settled, which means that it is final.
     Removed(MemberId),
     AnotherLeads,
-    /// The term in which this member leads (zero if it does not) differs from this term.
+    /// Leadership has changed: the term in which this member leads (zero if it does not lead)
+    /// differs from the given term.
     LeadershipChanges(u64),
-    /// A majority without this member has reported, after this time, that it has applied this
-    /// entry.
+    /// A majority that excludes this member has reported, after the given time, that it has applied
+    /// the entry at the given index.
     OthersHave(Index, Duration),
     /// The stored snapshot contains this entry.
     Saved(Index),
@@ -120,7 +121,7 @@ impl Calls {
         }
     }
 
-    /// Cancels a call. Only reads and waits complete early.
+    /// Cancels a call. Only reads and calls that wait for a condition complete early.
     pub(crate) fn cancel(&mut self, call: CallId) {
         self.cancelled.insert(call);
     }
@@ -144,7 +145,8 @@ impl Calls {
         self.waits.retain(|wait| !(wait.until.only_waits() && ends(wait.caller)));
     }
 
-    /// Whether a limit is still reached after removing the cancelled calls.
+    /// Whether the limit on pending calls that `is_full` checks is still reached after the
+    /// cancelled calls are removed.
     pub(crate) fn is_full(&mut self, out: &mut Outbox, is_full: impl Fn(&Self) -> bool) -> bool {
         is_full(self) && {
             self.end_cancelled(out);
@@ -162,7 +164,8 @@ impl Calls {
         self.proposals.bytes() > 0 || self.reads.needs_leader()
     }
 
-    /// Whether a call needs the group's ticks. Watches and local reads only need an alarm.
+    /// Whether a pending call needs the group's periodic ticks. Watches and local reads only need a
+    /// wake-up at their deadline.
     pub(crate) fn needs_ticks(&self) -> bool {
         self.needs_leader()
             || self.reads.needs_machine()
@@ -182,7 +185,7 @@ impl Calls {
             && self.cancelled.is_empty()
     }
 
-    /// Completes each wait for which `answer` returns a result.
+    /// Completes each waiting call for whose condition `answer` returns a result.
     pub(crate) fn finish_waits(
         &mut self,
         out: &mut Outbox,

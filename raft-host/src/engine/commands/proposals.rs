@@ -21,7 +21,8 @@ use crate::error::{Error, ErrorKind};
 /// No more commands are added to an entry once it has this size.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 
-/// How many refusals a leader remembers for resending. Only the latest can still be in flight.
+/// How many refusals of forwarded commands a leader remembers, in order to resend them. Only the
+/// most recent refusals can still be in flight.
 const MAX_REFUSALS: usize = 1024;
 
 pub(crate) const NEEDS_VERSION_TWO: &str =
@@ -34,7 +35,8 @@ pub(crate) struct Proposal {
     pub(crate) kind: Kind,
     pub(crate) command: Vec<u8>,
     pub(crate) deadline: Duration,
-    /// Whether this is a retry after a snapshot hid the outcome of an earlier attempt.
+    /// Whether the command may already be applied: this is a retry, because a restored snapshot hid
+    /// the outcome of an earlier attempt.
     may_be_applied: bool,
     /// The sequence number of the call.
     number: u64,
@@ -70,7 +72,7 @@ impl Proposal {
 /// Commands that were proposed together.
 #[derive(Debug)]
 struct InFlight {
-    /// The number of the first call.
+    /// The sequence number of the first call in this batch.
     first: u64,
     term: u64,
     calls: Vec<Proposal>,
@@ -105,18 +107,19 @@ pub(crate) struct Proposals {
     pub(crate) window: Window,
     /// Whether the state machine is applying a batch. The next batch may be in flight meanwhile.
     pub(crate) is_applying: bool,
-    /// In-flight commands from this call number on must be forwarded again over a new connection.
+    /// In-flight commands with this call number or a higher one must be forwarded again, because
+    /// the connection to the leader is new.
     forward_again_from: Option<u64>,
     /// On the leader: commands that other hosts forwarded in this turn and that are not proposed
     /// yet.
     forwarded: Vec<Forwarded>,
-    /// On the leader: the last part that each origin forwarded in this term. It detects duplicates
-    /// that are resent over a new connection.
+    /// On the leader: the last batch that each origin (one run of a host) forwarded in this term.
+    /// This detects duplicates that are resent over a new connection.
     seen: BTreeMap<Origin, u64>,
     seen_term: u64,
-    /// On the leader: the forwarded parts that it has refused most recently.
+    /// On the leader: the forwarded command batches that it has refused most recently.
     refused: VecDeque<(Origin, u64)>,
-    /// Commands that need format version 2 wait until the group has that version.
+    /// Whether the group uses format version 2. Commands that need that version wait until then.
     pub(crate) has_version_two: bool,
 }
 
@@ -220,8 +223,8 @@ impl Proposals {
         self.queue.iter().chain(in_flight).any(|proposal| proposal.kind == kind)
     }
 
-    /// The buffer capacity for the next part: enough unless a command is very long, and not much
-    /// more, because the log retains the buffer.
+    /// The buffer capacity for the next encoded batch of commands. It is enough unless a command is
+    /// very long. It is not much larger than needed, because the log retains the buffer.
     fn next_bytes(&self) -> usize {
         let not_written = self.queue.len() * (CALL_BYTES - command::COMMAND_HEADER);
         let share = self.room().min(self.queue.len()) as f64 / self.queue.len().max(1) as f64;
@@ -229,7 +232,7 @@ impl Proposals {
             + CALL_BYTES
     }
 
-    /// Dequeues commands as one part, and appends the encoded part to `before`.
+    /// Dequeues commands as one batch (a part of an entry), and appends its encoding to `before`.
     fn next_part(&mut self, before: Vec<u8>) -> (u64, Vec<u8>, Vec<Proposal>) {
         let mut part = PartWriter::after(before, self.origin, self.next);
         let room = self.room();
@@ -334,8 +337,9 @@ impl Proposals {
         self.forward_again_from = self.in_flight.front().map(|flight| flight.first);
     }
 
-    /// On the leader: accepts a part that another host has forwarded. Returns the part if it was
-    /// refused before, because that refusal may have been lost with its connection.
+    /// On the leader: accepts a batch of commands that another host has forwarded. Returns the
+    /// batch if the leader has refused it before, because that refusal may have been lost with its
+    /// connection.
     pub(crate) fn on_forward(
         &mut self,
         sender: Endpoint,
@@ -356,8 +360,8 @@ impl Proposals {
         self.refused.contains(&(origin, first)).then_some(forwarded)
     }
 
-    /// Handles the leader's refusal of a forwarded part. If it has a reason, the callers get an
-    /// error.
+    /// Handles the leader's refusal of a forwarded batch of commands. If the refusal has a reason,
+    /// the callers get an error.
     pub(crate) fn on_not_proposed(
         &mut self,
         origin: Origin,
@@ -391,7 +395,7 @@ impl Proposals {
         }
     }
 
-    /// Takes the callers of a part that is being applied, if this host proposed the part.
+    /// Takes the callers of a command batch that is being applied, if this host proposed the batch.
     pub(crate) fn take_callers(
         &mut self,
         part: &Part<'_>,
@@ -458,8 +462,8 @@ impl Proposals {
     }
 
     /// Drops the in-flight commands whose calls have timed out. Do not call it while entries wait
-    /// for the state machine: the commands may be among them, and must still count against the
-    /// window.
+    /// for the state machine: the commands may be in those entries, and must still count against
+    /// the flow control window.
     pub(crate) fn forget_late(&mut self, now: Duration) {
         let is_late = |it: &Proposal| it.deadline <= now && it.caller.is_none();
         self.take_in_flight(|flight| flight.calls.iter().all(is_late));
@@ -586,7 +590,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_for_an_earlier_incarnation_is_ignored() {
+    fn a_leaders_refusal_of_commands_from_before_a_restart_is_ignored() {
         let mut proposals = with_calls(1..2);
         proposals.next_to_forward(5, Duration::ZERO).unwrap();
         proposals.on_not_proposed(Origin(6), 1, None, &mut Outbox::default());
@@ -645,7 +649,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_in_flight_ends_with_an_unknown_outcome_and_is_not_repeated() {
+    fn a_command_in_flight_ends_with_an_unknown_outcome_and_is_not_proposed_again() {
         let mut proposals = with_calls(1..3);
         let batch = proposals.next_batch(0).unwrap();
         proposals.on_appended(batch, 5, Duration::ZERO);

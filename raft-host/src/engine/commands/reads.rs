@@ -17,7 +17,7 @@ use crate::engine::machine::read::{Query, ReadBatch, Reader};
 use crate::engine::outbox::Outbox;
 use crate::error::{Error, ErrorKind};
 
-/// The memory charged for a read. Watches have a separate limit.
+/// The bytes that a read counts against the memory limit. Watches have a separate limit.
 const fn bytes_of(query: &Query) -> usize {
     match &query.reader {
         Reader::Query(query) => query.len() + CALL_BYTES,
@@ -32,8 +32,8 @@ fn late(reason: impl Into<String>) -> Error {
 /// Queries that share their first read index request.
 #[derive(Debug)]
 struct Round {
-    /// The number of that request. The response to any later request is valid for these queries
-    /// too.
+    /// The number of the round's first read index request. The response to any later request is
+    /// valid for these queries too.
     request: u64,
     /// The read index: the queries can run once this entry is applied.
     index: Option<Index>,
@@ -86,8 +86,8 @@ impl Reads {
         self.queue.push(query);
     }
 
-    /// Adds a read that waits until command `min_index` is applied. A read of only the index is a
-    /// watch.
+    /// Adds a local read that waits until command `min_index` is applied. A read that returns only
+    /// the applied index is called a watch.
     pub(crate) fn push_local(&mut self, min_index: u64, query: Query) {
         match query.reader {
             Reader::Index => self.watches += 1,
@@ -142,7 +142,7 @@ impl Reads {
     /// Records that the read index request was sent.
     pub(crate) fn on_asked(&mut self, now: Duration) {
         if !self.queue.is_empty() {
-            // The next round usually has about as many queries.
+            // Reserve space: the next read index request usually serves about as many queries.
             let next = Vec::with_capacity(self.queue.len());
             let queries = std::mem::replace(&mut self.queue, next);
             self.rounds.push_back(Round { request: self.next_request, index: None, queries });
@@ -164,7 +164,7 @@ impl Reads {
     }
 
     /// Called when the state machine has applied entry `applied` and command `commands`. Reads that
-    /// waited for either become due, and reads of only the index complete.
+    /// waited for either can now run, and reads that return only the applied index complete.
     pub(crate) fn on_applied(&mut self, applied: Index, commands: u64, out: &mut Outbox) {
         let is_due = |round: &Round| round.index.is_some_and(|index| index <= applied);
         while let Some(place) = self.rounds.iter().position(is_due) {
@@ -191,7 +191,7 @@ impl Reads {
         }
     }
 
-    /// Takes the reads that are due, as a batch for a job.
+    /// Takes the reads that are ready to run, as one batch for a state machine job.
     pub(crate) fn next_batch(&mut self) -> Option<ReadBatch> {
         if self.due.is_empty() {
             return None;
@@ -205,7 +205,7 @@ impl Reads {
         self.batch.is_some()
     }
 
-    /// Delivers the results that the job has produced so far.
+    /// Delivers the results that the job with the current batch of reads has produced so far.
     fn collect(&self, out: &mut Outbox) {
         self.batch.iter().for_each(|batch| out.answer_all(batch.take_answers()));
     }

@@ -30,10 +30,12 @@ pub(crate) struct Window {
     busy: Duration,
     paces: [Duration; 2],
     commands: (usize, usize),
-    /// The size and duration of an earlier batch, and the fixed overhead of any batch.
+    /// The command count and duration of an earlier batch, and the fixed overhead per batch that is
+    /// estimated by comparing with it.
     compared: (usize, Duration),
     overhead: Duration,
-    /// The number of batches so far, and for each other host the last batch with its commands.
+    /// The number of batches applied so far, and for each other host the last batch that had
+    /// commands from that host.
     batches: u64,
     others: Vec<(Origin, u64)>,
 }
@@ -96,7 +98,8 @@ impl Window {
         self.size = share.clamp(1, grown.min(FIRST_SIZE.max(self.peak * GROWTH)));
         self.busy += took;
         self.commands = (self.commands.0 + commands, self.commands.1 + own_commands);
-        // In a full window the overhead is at most half of the time.
+        // Cap the fixed overhead at half of the batch's time, because it is never more when the
+        // window is full.
         let took = took.min(took.saturating_sub(self.overhead) * 2);
         self.paces = [self.paces[1], took.div_f64(commands as f64)];
     }

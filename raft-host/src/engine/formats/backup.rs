@@ -16,7 +16,8 @@ const TRAILER: &[u8; 16] = b"raftcore ends\n\0\0";
 const FORMAT: u32 = 1;
 const HEADER_BYTES: usize = 6 * size_of::<u64>();
 const BLOCK_BYTES: usize = 64 << 10;
-/// Terms and indexes below this limit leave a restored group room to continue.
+/// A backup's term and index must be below this limit, so that they cannot overflow in the restored
+/// group.
 const NUMBER_LIMIT: u64 = 1 << 62;
 
 /// The backup's header, which describes its snapshot.
@@ -120,7 +121,7 @@ impl From<Defect> for io::Error {
     }
 }
 
-/// Which side of a copy has failed.
+/// Whether reading or writing has failed while a backup was copied.
 #[derive(Debug)]
 pub(crate) enum CopyError {
     Read(io::Error),
@@ -163,7 +164,7 @@ pub(crate) struct Reader<'a> {
     /// The number of bytes read from the source, and the running checksum.
     offset: u64,
     checksum: u32,
-    /// The last part that was read, and how many of its bytes were returned.
+    /// The last header, block or trailer that was read, and how many of its bytes were returned.
     part: Vec<u8>,
     passed: usize,
     /// The snapshot bytes that remain in the source. `None` after the trailer.

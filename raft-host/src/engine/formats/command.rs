@@ -17,7 +17,8 @@ pub const MAX_COMMAND_BYTES: usize = 4 << 20;
 pub(crate) const MAX_REQUEST_ID_BYTES: usize = 128;
 /// The longest metadata of a member.
 pub(crate) const MAX_METADATA_BYTES: usize = 1024;
-/// The size of a part's header: origin, first call, number of commands, total size of the commands.
+/// The header size of a part (one host's batch of commands): origin, first call, number of
+/// commands, total size of the commands.
 const PART_HEADER: usize = 8 + 8 + 4 + 4;
 /// The size of a command's header: its length and its kind.
 pub(crate) const COMMAND_HEADER: usize = 4;
@@ -36,7 +37,7 @@ pub enum CommandKind {
     AddMember = 3,
     /// Removes a host.
     RemoveMember = 4,
-    /// Registers a member's address and folder.
+    /// Records a member's address and folder id in the member table.
     Register = 5,
 }
 
@@ -53,7 +54,7 @@ pub(crate) enum Kind {
     Register = 5,
     /// A command for the state machine, applied once per request id.
     Once = 6,
-    /// The leader's clock has reached the state machine's deadline.
+    /// The leader's clock has reached the deadline that the state machine has set.
     Timer = 7,
     /// Adds a host that never votes.
     AddLearner = 8,
@@ -83,7 +84,8 @@ impl CommandKind {
 }
 
 impl Kind {
-    /// The length that [`MAX_COMMAND_BYTES`] limits. Headers do not count.
+    /// The command length that [`MAX_COMMAND_BYTES`] limits. Session and request id headers do not
+    /// count.
     fn counted_len(self, command: &[u8]) -> usize {
         let mut from = Take(command);
         match self {
@@ -121,7 +123,7 @@ impl Kind {
 pub(crate) struct SessionHeader {
     pub(crate) session: u64,
     pub(crate) command: u64,
-    /// The client has the results of all commands before this one.
+    /// The client has received the results of all its commands with a lower number than this.
     pub(crate) acknowledged: u64,
 }
 
@@ -143,9 +145,9 @@ impl SessionHeader {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct RequestHeader<'a> {
     pub(crate) id: &'a [u8],
-    /// How long the id is remembered, in microseconds.
+    /// How long the group remembers the request id, in microseconds.
     pub(crate) window: u64,
-    /// The size of the table at which a new id is refused.
+    /// The size of the request id table, in bytes, at which a new id is refused.
     pub(crate) max_bytes: u64,
 }
 
@@ -175,7 +177,8 @@ pub(crate) enum Command<'a> {
     Once(RequestHeader<'a>, &'a [u8]),
     Timer,
     Upgrade(u32),
-    /// A verify command, with the nonce of its inquiry.
+    /// Makes all members compute a digest of their state. The number is the nonce that identifies
+    /// the `verify` call.
     Verify(u64),
     Members(MemberRequest<'a>),
 }
@@ -276,13 +279,13 @@ pub(crate) struct Origin(pub(crate) u64);
 #[derive(Debug)]
 pub(crate) struct PartWriter {
     bytes: Vec<u8>,
-    /// The offset at which the part starts.
+    /// The offset in the buffer at which this batch of commands starts.
     start: usize,
     count: u32,
 }
 
 impl PartWriter {
-    /// Starts a part at the end of `bytes`.
+    /// Starts encoding a batch of commands at the end of `bytes`.
     pub(crate) fn after(mut bytes: Vec<u8>, origin: Origin, first: u64) -> Self {
         let start = bytes.len();
         bytes.put_u64(origin.0);
@@ -301,7 +304,7 @@ impl PartWriter {
         self.bytes.len()
     }
 
-    /// Returns the buffer with the finished part at its end.
+    /// Returns the buffer with the encoded batch of commands at its end.
     pub(crate) fn finish(mut self) -> Vec<u8> {
         let part = &mut self.bytes[self.start..];
         let len = (part.len() - PART_HEADER) as u32;
@@ -323,24 +326,24 @@ pub(crate) fn begin_entry(time: u64, capacity: usize) -> Vec<u8> {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Part<'a> {
     pub(crate) origin: Origin,
-    /// The proposing host's number for the first call.
+    /// The sequence number that the proposing host gave to the first call of this batch.
     pub(crate) first: u64,
     pub(crate) count: u32,
     commands: Take<'a>,
 }
 
 impl<'a> Part<'a> {
-    /// Decodes a part from the front of the input.
+    /// Decodes one host's batch of commands from the front of the input.
     pub(crate) fn take(from: &mut Take<'a>) -> Option<Self> {
         let (origin, first, count) = (Origin(from.u64()?), from.u64()?, from.u32()?);
         let commands = Take(from.bytes()?);
-        // The count is checked because it sizes an allocation.
+        // Check the number of commands against the input size, because it sizes an allocation.
         let is_possible = count as usize <= commands.0.len() / COMMAND_HEADER;
         is_possible.then_some(Self { origin, first, count, commands })
     }
 
-    /// Checks that the bytes are exactly one well-formed part. Every member must be able to decode
-    /// an appended entry.
+    /// Checks that the bytes are exactly one well-formed batch of commands. Every member must be
+    /// able to decode an appended entry.
     pub(crate) fn check(bytes: &'a [u8]) -> Option<Self> {
         let mut from = Take(bytes);
         let part = Self::take(&mut from)?;
@@ -365,7 +368,8 @@ impl<'a> Iterator for Part<'a> {
     }
 }
 
-/// Returns the timestamp and the parts of an entry; `None` if the entry has another format.
+/// Returns the timestamp and the encoded command batches of an entry; `None` if the entry has
+/// another format.
 pub(crate) fn read_entry(entry: &[u8]) -> Option<(u64, Take<'_>)> {
     let mut from = Take(entry);
     if from.u8()? != ENTRY_KIND {

@@ -7,7 +7,7 @@ use super::Version;
 use crate::codec::{Put, Take};
 use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId};
 
-/// The first byte of a decision. Entries with commands begin with 1.
+/// The first byte of an entry with a leader's decision. Entries with commands begin with 1.
 const ENTRY_KIND: u8 = 2;
 
 const RAISE_VERSION: u8 = 1;
@@ -32,7 +32,8 @@ pub(crate) enum Decision {
     /// The member has lost its folder: it is removed, and its host rejoins with a new member
     /// number.
     Replace(MemberId),
-    /// The member was added again but still has its folder, so it stays.
+    /// `add_member` was called again for this member, but it still has its folder, so it is not
+    /// replaced.
     Keep(MemberId),
     /// This member becomes the only member, and a voter. Quorum recovery appends this entry only if
     /// the member table would otherwise be wrong, because earlier releases cannot decode it.
@@ -40,7 +41,7 @@ pub(crate) enum Decision {
 }
 
 impl Decision {
-    /// Whether an entry holds a decision.
+    /// Whether a log entry holds a leader's decision rather than commands.
     pub(crate) fn is_in(entry: &[u8]) -> bool {
         entry.first() == Some(&ENTRY_KIND)
     }

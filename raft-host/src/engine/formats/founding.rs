@@ -7,7 +7,8 @@ use crate::engine::ids::{GroupIdentity, MemberId};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Answer {
-    /// For protocol version 1: why the receiver cannot be a founder; `None` confirms its folder.
+    /// For protocol version 1: why the asking host cannot be a founder. `None` confirms it as a
+    /// founder with its current folder.
     pub(crate) refusal: Option<String>,
     /// Protocol version 1 does not send this field.
     pub(crate) view: Option<View>,
@@ -30,7 +31,7 @@ pub(crate) enum View {
 /// The membership of the asking host, according to a group that has started.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum MembershipState {
-    /// The asking host runs on the folder of this member.
+    /// The asking host is this member: it runs on the folder that the group has recorded.
     Member(MemberId),
     /// The group has recorded a different folder for the host.
     AnotherFolder,

@@ -23,7 +23,7 @@ use crate::engine::ids::{GroupId, GroupTag, MemberId};
 const HEADER: usize = 12;
 /// Frame size limit: enough for a batch, or for a command of maximum size, plus a margin.
 pub(crate) const MAX_FRAME_BYTES: usize = 16 << 20;
-/// Frame size limit before the handshake.
+/// Frame size limit until the handshake is complete.
 pub(crate) const MAX_FIRST_FRAME_BYTES: usize = 4096;
 
 /// Why a host refuses a peer. The numeric values are sent on the wire.
@@ -40,7 +40,8 @@ pub(crate) enum RefusalKind {
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Frame {
     Hello(Hello),
-    /// The sender has stored the receiver's incarnation, and accepts its frames.
+    /// The sender has durably recorded the receiver's current run (incarnation), and now accepts
+    /// the receiver's frames.
     Welcome,
     Refused {
         kind: RefusalKind,
@@ -53,9 +54,10 @@ pub(crate) enum Frame {
         time: Option<u64>,
         leads: Option<u64>,
     },
-    /// The sender's folder has reached a new epoch.
+    /// The sender's folder has reached a new epoch. The receiver remembers this sync count, to
+    /// detect an older copy of the folder.
     Epoch(Incarnation),
-    /// Asks for the receiver's view of a group. The sender is not a member yet.
+    /// Asks for the state of a group on the receiver. The sender is not a member yet.
     FoundingQuery {
         group: GroupId,
     },
@@ -90,8 +92,8 @@ pub(crate) enum GroupFrame {
         term: u64,
         part: Bytes,
     },
-    /// The leader has not proposed a forwarded part, and never will. With a reason, the callers get
-    /// an error; without one, the sender forwards the commands again.
+    /// The leader has not proposed a forwarded batch of commands, and never will. With a reason,
+    /// the callers get an error; without one, their host forwards the commands again.
     NotProposed {
         first: u64,
         reason: Option<String>,
@@ -109,7 +111,7 @@ pub(crate) enum GroupFrame {
     MemberQuery {
         member: MemberId,
     },
-    /// The sender's folder belonged to this member, but no longer has its data.
+    /// The sender's folder once held this member, but no longer has the member's data.
     Left {
         member: MemberId,
     },
@@ -126,13 +128,14 @@ pub(crate) enum GroupFrame {
     DialForSnapshot,
     /// The first frame on a connection that was dialed in response to `DialForSnapshot`.
     SnapshotWanted,
-    /// The leader of this term stops sending heartbeats. Its whole log is committed, up to this
-    /// entry.
+    /// The leader of this term stops sending heartbeats, because the group is idle. The leader's
+    /// whole log is committed, up to this entry.
     Rest {
         term: u64,
         index: u64,
     },
-    /// Ends the rest: the sender needs the leader's heartbeats, or its role has changed.
+    /// Wakes an idle (resting) group: the sender needs the leader's heartbeats, or the sender's
+    /// role has changed.
     Wake,
     /// Asks for the receiver's applied index. The response echoes `asked`.
     AppliedQuery {
@@ -157,7 +160,8 @@ pub(crate) enum GroupFrame {
         member: MemberId,
         health_report: HealthReport,
     },
-    /// The leader's commit index, sent before a heartbeat that has to carry a lower one.
+    /// The leader's real commit index. It precedes a heartbeat whose commit index is capped at the
+    /// receiver's match index.
     Committed {
         index: u64,
     },
@@ -525,7 +529,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flipped_bit_is_noticed() {
+    fn a_flipped_bit_in_a_frame_is_detected() {
         for frame in all() {
             let mut bytes = BytesMut::new();
             frame.put(&mut bytes);
@@ -541,7 +545,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_above_the_limit_is_refused_before_it_has_arrived() {
+    fn an_oversized_frame_is_refused_before_its_body_has_arrived() {
         let mut bytes = BytesMut::from(&5000u32.to_le_bytes()[..]);
         bytes.put_u32(!5000);
         bytes.put_u32(0);

@@ -10,7 +10,7 @@ use crate::codec::{Put, Take};
 pub(crate) struct HealthReport {
     /// The member's applied index.
     pub(crate) applied: Index,
-    /// The member's current sync latency; zero if it is below a tick.
+    /// The member's current disk sync latency; zero if a sync takes less than one tick.
     pub(crate) sync_time: Duration,
     pub(crate) is_disk_full: bool,
     /// Whether the member's apply backlog is so long that it wants no more entries.

@@ -26,7 +26,7 @@ pub(crate) struct Hello {
     pub(crate) time: Option<u64>,
     /// The name of the sender's cluster, if the program gave one.
     pub(crate) cluster: Option<String>,
-    /// The first groups that the sender is a member of.
+    /// The groups that the sender is a member of, at most `MAX_GROUPS` of them.
     pub(crate) groups: Vec<GroupTag>,
 }
 
@@ -68,7 +68,7 @@ impl Hello {
         Some(hello)
     }
 
-    /// A hello from host 1 to host 2.
+    /// A sample handshake frame from host 1 to host 2.
     #[cfg(test)]
     pub(crate) const fn example() -> Self {
         let folder = crate::engine::ids::FolderId(1);

@@ -25,11 +25,14 @@ pub(crate) struct Version(pub(crate) u32);
 
 impl Version {
     pub(crate) const ONE: Self = Self(1);
-    /// Adds invitations, the leader's decisions, settled changes of members, and clocks.
+    /// Adds invitations to join, log entries with a leader's decisions, finalized (settled)
+    /// membership changes, and the exchange of clock readings.
     pub(crate) const TWO: Self = Self(2);
-    /// Adds health reports. It only adds frames, so groups need not be raised to it.
+    /// Adds health reports. This version only adds frames, so a group's replicated format need not
+    /// be raised to it.
     pub(crate) const THREE: Self = Self(3);
-    /// The version that a host announces, and the one that a group is raised to.
+    /// The protocol version that a host announces, and the format version that a leader raises its
+    /// group to.
     pub(crate) const LATEST: Self = Self::THREE;
     pub(crate) const LATEST_REPLICATED: Self = Self::TWO;
 }
@@ -45,7 +48,7 @@ impl GroupTag {
     }
 }
 
-/// Writes a folder that may be unknown, which is stored as zero.
+/// Writes an optional folder id. `None` is stored as zero.
 pub(crate) fn put_folder(out: &mut impl Put, folder: Option<FolderId>) {
     out.put_u128(folder.map_or(0, |folder| folder.0));
 }

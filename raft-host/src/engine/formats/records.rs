@@ -14,21 +14,22 @@ use crate::engine::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, Mem
 /// The log group that holds the host's own records.
 pub(crate) const HOST_GROUP: GroupId = GroupId(0);
 
-/// Keys in [`HOST_GROUP`]. The key of another host's known incarnations is its id.
+/// The record keys in [`HOST_GROUP`]. The record of another host's known runs has that host's id as
+/// its key.
 const OWN_INCARNATION: u64 = 0;
 const OWN_ID: u64 = 1 << 63;
 const REFUSAL: u64 = OWN_ID + 1;
 pub(super) const UNFINISHED_RECOVERY: u64 = OWN_ID + 20;
 pub(super) const LAST_RECOVERY: u64 = OWN_ID + 21;
 
-/// Keys in every other group.
+/// The record keys in every group other than `HOST_GROUP`.
 const MEMBER_IDENTITY: u64 = 1;
 const IS_RESTORING: u64 = 16;
 pub(super) const RECOVERED: u64 = 20;
 const FOUNDERS: u64 = 2;
 const TOMBSTONES: u64 = 3;
-/// Set while the folder has never been a member. Format version 1 has neither this record nor
-/// tombstones.
+/// The key of a record that is set while the folder has never held a member of the group. Format
+/// version 1 has neither this record nor the tombstones of former members.
 const IS_NEW: u64 = 4;
 const OBJECTION: u64 = 5;
 pub(super) const SKIPPED: u64 = 6;
@@ -45,7 +46,8 @@ pub(crate) struct Incarnation {
     /// A random id of this run. It differs for a run on a copy of the folder.
     pub(crate) nonce: u64,
     /// Rises with every sync that stores a promise to another host, such as a vote or an entry.
-    /// Restarts and time do not raise it, so an old copy cannot catch up by itself.
+    /// Restarts and time do not raise it, so an old copy of the folder cannot reach the current
+    /// value by itself.
     pub(crate) epoch: u64,
 }
 
@@ -68,12 +70,11 @@ impl Incarnation {
 pub(crate) struct HostRecords {
     /// The host that owns the folder. Format version 1 did not record it.
     pub(crate) owner: Option<HostId>,
-    /// The last incarnation that ran on this folder.
+    /// The last run of a host on this folder.
     pub(crate) own: Option<Incarnation>,
     /// Why another host has refused this folder as an old copy.
     pub(crate) refusal: Option<String>,
-    /// For each other host, the latest incarnation of each of its folders, most recently seen
-    /// first.
+    /// For each other host, the latest known run on each of its folders, most recently seen first.
     pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
 }
 
@@ -132,8 +133,8 @@ impl HostRecords {
     }
 }
 
-/// A member number together with the identity of its group. Only one folder ever gets it, and only
-/// once.
+/// A member number together with the identity of its group. Such a pair is assigned to only one
+/// folder, and only once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct MemberIdentity {
     pub(crate) member: MemberId,
@@ -141,7 +142,7 @@ pub(crate) struct MemberIdentity {
 }
 
 impl MemberIdentity {
-    /// The tombstone for a group whose member identity was not recorded.
+    /// Stands for a former member identity of this folder that was not recorded.
     pub(crate) const UNKNOWN: Self = Self { member: MemberId(0), identity: GroupIdentity(0) };
 
     /// Whether this is `other`, or a later member number in the same group.
@@ -183,7 +184,7 @@ impl Founders {
         self.0.iter().find(|(founder, _)| *founder == host)?.1
     }
 
-    /// The founder that had this folder.
+    /// The founding host that ran on the folder with this id.
     pub(crate) fn owner_of(&self, folder: FolderId) -> Option<HostId> {
         self.0.iter().find(|(_, known)| *known == Some(folder)).map(|(host, _)| *host)
     }
@@ -199,7 +200,7 @@ impl Founders {
         self.0.iter().all(|(_, folder)| folder.is_some())
     }
 
-    /// The identity of the group that these hosts found on these folders.
+    /// The group identity, which is derived from the founders' host ids and folder ids.
     pub(crate) fn identity(&self) -> GroupIdentity {
         let mut identity = 0u64;
         for (host, folder) in &self.0 {
@@ -242,7 +243,8 @@ pub(crate) struct GroupRecords {
     pub(crate) member_identity: Option<MemberIdentity>,
     /// Empty on a host that is not a founder.
     pub(crate) founders: Founders,
-    /// The member identities that this folder has agreed to assume: at most one per group identity.
+    /// The member identities that this folder has agreed to take, by a founding or an invitation:
+    /// at most one per group identity.
     pub(crate) claims: Vec<MemberIdentity>,
     /// The former member identities of this folder: at most one per group identity.
     pub(crate) tombstones: Vec<MemberIdentity>,
@@ -281,7 +283,8 @@ impl GroupRecords {
                 _ => {}
             }
         }
-        // Format version 1 stores founders only on a host that was never removed.
+        // In format version 1, a host that was removed from the group has no stored founders. So
+        // assume that this folder was a member before.
         if !is_new && records.founders.0.is_empty() && records.may_found() {
             records.tombstones.push(MemberIdentity::UNKNOWN);
         }
@@ -300,7 +303,7 @@ impl GroupRecords {
             objection.put_u64(stored.members_hash);
             objection.put_bytes(stored.reason.as_bytes());
         }
-        // An empty record removes its key.
+        // Writing an empty record deletes its key.
         let is_new: &[u8] = if self.may_found() { &[1] } else { &[] };
         storage.write_records(&[
             (MEMBER_IDENTITY, &member_identity),
@@ -322,7 +325,8 @@ impl GroupRecords {
         self.member_identity.is_none() && !self.tombstones.is_empty() && !is_returning
     }
 
-    /// Turns the member identity into a tombstone, and drops all claims.
+    /// Records the member identity as a former one (a tombstone), and drops the identities that the
+    /// folder has agreed to take.
     pub(crate) fn vacate(&mut self) {
         if let Some(member_identity) = self.member_identity.take() {
             self.tombstones.retain(|old| old.identity != member_identity.identity);
@@ -331,7 +335,7 @@ impl GroupRecords {
         self.claims.clear();
     }
 
-    /// Keeps a folder from founding a group that has started.
+    /// Records that this folder must not found the group, because the group has already started.
     pub(crate) fn forbid_founding(storage: &GroupStorage) -> Result<(), Error> {
         let mut records = Self::read(storage)?;
         if records.may_found() {
@@ -340,18 +344,20 @@ impl GroupRecords {
         records.write(storage)
     }
 
-    /// Deletes all data of a group except its tombstones. The next sync makes the deletion durable.
+    /// Deletes all data of a group except the record of the folder's former member identities. The
+    /// next sync makes the deletion durable.
     pub(crate) fn leave(folder: &Folder, group: GroupId) -> Result<(), Error> {
         Self::delete(folder, group, Vec::new())
     }
 
-    /// As [`leave`](Self::leave), but claims stay: the group may have invited this folder again
-    /// before the notice of its removal arrived.
+    /// As [`leave`](Self::leave), but accepted invitations (claims) stay: the group may have
+    /// invited this folder again before the notice of its removal arrived.
     pub(crate) fn leave_after_removal(folder: &Folder, group: GroupId) -> Result<(), Error> {
         Self::delete(folder, group, Self::read(&folder.group(group.0)?)?.claims)
     }
 
-    /// As [`leave`](Self::leave), for a recovery. A backup of the folder still needs the group.
+    /// As [`leave`](Self::leave), for a quorum recovery. It also records that a backup of the whole
+    /// folder must still include the group.
     pub(crate) fn give_up(folder: &Folder, group: GroupId) -> Result<(), Error> {
         let was_gone = Self::read(&folder.group(group.0)?)?.is_gone();
         Self::leave(folder, group)?;
@@ -366,7 +372,8 @@ impl GroupRecords {
         records.vacate();
         folder.delete_group(group.0)?;
         if records.tombstones.is_empty() {
-            // Empty records would look like those of a group that waits to join.
+            // Do not recreate the group: with empty records it would look like a group that this
+            // host waits to join.
             return Ok(());
         }
         let storage = folder.create_group(group.0, ConfState::default())?;

@@ -19,8 +19,8 @@ fn read<T>(
 /// A host record that marks an unfinished recovery. No host starts on a folder that has it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Unfinished {
-    /// The subfolder that receives a copy of the folder. It is recorded only until the folder drops
-    /// a group: until then the copy can be redone.
+    /// The subfolder into which the recovery copies the folder's data. It is recorded only until
+    /// the folder drops a group: until then the copying can be redone.
     pub(crate) copies_to: Option<String>,
 }
 
@@ -39,9 +39,9 @@ impl Unfinished {
 /// A host record of the last recovery that changed the folder. It detects a retry of that recovery.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct LastRecovery {
-    /// The report that described this folder.
+    /// This folder's own survivor report in that recovery.
     pub(crate) own_report: String,
-    /// A digest of the other reports.
+    /// A digest of the other survivors' reports.
     pub(crate) others: u64,
     /// The folder's start count when the recovery finished.
     pub(crate) starts: u64,
@@ -67,10 +67,10 @@ impl LastRecovery {
     }
 }
 
-/// A record of a group that continues in this folder.
+/// The record of a recovered group whose only member is in this folder.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Continued {
-    /// The last entry of the old group.
+    /// The last log entry that was kept from before the recovery.
     pub(crate) kept: Index,
     /// The last entry that the recovery has appended. Before that entry, the member table may lack
     /// this member, or show it as removed.

@@ -8,7 +8,7 @@ use super::records::{FAILED, SKIPPED};
 use crate::codec::{Put, Take};
 use crate::error::Error;
 
-/// Limit for the skipped commands of a group.
+/// The maximum number of commands that a group can skip.
 const MAX_SKIPPED: usize = 4096;
 /// Limit for the stored reason of a failure, in characters.
 const MAX_REASON: usize = 2000;
@@ -17,7 +17,8 @@ const MAX_REASON: usize = 2000;
 pub(crate) struct Repairs {
     /// The indexes of the skipped commands, sorted.
     pub(crate) skipped: Vec<u64>,
-    /// The last failure. It is deleted once the member has advanced past that command.
+    /// The last command on which the state machine failed. The record is deleted once the member
+    /// has advanced past that command.
     pub(crate) failed: Option<Failed>,
 }
 

@@ -7,17 +7,18 @@ use crate::engine::ids::MemberId;
 /// The member number in the report of a host that is not a member. No member has this number.
 const NO_MEMBER: MemberId = MemberId(0);
 
-/// A member's response to an inquiry.
+/// A member's response to the query of an upgrade, verify or skip call.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Report {
-    /// The nonce of the inquiry.
+    /// The nonce of the query that this report answers.
     pub(crate) nonce: u64,
     /// The newest version that the member's state machine supports.
     pub(crate) machine_version: u32,
-    /// The member's applied index, minus one while it is computing the digest for this inquiry.
+    /// The member's applied index. It is one lower while the member is still computing the
+    /// requested state digest.
     pub(crate) applied: u64,
     pub(crate) is_stopped: bool,
-    /// The digest that the member has computed for this inquiry.
+    /// The state digest that the member has computed for this query.
     pub(crate) digest: Option<Digest>,
     pub(crate) history: History,
 }

@@ -12,13 +12,13 @@ use crate::engine::ids::Caller;
 use crate::engine::jobs::Work;
 use crate::error::{Error, ErrorKind};
 
-/// Limit for the wait for a successor, in election timeouts.
+/// How long a closing leader waits for a successor, in election timeouts.
 const HAND_OVER_ELECTION_TIMEOUTS: u32 = 2;
 
 pub(super) struct Closing {
     /// The pending close calls, each with its deadline and its eventual result.
     waiters: Vec<(Caller, Duration, Answer)>,
-    /// Whether the data is still to be deleted.
+    /// Whether closing still has to delete the group's data.
     deletes: bool,
     /// Until when a leader waits for its successor.
     hand_over_until: Duration,

@@ -18,8 +18,9 @@ use crate::event::Event;
 
 pub(super) struct Founder {
     founding: Founding,
-    /// The connected hosts that are not founders, each with its deadline for objecting. Only a host
-    /// of protocol version 1 may never respond, so newer hosts have no deadline until they respond.
+    /// The connected hosts that are not founders, each with its deadline for objecting to the
+    /// founding. Only a host of protocol version 1 may never respond, so newer hosts have no
+    /// deadline until they respond.
     non_founders: BTreeMap<Endpoint, Duration>,
     /// A hash of the initial members and their addresses.
     members_hash: u64,
@@ -33,8 +34,8 @@ fn hash_of(members: &BTreeMap<u64, String>) -> u64 {
     numbers.fold(0, |hash, number| mix(hash ^ number))
 }
 
-/// Whether a frame comes from the endpoint that represents its host during founding. Another
-/// endpoint with a founder's id belongs to another cluster.
+/// Whether a frame comes from the folder that counts for the sender's host id during founding. A
+/// sender with a founder's id but another folder belongs to another cluster.
 fn is_current(sender: Endpoint, context: &Context) -> bool {
     let link = context.peers.directory.link(Route { host: sender.host, folder: None });
     link.is_some_and(|link| link.folder == sender.folder)
@@ -107,7 +108,8 @@ impl Founder {
         self.complete(pending_member, context)
     }
 
-    /// Queries the undecided founders, and every other connected host until it responds.
+    /// Sends the founding query to the founders that have not confirmed, and to every other
+    /// connected host until it responds.
     fn ask(&mut self, pending_member: &PendingMember, context: &mut Context) {
         let (now, timeout) = (context.now(), context.election_timeout());
         let query = Frame::FoundingQuery { group: pending_member.group() };
@@ -122,7 +124,8 @@ impl Founder {
             }
         }
         if now >= self.next_query {
-            // With many groups the responses take a while, and resending would only add load.
+            // Resend less often once all founders are connected: with many groups the responses
+            // take a while, and resending would only add load.
             let has_left =
                 |host| context.peers.directory.is_connected(Route { host, folder: None });
             let is_delivered = self.founding.unconfirmed().all(has_left);
@@ -152,7 +155,8 @@ impl Founder {
         Some(Admission { member_identity, founders: founders.clone(), is_first: true })
     }
 
-    /// Stores the founders' folders if one has changed. Responses are sent only after the sync.
+    /// Stores the founders' folder ids if one has changed. Responses to founding queries are sent
+    /// only after the sync.
     fn store(
         &mut self,
         pending_member: &mut PendingMember,
@@ -195,8 +199,8 @@ impl Founder {
             self.non_founders.remove(&sender);
         } else if is_current(sender, context) {
             self.next_query = self.next_query.min(context.now() + context.tick());
-            // Hosts of newer versions also send this query when they join. Only their response
-            // shows that they are founders.
+            // In later protocol versions, joining hosts send this query too. So only a response
+            // from such a host shows that it is a founder.
             if version < Version::TWO {
                 self.founding.meet(sender);
                 self.store(pending_member, context)?;

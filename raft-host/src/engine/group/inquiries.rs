@@ -16,7 +16,7 @@ use crate::engine::ids::{Caller, Endpoint, GroupTag, Route};
 use crate::error::{Error, ErrorKind};
 use crate::verification::Verification;
 
-/// The maximum number of concurrent inquiries in a group.
+/// The maximum number of concurrent upgrade, verify and skip calls in a group.
 const MAX_INQUIRIES: usize = 16;
 /// A host that is not connected counts as unreachable after this many election timeouts.
 const UNREACHABLE_ELECTION_TIMEOUTS: u32 = 3;
@@ -38,7 +38,7 @@ pub(super) struct Inquiry {
     reports: Vec<(Endpoint, Report)>,
 }
 
-/// The next step of an inquiry, given the reports so far.
+/// The next step of an upgrade, verify or skip call, given the members' reports so far.
 enum Next {
     Wait,
     Answer(Answer),
@@ -51,10 +51,10 @@ fn not_accepted(reason: impl Into<String>) -> Next {
 }
 
 impl Group {
-    /// Begins an inquiry.
+    /// Begins an inquiry: an upgrade, verify or skip call, which first queries all members.
     ///
     /// # Errors
-    /// The group accepts no inquiry in its current state.
+    /// Fails if the group accepts no such call in its current state.
     pub(crate) fn inquire(
         &mut self,
         purpose: Purpose,
@@ -100,7 +100,8 @@ impl Group {
         let version = self.machine_version;
         let report = match &self.phase {
             Phase::Running(running) => Some((running.tag(), running.report(nonce, version))),
-            // A leader may have bound this folder to a member, and stopped before admitting it.
+            // Respond as a non-member too: a leader may have assigned this folder to a member, and
+            // stopped before this host joined.
             Phase::Founding(..) | Phase::Joining(_) => {
                 Some((tag, Report::of_non_member(nonce, version)))
             }
@@ -118,7 +119,7 @@ impl Group {
         }
     }
 
-    /// Fails all inquiries, because the host has stopped and no longer ticks.
+    /// Fails all upgrade, verify and skip calls, because the host has stopped and no longer ticks.
     pub(crate) fn fail_inquiries(&mut self, reason: &str, context: &mut Context) {
         for inquiry in self.inquiries.drain(..) {
             context.out.answer(inquiry.caller, Err(Error::stopped(reason)));
@@ -186,7 +187,7 @@ impl Inquiry {
         }
     }
 
-    /// Waits for these members, or fails at the deadline.
+    /// Keeps waiting for the reports of these members, or fails the call at its deadline.
     fn wait_for(&self, awaited: &[Route], reason: &str, context: &Context) -> Next {
         if !self.is_late(context) {
             return Next::Wait;
@@ -195,7 +196,8 @@ impl Inquiry {
         Next::Answer(Err(context.peers.timeout_error(ErrorKind::NotAccepted, reason, silent)))
     }
 
-    /// Proposes the version once every member has reported that it supports the version.
+    /// Proposes the new state machine version once every member has reported that it supports that
+    /// version.
     fn upgrade(&mut self, version: u32, running: &mut Running, context: &mut Context) -> Next {
         if !running.is_caught_up() {
             return self.wait_for(&[], "no leader, or this member has not caught up", context);
@@ -235,7 +237,7 @@ impl Inquiry {
             return not_accepted(NEEDS_VERSION_TWO);
         }
         let Some(own) = running.digest(self.nonce) else {
-            // Propose a new entry if the earlier one was lost, or was covered by a snapshot.
+            // Propose a new verify entry if the earlier one was lost, or was covered by a snapshot.
             let is_under_way =
                 running.calls.proposals.has(Kind::Verify) || running.is_making_digest(self.nonce);
             if !is_under_way && !self.is_late(context) {
@@ -266,7 +268,8 @@ impl Inquiry {
         Next::Answer(Ok(Verification::compare(own.commands, &digests).encode()))
     }
 
-    /// Stores the skip unless a member has applied the command, and then notifies the members.
+    /// Records that the command is skipped, unless a member has applied it, and then notifies the
+    /// members.
     fn skip(&mut self, command: u64, stopped: &mut Stopped, context: &mut Context) -> Next {
         let is_stored = stopped.skips.commands().contains(&command);
         if stopped.failed_command != Some(command) && !is_stored {
@@ -288,7 +291,8 @@ impl Inquiry {
             let reason = format!("host {host} has applied command {command}: {cure}");
             return Next::Answer(Err(Error::rejected(reason.into_bytes())));
         }
-        // A member without a folder or member identity has applied nothing, and stores no skip.
+        // A member without a folder or member identity has applied nothing, and stores no skip
+        // list, so do not wait for it.
         routes.retain(|route| match history(*route) {
             Some(history) if !history.is_member() => false,
             Some(history) if !is_stored => !history.is_idle,

@@ -57,10 +57,10 @@ enum Phase {
     Opening(Box<Opening>),
     /// This host waits for the other founders. It can also be invited.
     Founding(Box<PendingMember>, Box<Founder>),
-    /// This host waits to be invited.
+    /// This host waits for a leader's invitation to join the group.
     Joining(Box<PendingMember>),
     Running(Box<Running>),
-    /// This host has stopped in the group, was removed from it, or is closing it.
+    /// The group has stopped on this host, has removed this host, or is being closed.
     Ended(Box<Ended>),
 }
 
@@ -71,7 +71,7 @@ struct Ended {
     /// Kept alive, because the application may rely on its state machine until it closes the group
     /// or the host.
     machine: Option<Machine>,
-    /// Whether closing only waits for a sync.
+    /// Whether closing the group is complete except for a final disk sync.
     is_closed: bool,
     /// Set if the state machine failed while applying an entry.
     stopped: Option<Stopped>,
@@ -122,7 +122,7 @@ impl Group {
     /// The pending calls of this group.
     ///
     /// # Errors
-    /// The reason why the group accepts no calls.
+    /// Fails with the reason if the group accepts no calls.
     pub(crate) fn calls(&mut self) -> Result<&mut Calls, Error> {
         match self.closing {
             Some(_) => Err(Error::misuse(format!("group {} is being closed", self.id))),
@@ -130,7 +130,7 @@ impl Group {
         }
     }
 
-    /// Makes all possible progress on opening, inquiries and closing.
+    /// Makes all possible progress on opening, on upgrade, verify and skip calls, and on closing.
     pub(crate) fn advance(&mut self, context: &mut Context) {
         if let Err(failure) = self.continue_opening(context) {
             self.end(&failure, context);
@@ -175,7 +175,7 @@ impl Group {
             }
     }
 
-    /// When the group next needs a turn, independently of ticks.
+    /// When the engine must next run this group, independently of ticks.
     pub(crate) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
         self.running()?.alarm(is_ticked)
     }
@@ -215,10 +215,10 @@ impl Group {
         }
     }
 
-    /// Handles a frame for the group with this tag.
+    /// Handles a frame that another host has sent to this group.
     ///
     /// # Errors
-    /// The reason why the connection must be closed.
+    /// Fails with the reason if the connection must be closed.
     pub(crate) fn on_frame(
         &mut self,
         sender: Sender,
@@ -273,8 +273,8 @@ impl Group {
         Ok(())
     }
 
-    /// Becomes the member that a leader's message is addressed to, if this folder has claimed that
-    /// member identity.
+    /// Becomes the member that a leader's message is addressed to, if this folder has earlier
+    /// agreed to take that member identity.
     fn become_member_if_claimed(
         &mut self,
         sender: Sender,
@@ -339,7 +339,7 @@ impl Group {
         self.admit(admission, context);
     }
 
-    /// Makes this host a member, if it was admitted.
+    /// Starts this host as a member, if `admission` says that it was admitted to the group.
     fn admit(&mut self, admission: Result<Option<Admission>, Failure>, context: &mut Context) {
         let (Phase::Founding(pending_member, _) | Phase::Joining(pending_member)) = &mut self.phase
         else {
@@ -402,7 +402,8 @@ impl Group {
         let ended = Ended { reason: reason.clone(), machine, is_closed: false, stopped };
         self.phase = Phase::Ended(Box::new(ended));
         match opener {
-            // Opening succeeds whether the notice of removal arrives before or after the restore.
+            // The call that opens the group succeeds, whether the notice of this member's removal
+            // arrives before or after the state is restored.
             Some(opener) if is_removed => context.out.answer(opener, Ok(Vec::new())),
             // Close a group that has failed to open, so that it can be opened again.
             Some(opener) => return self.close((opener, Duration::MAX, Err(error)), false, context),
@@ -428,8 +429,8 @@ fn started_answer(
         founders: founders.clone(),
         membership_state,
     };
-    // A founder of protocol version 1 would mistake the response for a later member as a
-    // confirmation.
+    // Do not report a member that joined later as a member: in protocol version 1, that response
+    // would confirm the asking host as a founder.
     let as_founder = match membership_state {
         MembershipState::Member(_) if founders.folder_of(asker.host).is_none() => {
             MembershipState::NoFounder

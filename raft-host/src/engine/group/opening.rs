@@ -28,7 +28,8 @@ pub(super) struct Opening {
     pub(super) machine: Option<Machine>,
     /// The initial members, if they override those of the options.
     members: Option<BTreeMap<u64, String>>,
-    /// Whether the group may open now. Only a limited number of groups open per turn.
+    /// Whether the group may open now. The engine opens only a limited number of groups per turn of
+    /// its event loop.
     is_admitted: bool,
 }
 
@@ -60,7 +61,8 @@ impl Group {
         }
     }
 
-    /// Opens the stored group or creates it, unless it must wait for its turn to restore.
+    /// Opens the stored group or creates it, unless it must wait because too many groups are
+    /// restoring snapshots.
     pub(super) fn continue_opening(&mut self, context: &mut Context) -> Result<(), Failure> {
         let Phase::Opening(opening) = &mut self.phase else { return Ok(()) };
         if !opening.is_admitted || opening.machine.is_none() {
@@ -77,7 +79,8 @@ impl Group {
         }
         context.out.shared_status.set_stored(self.id.0, !records.is_gone());
         if records.member_identity.is_none() {
-            // Earlier releases stored only the founders, and no claim.
+            // Earlier releases stored only the founders, and not this folder's claim to a founder's
+            // member identity.
             records.claim_as_founder(context.endpoint());
         }
         let calls = std::mem::replace(&mut opening.calls, Calls::new(Origin(0)));

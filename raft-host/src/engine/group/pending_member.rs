@@ -22,10 +22,11 @@ use crate::engine::peers::Sender;
 use crate::engine::peers::directory::Listing;
 use crate::options::FirstStart;
 
-/// How long an invitation waits for responses from the hosts in `members`, in election timeouts.
+/// How long this host waits for responses from the hosts in `members` before it decides on an
+/// invitation, in election timeouts.
 const REFERENCE_ELECTION_TIMEOUTS: u32 = 2;
 
-/// The admission of this host as a member.
+/// The data with which this host starts as a member, once a group has admitted it.
 pub(super) struct Admission {
     pub(super) member_identity: MemberIdentity,
     /// The founders with which the log starts. If empty, the log comes from the leader.
@@ -48,10 +49,10 @@ pub(super) struct PendingMember {
     machine: Option<Machine>,
     /// The other initial members, if the group was opened with its own member list.
     first_members: Option<Vec<Listing>>,
-    /// The responses of the hosts in `members` about the group.
+    /// What the hosts in the `members` option have reported about the group.
     references: BTreeMap<Endpoint, Reference>,
-    /// Keeps the hosts in `members` dialed after an invitation. Only dialing shows which host is at
-    /// an address.
+    /// Keeps this host dialing the hosts in the `members` option after an invitation. Only dialing
+    /// shows which host is at an address.
     named: Vec<Listing>,
     first_invited: Option<Duration>,
 }
@@ -210,8 +211,9 @@ impl PendingMember {
         }
     }
 
-    /// The leader's first message admits this host under the member identity that it has claimed.
-    /// Without a claim, the leader is told that its member is lost, although the folder exists.
+    /// The leader's first message admits this host under the member identity that this folder has
+    /// agreed to take. If it has agreed to none, the leader is told that the member's data is lost,
+    /// although the folder exists.
     pub(super) fn on_message(
         &self,
         sender: Sender,
@@ -220,8 +222,9 @@ impl PendingMember {
         context: &mut Context,
     ) -> Option<Admission> {
         let member_identity = addressed_member(tag, message)?;
-        // A leader of protocol version 1 sends no invitations. Its message may be meant for the
-        // founder that this host was on a lost folder.
+        // A leader of protocol version 1 sends no invitations, so its Raft message counts as one.
+        // The exception is a message for the founding member that this host ran on a folder that is
+        // now lost.
         let is_invitation = sender.version < Version::TWO
             && !self.records.has_left(member_identity)
             && (self.records.founders.0.is_empty()
@@ -240,8 +243,9 @@ impl PendingMember {
         None
     }
 
-    /// A leader that skips commands sends no Raft message until its `Skips` frame is answered. So
-    /// it must learn here that its member is lost.
+    /// Handles a leader's list of skipped commands. Such a leader sends no Raft message until its
+    /// `Skips` frame is answered, so it must learn here that this host no longer has the member's
+    /// data.
     pub(super) fn on_skips(&self, sender: Endpoint, tag: GroupTag, context: &mut Context) {
         let of_group = |member_identity: &&MemberIdentity| member_identity.identity == tag.identity;
         let mut left: Vec<_> = self.records.tombstones.iter().filter(of_group).collect();
@@ -270,7 +274,7 @@ impl PendingMember {
         (records.member_identity, records.founders, records.objection) =
             (Some(member_identity), founders, None);
         records.write(&self.storage)?;
-        // A sole founder makes no promise to another host.
+        // No other host relies on the writes of a sole founder.
         if records.founders.0.len() == 1 {
             context.disk.request_sync();
         } else {

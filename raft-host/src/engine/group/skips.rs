@@ -42,7 +42,7 @@ impl Skips {
         self.compared.contains(&(member, false))
     }
 
-    /// Stores more skips durably.
+    /// Adds commands to the skip list, durably.
     pub(super) fn add(
         &mut self,
         more: &[u64],
@@ -55,7 +55,8 @@ impl Skips {
         Ok(())
     }
 
-    /// Drops the skips of commands after this one. The next sync makes that durable.
+    /// Removes the commands after the given one from the skip list. The next sync makes that
+    /// durable.
     pub(super) fn drop_after(
         &mut self,
         last: u64,
@@ -66,7 +67,8 @@ impl Skips {
         Repairs::write_skipped(storage, &self.commands)
     }
 
-    /// Compares this member's history with another member's, and adopts the new skips.
+    /// Compares the commands that this member has applied and skipped with another member's, and
+    /// adopts the other's additional skips.
     pub(super) fn merge(
         &mut self,
         own: &History,
@@ -90,8 +92,8 @@ impl Skips {
             self.note(other.member, false);
             return context.warn(group, reason);
         }
-        // A busy member may be replaying its log after a restart. The replay will show whether it
-        // has applied the command before.
+        // Adopt new skips only while this member is idle. A busy member may be replaying its log
+        // after a restart, and the replay will show whether it has applied the command before.
         let is_new = |command: &u64| !self.commands.contains(command);
         let new: Vec<u64> = other.skipped.iter().copied().filter(is_new).collect();
         if !new.is_empty() && own.is_idle {

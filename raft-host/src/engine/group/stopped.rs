@@ -1,5 +1,6 @@
-//! A member whose state machine has failed on an entry. Its node is gone, but it still responds to
-//! inquiries and adopts skips, so that one call repairs the whole group.
+//! A member whose state machine has failed on an entry. Its Raft node is gone, but it still
+//! responds to queries and adopts other members' skipped commands, so that one skip call repairs
+//! the whole group.
 
 use raftcore_log::GroupStorage;
 

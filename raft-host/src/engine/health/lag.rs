@@ -7,7 +7,7 @@ use raftcore::Index;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Lag {
-    /// `None` while everything is applied.
+    /// The current catch-up round. `None` while everything is applied.
     round: Option<Round>,
     delay: Duration,
     keeps_up: bool,
@@ -21,7 +21,7 @@ struct Round {
 }
 
 impl Lag {
-    /// Records the applied and the committed index. A round may take up to `limit`.
+    /// Records the applied and the committed index. A catch-up round may take up to `limit`.
     pub(crate) fn update(&mut self, applied: Index, latest: Index, now: Duration, limit: Duration) {
         if applied >= latest {
             *self = Self { round: None, delay: Duration::ZERO, keeps_up: true };
@@ -34,7 +34,8 @@ impl Lag {
                 return;
             }
             (self.delay, self.keeps_up) = (took, self.keeps_up && took <= limit);
-            // A short round proves nothing if much more is committed by now.
+            // A short catch-up round does not show that the member keeps up, if many more entries
+            // were committed meanwhile.
             let (done, left) = (applied.since(from) as f64, latest.since(applied) as f64);
             self.keeps_up |= took.as_secs_f64() * left.max(done) <= limit.as_secs_f64() * done;
         }
@@ -69,7 +70,8 @@ impl Lag {
 mod tests {
     use super::*;
 
-    /// Whether a member keeps up after each tick. The limit is three ticks.
+    /// Whether a member counts as keeping up, after each tick. A catch-up round may take three
+    /// ticks.
     fn verdicts<const N: usize>(applied_and_latest: [(u64, u64); N]) -> [bool; N] {
         let (mut lag, mut now, tick) = (Lag::default(), Duration::ZERO, Duration::from_secs(1));
         applied_and_latest.map(|(applied, latest)| {
@@ -85,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_falls_behind_only_after_the_limit() {
+    fn a_member_counts_as_behind_only_after_lagging_longer_than_the_time_limit() {
         let ticks = [(1, 1), (1, 9), (2, 9), (3, 9), (4, 9), (5, 9), (9, 9)];
         assert_eq!(verdicts(ticks), [true, true, true, true, false, false, true]);
     }

@@ -54,7 +54,8 @@ impl Observation {
     /// flap between two similar members on either side of a threshold.
     pub(crate) fn is_better_than(&self, leader: &Self, election_timeout: Duration) -> bool {
         let health = self.health(election_timeout);
-        // A leader with a slow disk is also behind at times. Compare the disks in both states.
+        // A leader with a slow disk is also behind at times. So compare the disks whether its
+        // health is `SlowDisk` or `Behind`.
         let has_quicker_disk = leader.is_disk_slow(election_timeout)
             && health == Health::Healthy
             && self.health_report.sync_time * 2 <= leader.health_report.sync_time;

@@ -8,8 +8,8 @@ use super::Engine;
 use crate::engine::group::Group;
 use crate::engine::ids::{GroupId, HostId};
 
-/// The interval between balancing rounds, in election timeouts. The reported counts must reflect
-/// the previous round.
+/// The interval between leader balancing rounds, in election timeouts. It must be long enough for
+/// the hosts' reported leader counts to reflect the previous round.
 const ROUND_ELECTION_TIMEOUTS: u32 = 2;
 /// Limits per round: the groups that are examined, and the groups handed over to one host.
 const MAX_VISITED: usize = 8192;
@@ -18,7 +18,7 @@ const MAX_GIVEN: u64 = 1024;
 #[derive(Default)]
 pub(super) struct Balance {
     next_round: Duration,
-    /// The next round continues with this group.
+    /// The group with which the next balancing round continues.
     next_group: u64,
 }
 
@@ -66,8 +66,8 @@ impl Engine {
         }
     }
 
-    /// The hosts that should receive groups. Other hosts hand over concurrently, so this host
-    /// corrects only its share of an imbalance.
+    /// The hosts that should take over leadership of groups. Other hosts hand over concurrently, so
+    /// this host corrects only its share of an imbalance.
     fn recipients(&self, own: u64) -> BTreeMap<HostId, Recipient> {
         let links = self.context.peers.directory.links().filter(|(_, link)| !link.is_silent);
         let counts: Vec<_> = links.filter_map(|(it, link)| Some((it.host, link.leads?))).collect();

@@ -7,7 +7,7 @@ use crate::engine::environment::Environment;
 use crate::engine::group::{Group, Running};
 use crate::engine::ids::{Caller, GroupId};
 
-/// How long state machines have to persist after the deadline of the hand-over.
+/// How long state machines have to persist after the deadline for handing over leadership.
 const PERSIST_GRACE: Duration = Duration::from_millis(500);
 
 /// A call that waits until the host can be closed.
@@ -57,7 +57,7 @@ impl Engine {
     }
 
     fn finish_closing(&mut self, caller: Caller, env: &mut dyn Environment) {
-        // Sync now: the record of the last snapshot may not be durable yet.
+        // Sync now: the log record of the last snapshot may not be durable yet.
         self.store_known();
         self.context.disk.request_sync();
         self.sync(env);

@@ -9,7 +9,8 @@ use crate::engine::group::Group;
 use crate::engine::id_map::IdMap;
 use crate::engine::ids::GroupId;
 
-/// How many groups are ticked, or opened, in one turn. Calls are served between turns.
+/// How many groups are ticked, or opened, in one turn of the event loop. Calls are served between
+/// turns.
 pub(super) const GROUPS_PER_TURN: usize = 256;
 
 struct Slot {
@@ -27,7 +28,7 @@ pub(super) struct Groups {
     /// The slots are boxed, because a hash map has much unused capacity. Its iteration order is
     /// arbitrary, so no decision may depend on it.
     all: IdMap<GroupId, Box<Slot>>,
-    /// The groups that the stages of this turn visit.
+    /// The groups that the engine processes in the current turn of its event loop.
     active: Vec<GroupId>,
     /// The groups that get ticks, and those among them that still await the current tick.
     ticked: BTreeSet<GroupId>,
@@ -96,7 +97,8 @@ impl Groups {
         }
     }
 
-    /// Ticks a limited number of groups, and wakes a limited number whose alarm is due.
+    /// Ticks a limited number of groups, and wakes a limited number of groups whose timer has
+    /// expired.
     pub(super) fn continue_tick(&mut self, context: &mut Context) {
         for _ in 0..GROUPS_PER_TURN {
             let Some(&(_, id)) = self.alarms.first().filter(|(at, _)| *at <= context.now()) else {
@@ -154,7 +156,7 @@ impl Groups {
         self.has_work
     }
 
-    /// When the next turn is needed, for a tick in progress or for an alarm.
+    /// When the engine must next run, to continue ticking its groups or for a group's timer.
     pub(super) fn next_alarm(&self) -> Option<Duration> {
         if self.to_tick.is_empty() {
             self.alarms.first().map(|(at, _)| *at)

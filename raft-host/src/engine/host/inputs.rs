@@ -109,7 +109,8 @@ impl Engine {
                     group.on_disconnected(endpoint)
                 });
             }
-            // Store the peer's last known epoch now: it may come back on an old copy of its folder.
+            // Store the peer's last known epoch (sync count) now, to detect if the peer comes back
+            // on an old copy of its folder.
             self.store_known();
         }
     }
@@ -130,7 +131,8 @@ impl Engine {
                 Received::Opened(sender) => self.on_opened(sender)?,
                 Received::Frame(sender, frame) => self.on_frame(sender, frame, env)?,
                 Received::OldCopy(reason) => {
-                    // Ignore a write error: the other host will refuse the next start too.
+                    // Ignore a failure to record the refusal: the other host will refuse this
+                    // folder at the next start too.
                     let _ = self.context.disk.record_refusal(&reason);
                     self.stop(&Failure::OldCopy(reason));
                 }
@@ -139,7 +141,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Stores the incarnation of another host durably, and then sends it `Welcome`.
+    /// Durably records another host's current run (incarnation), and then sends that host
+    /// `Welcome`.
     fn welcome(
         &mut self,
         connection: ConnectionId,

@@ -68,7 +68,8 @@ struct Inputs {
     received: Vec<ConnectionId>,
     closed: Vec<(ConnectionId, String)>,
     done: Vec<Done>,
-    /// Whether a job finished after the last stage of a turn. Its result needs another turn.
+    /// Whether a job finished after the last stage of the event loop's turn. Its result needs
+    /// another turn.
     has_late_results: bool,
     requests: Vec<Request>,
     operations: Vec<Operation>,
@@ -77,16 +78,19 @@ struct Inputs {
 #[derive(Default)]
 struct Deadlines {
     tick: Duration,
-    /// When the epochs of the other hosts are stored next.
+    /// When the other hosts' epochs (sync counts, which expose old copies of folders) are stored
+    /// next.
     store_epochs: Duration,
     next_chunk: Option<Duration>,
     /// The earliest time to retry a sync that failed for lack of space.
     retry_sync: Duration,
     /// The disk counts as full until this time.
     space_is_back: Duration,
-    /// When the log deletes its spare files, unless it has grown enough for another survey.
+    /// When the log deletes the files that it keeps for reuse, unless it has grown enough by then
+    /// for another measurement of disk usage.
     free_spare_files: Option<Duration>,
-    /// The founding delay. It is kept here until the first turn reads the clock.
+    /// How long a founder waits for members of an existing group to connect. It is kept here until
+    /// the first turn reads the clock.
     founding_wait: Option<Duration>,
 }
 
@@ -157,8 +161,8 @@ impl Engine {
     /// that the groups have stored. `seed` is a random number that is unique to this start.
     ///
     /// # Errors
-    /// Errors of the log; invalid options; a folder that belongs to another host or was refused as
-    /// an old copy.
+    /// Fails on errors of the log, on invalid options, and on a folder that belongs to another host
+    /// or was refused as an old copy.
     pub fn new(options: &Options, folder: Folder, address: &str, seed: u64) -> Result<Self, Error> {
         check_options(options)?;
         let host = HostId(options.id);
@@ -213,7 +217,8 @@ impl Engine {
         })
     }
 
-    /// Enables the replay file in the folder at this path. Call it before any group is opened.
+    /// Enables the replay file, which identifies a command that crashes the process, in the folder
+    /// at this path. Call it before any group is opened.
     #[doc(hidden)]
     pub fn keep_replay_file(&mut self, folder: &Path) {
         let start = self.context.disk.incarnation().start;

@@ -10,7 +10,7 @@ use crate::engine::ids::GroupId;
 use crate::engine::snapshots::budget::{self, Pressure};
 use crate::event::Event;
 
-/// A log that has hardly grown for this many election timeouts needs no spare files.
+/// A log that has hardly grown for this many election timeouts need not keep old files for reuse.
 const IDLE_ELECTION_TIMEOUTS: u32 = 10;
 
 impl Engine {
@@ -52,7 +52,7 @@ impl Engine {
         let (disk, options) = (&mut self.context.disk, &self.context.settings.options);
         let is_exhausted = disk.space.is_short || disk.space.has_snapshot_failed;
         let mut usage = disk.folder.usage();
-        // The log's spare files are the first space to be freed.
+        // The old files that the log keeps for reuse are the first space to be freed.
         let spare_files = if is_exhausted { 0 } else { budget::spare_files(&usage, options) };
         if disk.limit_spare_files(spare_files) {
             usage = disk.folder.usage();

@@ -26,7 +26,7 @@ impl Engine {
     pub(crate) const STAGES: [fn(&mut Self, &mut dyn Environment); 3] =
         [Self::receive, Self::replicate, Self::finish];
 
-    /// The stage that puts new commands into entries.
+    /// The index in `STAGES` of the stage that puts new commands into entries.
     pub(crate) const PROPOSING_STAGE: usize = 1;
 
     /// How long the last sync took.
@@ -39,7 +39,8 @@ impl Engine {
         for stage in Self::STAGES {
             stage(self, env);
             self.run_jobs(env);
-            // Publish the status first, so that callers find their commands in it.
+            // Publish the status before the results, so that a caller sees its own command as
+            // applied in the status.
             self.context.out.copy_shared_status(env);
             self.exchange(env);
         }
@@ -53,10 +54,11 @@ impl Engine {
         self.context.out.deliver_answers(env);
     }
 
-    /// The first stage: inputs, ticks, and the commands that a leader can apply.
+    /// The first stage of a turn: handles inputs and ticks, and applies the commands that a leader
+    /// can apply.
     fn receive(&mut self, env: &mut dyn Environment) {
-        // Read the wall clock first, so that a pause between the two readings cannot make it seem
-        // ahead.
+        // Read the wall clock before the monotonic clock, so that a pause between the two readings
+        // cannot make the wall clock seem ahead.
         let time = env.time().as_micros() as u64;
         self.context.clocks = Clocks { time, now: env.now() };
         self.context.out.stopwatch = self.context.now();
@@ -158,7 +160,8 @@ impl Engine {
             self.context.out.metrics.sync_times.observe(self.last_sync());
             let Context { peers, disk, after_sync, .. } = &mut self.context;
             peers.on_synced(disk.incarnation());
-            // The list is long only while many groups are founded, so its memory is not kept.
+            // The list of frames that waited for the sync is long only while many groups are
+            // founded, so its memory is not kept.
             std::mem::take(after_sync).into_iter().for_each(|(to, frame)| peers.send(to, &frame));
             self.each_active(|group, context| {
                 group.on_synced(context)?;
@@ -179,7 +182,8 @@ impl Engine {
         }
     }
 
-    /// Writes the changed incarnations of other hosts. The next sync makes them durable.
+    /// Writes what has changed in the known runs and epochs of other hosts. The next sync makes
+    /// that durable.
     pub(super) fn store_known(&mut self) {
         let Context { peers, disk, .. } = &mut self.context;
         if let Err(error) = peers.known.write_changed(|host, known| disk.record_other(host, known))
@@ -202,8 +206,8 @@ impl Engine {
     }
 
     fn tick(&mut self, env: &mut dyn Environment) {
-        // Missed ticks are not made up for, so that messages that arrived meanwhile are handled
-        // first.
+        // Missed ticks are skipped rather than replayed, so that messages that arrived meanwhile
+        // are handled first.
         let now = self.context.now();
         let due = std::mem::replace(&mut self.deadlines.tick, now + self.context.tick());
         if !due.is_zero() && now > due + self.context.election_timeout() {

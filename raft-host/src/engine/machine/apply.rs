@@ -17,17 +17,19 @@ use crate::engine::state::sessions::{Known, Outcome, Sessions};
 use crate::error::{Error, ErrorKind};
 use crate::state_machine::{ApplyError, At, StateMachine};
 
-/// Committed entries, the state that their commands change, and the results.
+/// The input and output of an apply job: committed entries, the host's state that their commands
+/// change, and the results.
 pub(crate) struct Application {
     pub(crate) batches: Vec<StorageApply>,
     /// Entries up to this index are skipped, because a restored snapshot already contains them.
     after: Index,
-    /// Entries up to this index were committed before startup, so no inquiry waits for their
-    /// digests.
+    /// Entries up to this index were committed before startup, so no `verify` call waits for the
+    /// state digests that they request.
     pub(crate) last_old: Index,
     /// The commands that are not given to the state machine.
     pub(crate) skipped: Vec<u64>,
-    /// Set while the member replays its log after a crash.
+    /// Records which commands are being applied. Set while the member replays its log after a
+    /// crash.
     pub(crate) notes: Option<Notes>,
     machine_version: u32,
     commands: u64,
@@ -37,8 +39,8 @@ pub(crate) struct Application {
     /// One result per command, up to the first failure. A membership request has an empty result.
     pub(crate) results: Vec<Answer>,
     pub(crate) has_member_requests: bool,
-    /// The entry that requests a digest, and the nonces of its inquiries. The job stops at that
-    /// entry.
+    /// The entry that requests a state digest, and the nonces of its `verify` calls. The job stops
+    /// at that entry.
     pub(crate) to_digest: Option<(Index, Vec<u64>)>,
     /// The entry that could not be applied.
     pub(crate) failure: Option<(Index, Failure)>,
@@ -117,7 +119,7 @@ impl Application {
             return Ok(());
         }
         let (time, mut parts) = command::read_entry(&entry.data).ok_or(Failure::UnknownFormat)?;
-        // A new leader's clock may be behind.
+        // The group's time must not decrease, although a new leader's clock may be behind.
         self.time = self.time.max(time);
         self.requests.expire(self.time);
         while !parts.is_empty() {
@@ -259,7 +261,7 @@ impl Application {
         Ok(outcome.map_err(Error::rejected))
     }
 
-    /// Applies a command unless its request id is known.
+    /// Applies a command unless a command with the same request id was already applied.
     fn apply_once(
         &mut self,
         header: RequestHeader<'_>,
@@ -324,7 +326,7 @@ fn in_command(at: At, cause: Failure) -> Failure {
     Failure::InCommand { command: at.index, place: 0, cause: Box::new(cause) }
 }
 
-/// A result or a rejection; an error if the state machine failed.
+/// Returns the command's result or rejection, or an error if the state machine failed.
 fn checked(outcome: Result<Vec<u8>, ApplyError>) -> Result<Outcome, Failure> {
     match outcome {
         Ok(result) => Ok(Ok(result)),

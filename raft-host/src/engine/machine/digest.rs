@@ -1,4 +1,4 @@
-//! The digest of a state: the first half of a SHA-256.
+//! The digest of a state machine's state: the first 128 bits of a SHA-256 hash.
 
 use std::io::{self, Write};
 

@@ -26,7 +26,8 @@ pub(crate) struct Machine {
     pub(crate) supported: u32,
     /// The result of `next_deadline` for the current state.
     pub(crate) deadline: Option<Duration>,
-    /// The result of `persisted`, kept until the member starts. `None` if there was no mark.
+    /// The result of the state machine's `persisted` method, kept until the member starts. `None`
+    /// if the state machine has persisted nothing.
     pub(crate) stored_mark: Option<Box<Result<Vec<u8>, Failure>>>,
 }
 
@@ -42,17 +43,19 @@ impl Versions {
 }
 
 pub(crate) enum Task {
-    /// Asks a state machine for its version and its persisted mark.
+    /// Asks a state machine for its version, and for the host's metadata (mark) that it has
+    /// persisted.
     Recall,
     Apply(Box<Application>),
     Read(ReadBatch),
-    /// Calls `persist`. If a snapshot follows, it also asks for a frozen copy of the state.
+    /// Calls `persist`. If a snapshot follows, it also asks for a point-in-time copy of the state.
     Persist {
         mark: Vec<u8>,
         freezes: bool,
     },
     Save(Box<Save>),
-    /// Computes a digest. It persists first, because `save` may rely on a committed database.
+    /// Computes a digest of the state. It calls `persist` first, because `save` may rely on the
+    /// state machine's database transaction being committed.
     Digest {
         mark: Vec<u8>,
     },
@@ -76,7 +79,7 @@ pub(crate) enum Output {
         copy: Option<Frozen>,
     },
     Saved(Saved),
-    /// The digest. An error does not stop the member, because the state is unchanged.
+    /// The digest of the state. An error does not stop the member, because the state is unchanged.
     Digested {
         is_durable: bool,
         digest: Box<Result<u128, Failure>>,
@@ -189,7 +192,8 @@ impl Machine {
             }
             Task::Restore { mut reader, mark } => {
                 self.program.restore(&mut *reader).map_err(Failure::NotRestored)?;
-                // Pass the version again, because `restore` may have replaced the whole object.
+                // Pass the state machine version again, because `restore` may have replaced the
+                // whole state machine object.
                 if self.versions.machine > 1 {
                     self.tell_machine_version()?;
                 }

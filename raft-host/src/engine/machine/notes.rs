@@ -17,7 +17,7 @@ pub(crate) struct Notes {
     replay: Arc<ReplayFile>,
     group: u64,
     commit: Index,
-    /// The last entry of the job.
+    /// The last entry that the apply job covers.
     last: Index,
     /// The entry whose commands are applied one by one, and the number of results before it.
     stepped: Option<(Position, usize)>,
@@ -65,8 +65,8 @@ impl Notes {
         }
     }
 
-    /// Called at the end of the job. A failure that the state machine returned is recorded in the
-    /// log instead.
+    /// Called at the end of the apply job. A failure that the state machine returned is recorded in
+    /// the log, not in the replay file.
     pub(super) fn end(self, has_failed: bool) {
         if self.is_in_entries {
             self.replay.leave(self.group);

@@ -14,7 +14,7 @@ use crate::state_machine::StateMachine;
 pub enum Reader {
     /// The state machine's `read`, with this query.
     Query(Vec<u8>),
-    /// This function is called, and the result is empty.
+    /// The read calls this function, and returns an empty result.
     Function(Box<dyn FnOnce() + Send>),
     /// The result is the index of the last applied command.
     Index,

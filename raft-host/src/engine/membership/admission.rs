@@ -6,13 +6,14 @@
 //! A restore and a recovery store the member identity itself. A founding and an invitation store a
 //! claim to it, before any other host can rely on this folder. Messages from peers never grant an
 //! identity: a folder that peers count as a member, but that has neither identity nor claim, has
-//! lost its votes and entries. `peers::known` has the second half of the rule.
+//! lost its votes and entries. `peers::known` detects that a peer has seen a later state of a
+//! folder.
 
 use crate::engine::formats::records::{GroupRecords, MemberIdentity};
 use crate::engine::ids::Endpoint;
 
 impl GroupRecords {
-    /// Whether this folder has never been a member.
+    /// Whether this folder has never held a member of the group, and so may found it.
     pub(crate) fn may_found(&self) -> bool {
         self.member_identity.is_none() && self.tombstones.is_empty()
     }
@@ -24,8 +25,8 @@ impl GroupRecords {
     /// Records that this folder agrees to assume a member identity. Returns whether the records
     /// changed.
     ///
-    /// A group assigns member numbers in increasing order, so only the highest claim can still be
-    /// valid.
+    /// A group assigns member numbers in increasing order, so only the highest number that the
+    /// folder has agreed to can still be valid.
     pub(crate) fn claim(&mut self, member_identity: MemberIdentity) -> bool {
         if self.has_left(member_identity)
             || self.claims.iter().any(|claim| claim.is_at_least(member_identity))
@@ -37,8 +38,8 @@ impl GroupRecords {
         true
     }
 
-    /// Claims a founder's member identity once all founders' folders are known, because the other
-    /// founders may start from then on.
+    /// Agrees to take this founder's member identity once all founders' folders are known, because
+    /// the other founders may start from then on.
     pub(crate) fn claim_as_founder(&mut self, own: Endpoint) {
         if self.founders.is_complete() && self.founders.folder_of(own.host) == Some(own.folder) {
             self.claim(MemberIdentity {

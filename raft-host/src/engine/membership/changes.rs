@@ -16,12 +16,13 @@ use crate::status::Health;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Facts {
     pub(crate) health: Health,
-    /// Whether the member is running and has the entry of the last request or step, so that it was
-    /// alive after that entry.
+    /// Whether the member is running and has the entry of the last membership request or change,
+    /// which shows that it was alive after that entry.
     pub(crate) has_last_step: bool,
     /// Whether the member's host is connected, and runs on the member's folder.
     pub(crate) is_connected: bool,
-    /// The member's folder, from the table or from the founding, and the version that it supports.
+    /// The member's folder id, from the member table or from the founding, and the format version
+    /// that its host supports.
     pub(crate) supports: Option<(FolderId, Version)>,
     /// A folder of the member's host that has accepted an invitation.
     pub(crate) invitee: Option<FolderId>,
@@ -29,9 +30,11 @@ pub(crate) struct Facts {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Step {
-    /// Binds members to folders. Only that folder is ever sent the member's messages.
+    /// Assigns a folder to each of these members. A member's messages are only ever sent to the
+    /// host that runs on its folder.
     Bind(Vec<(MemberId, FolderId)>),
-    /// Binds the founders that have not registered yet, and raises the version.
+    /// Records the folders of the founders that have not registered yet, and raises the group's
+    /// format version.
     RaiseVersion(Vec<(MemberId, FolderId)>),
     Decide(Decision),
     Change(ConfChangeKind, MemberId),
@@ -46,7 +49,7 @@ pub(crate) struct Situation<'a> {
     pub(crate) members: &'a Members,
     pub(crate) configuration: &'a Membership,
     pub(crate) facts: &'a dyn Fn(&Member) -> Facts,
-    /// Whether the first pending removal has waited long enough for a live majority.
+    /// Whether the oldest pending removal has waited long enough for a majority of live voters.
     pub(crate) is_removal_overdue: bool,
 }
 
@@ -76,7 +79,8 @@ impl Situation<'_> {
         Some(Step::RaiseVersion(unbound))
     }
 
-    /// Settles the last change, which must happen before the next change starts.
+    /// Marks the last change of the voters as final (settled), which must happen before the next
+    /// change starts.
     fn settle(&self) -> Option<Step> {
         let is_due = self.version >= Version::TWO && !self.members.is_settled(self.configuration);
         is_due.then_some(Step::Decide(Decision::Settle))
@@ -113,7 +117,8 @@ impl Situation<'_> {
             return Ok(());
         }
         let is_ready = |member: &Member| (self.facts)(member).health.is_ready();
-        // A new leader does not know yet who is ready, so trust "not ready" only after the wait.
+        // A new leader does not know yet which members are ready, so trust "not ready" only once
+        // the removal is overdue.
         let is_no_loss = self.is_removal_overdue && !is_ready(leaving);
         let is_live = |member: &&Member| {
             (self.facts)(member).has_last_step && (is_ready(member) || is_no_loss)
@@ -161,7 +166,7 @@ impl Situation<'_> {
             .then_some(Step::Change(ConfChangeKind::AddVoter, member.id))
     }
 
-    /// Whether the leader must invite a folder for this member.
+    /// Whether the leader must invite the member's host to provide a folder for this member.
     pub(crate) fn needs_invitee(&self, member: &Member) -> bool {
         let is_unbound = member.folder.is_none() && !member.votes_in(self.configuration);
         (is_unbound || member.may_be_replaced && !(self.facts)(member).is_connected)
@@ -176,7 +181,8 @@ mod tests {
     use crate::engine::ids::HostId;
     use crate::engine::state::members::voters;
 
-    /// The next step of leader 1 of three, after these requests for removal.
+    /// The next membership step that member 1 plans as the leader of three, after these removal
+    /// requests.
     fn step(removals: &[u64], down: &[u64], is_removal_overdue: bool) -> Option<Step> {
         let (version, mut members, configuration) =
             (Version::TWO, Members::founded(3), voters(1..=3));

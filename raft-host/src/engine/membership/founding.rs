@@ -12,7 +12,8 @@ use crate::engine::formats::records::{Founders, MemberIdentity};
 use crate::engine::ids::{Endpoint, GroupId, HostId};
 use crate::engine::state::members::Members;
 
-/// The phrase in a protocol version 1 refusal for a host that is known with another folder.
+/// The phrase by which a refusal of protocol version 1 says that the group knows the host with
+/// another folder.
 const ANOTHER_FOLDER: &str = "had another folder";
 
 /// Why a host cannot found a group.
@@ -93,12 +94,12 @@ impl Objection {
     }
 }
 
-/// The meaning of another host's last response for the founding.
+/// What another host's last response means for founding the group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Reply {
     /// The host has stored the same founders, with the same folders.
     Confirms,
-    /// The host is a founder that cannot confirm yet.
+    /// The responding host is a founder that cannot confirm the founders' folders yet.
     Waits,
     Objects(Objection),
 }
@@ -156,8 +157,8 @@ impl Founding {
         })
     }
 
-    /// Records the folder of a founder. Returns `false` if the founder is bound to a different
-    /// folder.
+    /// Records the folder id of a founder. Returns `false` if a different folder is already final
+    /// for that founder.
     ///
     /// A folder may still change while any founder's folder is unknown: the group cannot have
     /// started, because that needs this host's confirmation of all folders.

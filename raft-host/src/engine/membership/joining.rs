@@ -10,9 +10,9 @@ use crate::engine::ids::{GroupIdentity, HostId};
 pub(crate) enum Reference {
     /// The host has not responded yet, but still may.
     Pending,
-    /// The host is unreachable, or is not a member either.
+    /// The host is unreachable, or is itself not a member of the group.
     Silent,
-    /// The host is founding a new group, and no existing group has objected.
+    /// The host is founding a new group, and no member of an existing group has objected.
     Founding,
     Member(GroupIdentity),
 }

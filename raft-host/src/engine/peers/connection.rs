@@ -8,7 +8,7 @@ use crate::engine::formats::Version;
 use crate::engine::formats::records::Incarnation;
 use crate::engine::ids::{Endpoint, HostId};
 
-/// The peer, as its hello describes it.
+/// The peer, as its handshake frame (`Hello`) describes it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Remote {
     pub(super) host: HostId,
@@ -28,12 +28,12 @@ pub(super) enum Phase {
     /// The connection is not established yet.
     Dialing,
     AwaitsHello,
-    /// The peer's hello was accepted. This side sends `Welcome` once it has stored the peer's
-    /// incarnation.
+    /// The peer's `Hello` frame was accepted. This side sends `Welcome` once it has durably
+    /// recorded the peer's current run.
     Identified(Remote),
-    /// This side has sent its welcome, and accepts all frames.
+    /// This side has sent its `Welcome` frame, and accepts all frames.
     Welcomed(Remote),
-    /// Both sides have sent their welcome, so this side may send all frames.
+    /// Both sides have sent their `Welcome` frame, so this side may send all frames.
     Open(Remote),
 }
 
@@ -45,7 +45,7 @@ pub(super) struct Connection {
     pub(super) phase: Phase,
     pub(super) input: BytesMut,
     pub(super) output: BytesMut,
-    /// The last epoch of this host that was announced to the peer.
+    /// The last epoch (sync count) of this host's folder that was announced to the peer.
     pub(super) told_epoch: u64,
     pub(super) created: Duration,
     pub(super) last_heard: Duration,

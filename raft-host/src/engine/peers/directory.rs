@@ -58,10 +58,11 @@ pub(crate) type Listing = Arc<(Route, Option<String>)>;
 struct Peer {
     /// The address from the `members` option comes first.
     addresses: Vec<Address>,
-    /// The folders that the local groups expect the peer to have; `None` for a member without a
-    /// folder.
+    /// The folder ids that the local groups expect the peer to have; `None` for a member whose
+    /// folder is not known yet.
     wanted: BTreeSet<Option<FolderId>>,
-    /// In the order in which they were opened.
+    /// The connection state for each of the peer's folders, in the order in which the connections
+    /// were opened.
     links: Vec<Link>,
     failed_snapshot_dials: usize,
     is_reported_connected: bool,
@@ -131,7 +132,7 @@ impl Directory {
         })
     }
 
-    /// Updates the directory after groups have acquired or dropped listings.
+    /// Updates the directory after groups have started or stopped needing to reach hosts.
     pub(crate) fn refresh(&mut self) {
         let mut listings = std::mem::take(&mut self.listings);
         listings.retain(|listing| Arc::strong_count(listing) > 1);
@@ -181,8 +182,9 @@ impl Directory {
         addresses.map(|address| address.text.as_str()).collect()
     }
 
-    /// The link that a route uses or last used. For a route without a folder, that is the link at
-    /// the configured address, or else the most recently connected link.
+    /// The connection state that a route (a host and an optional folder id) uses or last used. For
+    /// a route without a folder, that is the link at the configured address, or else the most
+    /// recently connected link.
     pub(crate) fn link(&self, route: Route) -> Option<&Link> {
         let peer = self.peers.get(&route.host)?;
         match route.folder {
@@ -259,13 +261,13 @@ impl Directory {
         self.peers.values().filter(|peer| peer.latest().is_some()).count() as u64
     }
 
-    /// The link to the host at its address in the `members` option.
+    /// The connection state of the host at its address in the `members` option.
     pub(crate) fn named(&self, host: HostId) -> Option<&Link> {
         self.peers.get(&host)?.named()
     }
 
-    /// A link on which the host could join with a different folder than the route's: preferably the
-    /// link at this address, or else the most recently connected link.
+    /// A connection over which the host could join with a different folder than the route's:
+    /// preferably the one at this address, or else the most recently opened one.
     pub(crate) fn joining_link(&self, route: Route, address: Option<&str>) -> Option<&Link> {
         let peer = self.peers.get(&route.host)?;
         let at_address = peer.addresses.iter().find(|known| Some(&*known.text) == address);
@@ -275,7 +277,8 @@ impl Directory {
         all.find(|link| Some(link.folder) != route.folder)
     }
 
-    /// Whether, since this host started, the route was connected or each address was tried.
+    /// Whether, since this host started, the route was connected or each of its addresses was
+    /// dialed.
     pub(crate) fn was_tried(&self, route: Route) -> bool {
         let is_done = |peer: &Peer| peer.addresses.iter().all(|address| address.was_tried);
         self.link(route).is_some() || self.peers.get(&route.host).is_some_and(is_done)
@@ -380,7 +383,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_silent_address_does_not_delay_the_dials_of_another() {
+    fn an_unresponsive_address_does_not_delay_dialing_another_address() {
         let (host, second) = (HostId(1), Duration::from_secs(1));
         let mut directory = Directory::new([(host, "right:1".to_owned())].into_iter());
         directory.set_members([(Route { host, folder: None }, Some("silent:1"))].into_iter());

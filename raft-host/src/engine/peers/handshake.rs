@@ -1,4 +1,4 @@
-//! The stateless checks of a peer's hello.
+//! The stateless checks of a peer's first frame, `Hello`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,18 +9,18 @@ use crate::engine::formats::hello::{self, Hello};
 use crate::engine::formats::records::Incarnation;
 use crate::engine::ids::{GroupId, GroupIdentity, GroupTag, HostId};
 
-/// This host's identity, as its hello states it.
+/// This host's identity, as stated in its `Hello` frame.
 #[derive(Debug)]
 pub(crate) struct Local {
     pub(crate) host: HostId,
-    /// The current incarnation, with an epoch that is already durable.
+    /// The current run of this host, with a folder epoch (sync count) that is already durable.
     pub(crate) incarnation: Incarnation,
     pub(crate) cluster: Option<String>,
     /// The groups that this host is a member of.
     pub(crate) groups: BTreeMap<GroupId, GroupIdentity>,
 }
 
-/// Why a hello is refused. The message is shown on both hosts.
+/// Why a peer's `Hello` frame is refused. The message is shown on both hosts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Refusal {
     Version(Version),
@@ -29,7 +29,7 @@ pub(super) enum Refusal {
         expected: HostId,
         found: HostId,
     },
-    /// The hello has this host's own id, or an invalid id.
+    /// The peer claims this host's own id, or an invalid id.
     WrongId(HostId),
     Certificate {
         host: HostId,

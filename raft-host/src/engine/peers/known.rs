@@ -1,4 +1,5 @@
-//! The known incarnations of other hosts' folders, and the rule that detects an old copy.
+//! The latest known run (incarnation) on each folder of the other hosts, and the rule that detects
+//! an outdated copy of a folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,7 @@ pub(crate) struct Known {
     hosts: BTreeMap<HostId, Vec<Incarnation>>,
     /// The hosts whose stored record is out of date.
     changed: BTreeSet<HostId>,
-    /// Whether a new incarnation was seen that is not durable yet.
+    /// Whether a new run of another host was seen, and its record is not durable yet.
     has_new_run: bool,
 }
 
@@ -25,7 +26,8 @@ pub(super) fn is_same_run(a: &Incarnation, b: &Incarnation) -> bool {
     (a.folder, a.start, a.nonce) == (b.folder, b.start, b.nonce)
 }
 
-/// Whether `seen` runs on a copy that lacks writes which the folder had at `known`.
+/// Whether the run `seen` uses a copy of the folder that lacks writes which the folder had in the
+/// run `known`.
 ///
 /// A later run on the real folder has a higher start count and at least the same epoch. The same
 /// run is never an old copy: its frames may arrive out of order on different connections.
@@ -47,7 +49,7 @@ impl Known {
         self.hosts.get(&host).into_iter().flatten().any(|known| is_old_copy(seen, known))
     }
 
-    /// Records an incarnation, unless a later one is known.
+    /// Records a run of another host and its epoch, unless a later one is known.
     pub(super) fn update(&mut self, host: HostId, seen: Incarnation) {
         if self.is_old_copy(host, &seen) {
             return;
@@ -70,12 +72,12 @@ impl Known {
         self.has_new_run = true;
     }
 
-    /// Whether a sync is needed before the next welcome.
+    /// Whether a peer's new run must be synced to disk before the next `Welcome` frame is sent.
     pub(crate) const fn has_new_run(&self) -> bool {
         self.has_new_run
     }
 
-    /// Passes each changed record to the given write function.
+    /// Passes the record of each host whose known runs have changed to the given write function.
     pub(crate) fn write_changed<E>(
         &mut self,
         mut write: impl FnMut(HostId, &[Incarnation]) -> Result<(), E>,

@@ -46,11 +46,11 @@ const MAX_DIAL_PAUSE: Duration = Duration::from_secs(2);
 const PINGS_PER_ELECTION: u32 = 5;
 /// A silent connection is closed after this many election timeouts.
 const SILENT_ELECTION_TIMEOUTS: u32 = 4;
-/// The interval between epoch announcements to a host of version 1, in election timeouts. Such a
-/// host syncs for each one.
+/// The interval between announcements of this folder's epoch (sync count) to a host of protocol
+/// version 1, in election timeouts. Such a host syncs its disk for each announcement.
 const EPOCH_INTERVAL_FOR_VERSION_ONE: u32 = 10;
 
-/// The two clocks, read once per turn.
+/// The readings of the monotonic clock and the wall clock, taken once per turn of the event loop.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Clocks {
     /// The monotonic clock.
@@ -121,7 +121,7 @@ impl Peers {
         id
     }
 
-    /// Dials the hosts that are due.
+    /// Dials the hosts whose next connection attempt is due.
     pub(crate) fn dial(&mut self, now: Duration) {
         for dialed in self.directory.begin_dials(now, self.election_timeout.min(MAX_DIAL_PAUSE)) {
             self.add(Connection::new(Some(dialed), false, now));
@@ -138,7 +138,8 @@ impl Peers {
         Some(self.add(Connection::new(Some((route.host, address)), true, now)))
     }
 
-    /// Dials, and sends pings with `leads`. Returns the connections to close, with the reasons.
+    /// Dials the hosts that are due, and sends pings with `leads`, the number of groups that this
+    /// host leads. Returns the connections to close, with the reasons.
     pub(crate) fn tick(
         &mut self,
         Clocks { now, time }: Clocks,
@@ -184,8 +185,9 @@ impl Peers {
         let used = self.directory.link(endpoint.into()).and_then(|link| link.connection);
         let Some(used) = used.filter(|used| *used != id) else { return false };
         let has_lasted = |other: &Connection| now > other.created + self.silence_limit();
-        // If a host repeatedly goes silent, the connection in use is always new. Both sides then
-        // close the old connections. They may disagree on the order of connections that opened
+        // If a host repeatedly goes silent, the connection in use is always new, and old
+        // connections would pile up. So both sides close connections that are clearly older than
+        // another lasting one. The two sides may disagree on the order of connections that opened
         // together.
         let has_replaced_it = |(other_id, other): (&ConnectionId, &Connection)| {
             *other_id != used
@@ -213,7 +215,8 @@ impl Peers {
         (connection.phase, connection.last_heard) = (Phase::AwaitsHello, clocks.now);
     }
 
-    /// Removes a connection. Returns its endpoint if it was the sending connection.
+    /// Removes a connection. Returns the peer's host and folder if frames for that peer were being
+    /// sent on this connection.
     pub(crate) fn on_closed(
         &mut self,
         id: ConnectionId,
@@ -247,7 +250,7 @@ impl Peers {
         self.directory.clear();
     }
 
-    /// Called after a sync, which has made this incarnation durable.
+    /// Called after a sync, which has made this run's record and its epoch durable.
     pub(crate) fn on_synced(&mut self, incarnation: Incarnation) {
         self.local.incarnation = incarnation;
         self.known.on_synced();
@@ -292,7 +295,7 @@ impl Peers {
         self.send(route, &Frame::Group(tag, frame));
     }
 
-    /// Sends a frame on a certain connection.
+    /// Sends a frame on the connection with this id.
     pub(crate) fn send_on(&mut self, id: ConnectionId, frame: &Frame) {
         if let Some(connection) = self.connections.get_mut(&id) {
             frame.put(&mut connection.output);
@@ -316,7 +319,8 @@ impl Peers {
     }
 }
 
-/// Announces this host's epoch on a connection, unless it was already announced.
+/// Announces the epoch (sync count) of this host's folder on a connection, unless it was already
+/// announced.
 fn tell_epoch(connection: &mut Connection, own: Incarnation) {
     if connection.told_epoch < own.epoch {
         connection.told_epoch = own.epoch;

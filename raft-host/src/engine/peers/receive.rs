@@ -26,12 +26,13 @@ pub(crate) struct Sender {
 /// An event received on a connection.
 #[derive(Debug)]
 pub(crate) enum Received {
-    /// The hello was accepted. Sync the peer's incarnation, then call [`Peers::welcome`].
+    /// The peer's `Hello` was accepted. Durably record the peer's current run, then call
+    /// [`Peers::welcome`].
     Identified,
     /// The handshake is complete.
     Opened(Sender),
     Frame(Sender, Frame),
-    /// Another host has seen a later state of this folder.
+    /// This host's folder is an outdated copy: another host has seen a later state of it.
     OldCopy(String),
 }
 
@@ -58,7 +59,7 @@ impl Peers {
     /// Returns the next event received on a connection.
     ///
     /// # Errors
-    /// The reason why the connection must be closed.
+    /// Fails with the reason if the connection must be closed.
     pub(crate) fn next(
         &mut self,
         id: ConnectionId,
@@ -83,7 +84,8 @@ impl Peers {
                     self.on_hello(id, &hello, clocks, env, out)?;
                     return Ok(Some(Received::Identified));
                 }
-                // A host that has dialed this one must send its hello first.
+                // Accept a refusal from a host that has dialed this one only after that host has
+                // identified itself.
                 (Frame::Refused { kind, reason }, _)
                     if welcomed.is_some() || connection.dialed.is_some() =>
                 {
@@ -177,8 +179,8 @@ impl Peers {
         Ok(())
     }
 
-    /// Sends `Welcome` to an identified host. Returns the connections of earlier incarnations on
-    /// its folder, which must be closed: only one process may act for a folder.
+    /// Sends `Welcome` to an identified host. Returns the connections of that host's earlier runs
+    /// on the same folder, which must be closed: only one process may act for a folder.
     pub(crate) fn welcome(&mut self, id: ConnectionId) -> Vec<ConnectionId> {
         let Some(connection) = self.connections.get_mut(&id) else { return Vec::new() };
         let Phase::Identified(remote) = connection.phase else { return Vec::new() };

@@ -11,7 +11,7 @@ use crate::options::Options;
 /// A snapshot occupies at least one disk block.
 const MIN_SNAPSHOT_BYTES: u64 = 4096;
 
-/// Limit for the files that the log keeps for reuse.
+/// The maximum number of old files that the log keeps for reuse.
 const MAX_SPARE_FILES: u64 = 8;
 
 /// How much disk space is free beyond the space needed for the next snapshot.
@@ -20,9 +20,11 @@ pub(crate) enum Pressure {
     None,
     /// There is not enough space for the log to double.
     Tight,
-    /// The log is about to reach its reserve. No entries are retained for other members.
+    /// The log is about to use its emergency reserve of disk space. No entries are retained for
+    /// other members.
     Full,
-    /// The log has reached its reserve, or a snapshot has failed for lack of space.
+    /// The log has only its emergency reserve of disk space left, or a snapshot has failed for lack
+    /// of space.
     Exhausted,
 }
 
@@ -35,7 +37,7 @@ pub(crate) struct Candidate {
     pub(crate) snapshot_bytes: u64,
 }
 
-/// The pressure on a disk that is not exhausted, after `freed` bytes are released.
+/// How short space is after `freed` bytes are released, on a disk that is not exhausted.
 pub(crate) fn pressure(usage: &Usage, freed: u64, options: &Options) -> Pressure {
     let Some(free) = usage.free_bytes else { return Pressure::None };
     let spare = (free + freed).saturating_sub(usage.snapshot_room());
@@ -60,8 +62,8 @@ pub(crate) fn spare_files(usage: &Usage, options: &Options) -> usize {
 }
 
 /// The groups that should compact their log up to their snapshot. Retained entries save a slightly
-/// lagging member a snapshot transfer, so one group keeps all of them, and the others a share of
-/// `snapshot_bytes`.
+/// lagging member a snapshot transfer. So if the disk has room, one group keeps all such entries,
+/// and the other groups together keep up to half of `snapshot_bytes`.
 pub(crate) fn to_compact(usage: &Usage, pressure: Pressure, options: &Options) -> Vec<GroupId> {
     let mut groups: Vec<_> = usage.groups.iter().filter(|group| group.covered > 0).collect();
     if pressure == Pressure::None {
@@ -87,7 +89,7 @@ pub(crate) fn to_save(groups: &[Candidate], pressure: Pressure, options: &Option
     let mut left: u64 = groups.iter().map(|(gain, _)| gain).sum();
     let (limit, goal) = match pressure {
         Pressure::None => (options.snapshot_bytes, options.snapshot_bytes / 2),
-        // Space is freed file by file.
+        // The log frees space only in whole segment files, so a small gain is not worth a snapshot.
         Pressure::Tight | Pressure::Full => (options.log.segment_bytes / 2, left / 2),
         Pressure::Exhausted => (0, 0),
     };

@@ -15,8 +15,8 @@ pub(crate) fn read(reader: &mut SnapshotReader) -> Result<State, Failure> {
     prefix::read(reader)?.ok_or(Failure::UnknownFormat)
 }
 
-/// The owner of a durable state machine's state: the lower half of a folder id, and a member
-/// number.
+/// The member that a durable state machine's state belongs to: the lower half of a folder id, and a
+/// member number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Owner(u64, MemberId);
 

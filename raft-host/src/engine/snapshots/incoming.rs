@@ -16,7 +16,7 @@ use crate::engine::jobs::{Work, Written};
 use crate::engine::outbox::Outbox;
 use crate::engine::peers::{Peers, Sender};
 
-/// Limit for the snapshots that are received at once.
+/// The maximum number of snapshots that are received at once.
 const MAX_STREAMS: usize = 16;
 
 /// A snapshot that is being received, or waits for its sender to connect again.
@@ -30,7 +30,7 @@ struct Stream {
     writer: Option<SnapshotWriter>,
     bytes: u64,
     received: u64,
-    /// When the connection closed, unless the sender has reconnected.
+    /// When the transfer's connection closed; `None` while the sender is connected.
     abandoned: Option<Duration>,
 }
 
@@ -58,7 +58,8 @@ pub(crate) struct Incoming {
     streams: BTreeMap<GroupId, Stream>,
     /// Connections that this host has dialed at a sender's request, until they are open.
     dialed: BTreeMap<ConnectionId, GroupTag>,
-    /// Queued snapshot announcements, at most one per connection.
+    /// Snapshots that senders have announced and that wait to be received, at most one per
+    /// connection.
     waiting: VecDeque<(Sender, GroupTag, GroupFrame)>,
 }
 
@@ -119,7 +120,7 @@ impl Incoming {
         self.waiting.push_back((sender, tag, announcement));
     }
 
-    /// The next queued announcement that may start now.
+    /// The next announced snapshot that was queued and whose transfer may start now.
     pub(crate) fn next_postponed(&mut self) -> Option<(Sender, GroupTag, GroupFrame)> {
         let group = self.waiting.front()?.1.group;
         self.make_room(group).then(|| self.waiting.pop_front())?
@@ -129,7 +130,7 @@ impl Incoming {
     /// returns the replaced transfer's connection.
     ///
     /// # Errors
-    /// The reason why the sender's connection must be closed.
+    /// Fails with the reason if the sender's connection must be closed.
     pub(crate) fn on_announced(
         &mut self,
         sender: Sender,
@@ -180,7 +181,7 @@ impl Incoming {
     /// Handles a received chunk.
     ///
     /// # Errors
-    /// The reason why the connection must be closed.
+    /// Fails with the reason if the connection must be closed.
     pub(crate) fn on_chunk(
         &mut self,
         connection: ConnectionId,
@@ -207,7 +208,7 @@ impl Incoming {
         Ok(())
     }
 
-    /// The group of a stream.
+    /// The group whose snapshot the transfer with this id carries.
     pub(crate) fn group_of(&self, id: ConnectionId) -> Option<GroupId> {
         self.streams.iter().find(|(_, stream)| stream.id == id).map(|(&group, _)| group)
     }

@@ -20,7 +20,7 @@ use crate::engine::outbox::Outbox;
 use crate::engine::peers::{Peers, Sender};
 use crate::event::Event;
 
-/// Limits for the snapshots that are sent at once: to one host, and to all.
+/// The maximum numbers of snapshots that are sent at once: to one host, and to all hosts.
 const MAX_STREAMS_PER_HOST: usize = 4;
 const MAX_STREAMS: usize = 16;
 
@@ -61,7 +61,7 @@ pub(crate) struct Report {
 #[derive(Debug, Default)]
 pub(crate) struct Outgoing {
     streams: BTreeMap<ConnectionId, Stream>,
-    /// Streams whose receiver was asked to dial, each with its deadline.
+    /// Transfers that wait for their receiver to dial this host, each with its deadline.
     awaiting_dial: Vec<(Stream, Duration)>,
     waiting: BTreeMap<HostId, VecDeque<Order>>,
     pub(crate) reports: Vec<Report>,
@@ -177,7 +177,7 @@ impl Outgoing {
     /// Called when the handshake of a snapshot connection is complete.
     ///
     /// # Errors
-    /// The reason why the connection must be closed.
+    /// Fails with the reason if the connection must be closed.
     pub(crate) fn on_opened(&mut self, sender: Sender, peers: &mut Peers) -> Result<(), String> {
         let Some(stream) = self.streams.get_mut(&sender.connection) else { return Ok(()) };
         if !stream.route.leads_to(sender.endpoint) {
@@ -192,7 +192,7 @@ impl Outgoing {
     /// Called when the receiver has dialed this host, as requested.
     ///
     /// # Errors
-    /// The reason why the connection must be closed.
+    /// Fails with the reason if the connection must be closed.
     pub(crate) fn on_dialed(
         &mut self,
         sender: Sender,

@@ -24,10 +24,11 @@ enum Condition {
 
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
-    /// The last entry of the stored snapshot, and its size.
+    /// The last entry of the stored snapshot, and the snapshot's size.
     last: Index,
     last_bytes: u64,
-    /// The last command in the stored snapshot, if that is known, and in the one being written.
+    /// The last command in the stored snapshot, if that is known, and the last command in the
+    /// snapshot being written.
     pub(crate) last_command: Option<u64>,
     saving_command: u64,
     /// The entries and bytes applied since the last snapshot started.
@@ -105,7 +106,8 @@ impl Schedule {
         index == self.last && self.condition == Condition::InCheck
     }
 
-    /// Returns whether a verification starts: there is a snapshot, and it is not already suspect.
+    /// Returns whether a verification of the stored snapshot starts: there is a snapshot, and it is
+    /// not already being verified or known to be unreadable.
     pub(crate) fn begin_check(&mut self) -> bool {
         let begins = self.last.0 > 0 && self.condition == Condition::Trusted;
         if begins {
@@ -154,7 +156,7 @@ impl Schedule {
         self.is_wanted && self.has_news()
     }
 
-    /// Whether a new snapshot would be an improvement on the stored one.
+    /// Whether a new snapshot would be an improvement on the stored snapshot.
     fn has_news(&self) -> bool {
         self.entries > 0 || self.is_unreadable()
     }
@@ -193,19 +195,19 @@ impl Schedule {
             if matches!(peer.progress.state(), ProgressState::Snapshot { .. }) {
                 return true;
             }
-            // Release a member whose lag is growing. Otherwise the retained log would grow without
-            // bound.
+            // Stop retaining the log for a member whose lag is growing. Otherwise the log would
+            // grow without bound.
             let lag = index.since(hold.from.min(index));
             let gains = hold.lag.replace(lag).is_none_or(|earlier| lag < earlier);
             lag > 0 && gains && peer.progress.is_recent_active()
         });
-        // A replacement with the same last entry frees nothing.
+        // A snapshot that replaces one with the same last entry allows no further compaction.
         let before = if before == index { Index::ZERO } else { before };
         self.held.iter().map(|hold| hold.from).fold(before, Index::min)
     }
 
-    /// The index after which some member still needs the log, following a snapshot or by plain
-    /// replication.
+    /// The index after which the log must be retained, because a member is catching up from there,
+    /// after a snapshot or by plain replication.
     pub(crate) fn needed_after(&self, peers: &[PeerStatus]) -> Option<Index> {
         let from = |hold: &Hold| Some(hold.peer(peers)?.progress.match_index().max(hold.from));
         let progress = peers.iter().map(|peer| &peer.progress);
@@ -230,7 +232,8 @@ impl Schedule {
 struct Hold {
     member: MemberId,
     from: Index,
-    /// The member's lag, in entries, behind the last snapshot taken since its own snapshot arrived.
+    /// How many entries the member lagged behind the leader's latest snapshot when that was stored.
+    /// `None` until the leader stores a snapshot after this member's transfer.
     lag: Option<u64>,
 }
 

@@ -17,14 +17,15 @@ pub(crate) struct Member {
     pub(crate) id: MemberId,
     pub(crate) host: HostId,
     pub(crate) address: Option<String>,
-    /// Never changes once set: the same host on another folder is another member.
+    /// The id of the member's data folder. It never changes once set: the same host on another
+    /// folder is another member.
     pub(crate) folder: Option<FolderId>,
     /// Set while the member's removal is pending: its position in the order of removal requests.
     pub(crate) leaving: Option<u64>,
-    /// Whether the member was a voter when the last change was settled.
+    /// Whether the member was a voter when the last membership change became final.
     pub(crate) is_settled_voter: bool,
-    /// Whether the member was added again, which allows the leader to replace it if its folder is
-    /// lost.
+    /// Whether `add_member` was called again for this member, which allows the leader to replace
+    /// the member if its folder is lost.
     pub(crate) may_be_replaced: bool,
     /// Whether the member is a permanent learner.
     pub(crate) never_votes: bool,
@@ -130,8 +131,8 @@ impl Members {
         self.all.insert(self.all.partition_point(|other| other.id < member.id), member);
     }
 
-    /// Adds a host and returns its member number. An existing member keeps its number; since format
-    /// version 2 it gets the new address, and may be replaced.
+    /// Adds a host and returns its member number. An existing member keeps its number. Since format
+    /// version 2 it also gets the new address, and may be replaced if it has lost its folder.
     pub(crate) fn add(
         &mut self,
         version: Version,
@@ -173,7 +174,8 @@ impl Members {
     }
 
     /// Marks a host for removal, and returns its member number. Since format version 2 a pending
-    /// request can be repeated, and returns the host's lowest number, the only one that can vote.
+    /// request can be repeated. It then returns the host's lowest member number, the only one that
+    /// can vote.
     pub(crate) fn remove(
         &mut self,
         version: Version,
@@ -193,7 +195,7 @@ impl Members {
 
     fn mark_leaving(&mut self, version: Version, id: MemberId) {
         let last = self.iter().filter_map(|member| member.leaving).max().unwrap_or(0);
-        // Format version 1 does not store the order.
+        // Format version 1 does not store the order of removal requests.
         let place = if version >= Version::TWO { last.saturating_add(1) } else { 0 };
         if let Some(member) = self.get_mut(id) {
             member.leaving.get_or_insert(place);
@@ -243,7 +245,8 @@ impl Members {
         })
     }
 
-    /// Marks this configuration as settled. Returns the members that this drops from the table.
+    /// Marks this configuration as final (settled). Returns the removed members that are now
+    /// dropped from the table.
     pub(crate) fn settle(&mut self, configuration: &Membership) -> Vec<Member> {
         for member in &mut self.all {
             member.is_settled_voter = member.votes_in(configuration);
@@ -275,7 +278,7 @@ impl Members {
         }
     }
 
-    /// Records that a member that was added again still has its folder.
+    /// Cancels the replacement of a member that was added again, because it still has its folder.
     pub(crate) fn keep(&mut self, id: MemberId) {
         if let Some(member) = self.get_mut(id) {
             member.may_be_replaced = false;
@@ -290,7 +293,7 @@ impl Members {
         self.insert(Member { folder: Some(folder), is_settled_voter: true, ..member });
     }
 
-    /// Applies a leader's decision from the log. Returns the members whose removal it settles.
+    /// Applies a leader's decision from the log. Returns the members whose removal it makes final.
     pub(crate) fn decide(
         &mut self,
         version: &mut Version,
@@ -311,11 +314,11 @@ impl Members {
         Vec::new()
     }
 
-    /// Whether status shows this member as a voter.
+    /// Whether the group's status lists this member as a voter.
     ///
-    /// Until a change is settled, some members count the old voters and some the new ones. The two
+    /// Until a change is final, some members count the old voters and some the new ones. The two
     /// sets differ by one, and a majority of the set with the even size contains a majority of the
-    /// other. So status shows that set: any majority of it can elect a leader.
+    /// other set. So the status shows the even-sized set: any majority of it can elect a leader.
     pub(crate) fn is_shown_as_voter(&self, member: &Member, configuration: &Membership) -> bool {
         let settled = self.iter().filter(|member| member.is_settled_voter).count();
         let is_changing = settled.abs_diff(configuration.voters().len()) == 1;

@@ -25,7 +25,7 @@ pub(crate) struct State {
     pub(crate) time: u64,
     pub(crate) members: Members,
     pub(crate) sessions: Sessions,
-    /// Empty in format version 1.
+    /// The request ids of applied commands, with their results. Empty in format version 1.
     pub(crate) requests: Requests,
 }
 

@@ -12,7 +12,8 @@ use super::sessions::{Outcome, put_outcome, take_outcome};
 use crate::codec::{Put, Take};
 use crate::engine::formats::command::RequestHeader;
 
-/// The memory charged per request, besides its id and its result.
+/// The bytes that each request counts against the table's size limit, besides its id and its
+/// result.
 const REQUEST_BYTES: u64 = 200;
 
 #[derive(Clone, PartialEq, Debug)]
@@ -36,7 +37,7 @@ pub(crate) enum Seen {
     New,
     Applied(Outcome),
     OtherCommand,
-    /// The id is new, and the table is full.
+    /// The request id is new, and the table of request ids is full.
     NoRoom,
 }
 
@@ -53,7 +54,7 @@ fn bytes_of(id: &[u8], request: &Request) -> u64 {
 }
 
 impl Requests {
-    /// Forgets the requests whose window has ended before this time.
+    /// Forgets the request ids whose retention window has ended before this time.
     pub(crate) fn expire(&mut self, time: u64) {
         while self.by_expiry.first().is_some_and(|(expires, _)| *expires < time)
             && let Some((_, id)) = self.by_expiry.pop_first()
@@ -119,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_table_refuses_new_ids_and_forgets_none_early() {
+    fn a_full_request_id_table_refuses_new_ids_and_forgets_none_early() {
         let header = |id| RequestHeader { id, window: 10, max_bytes: REQUEST_BYTES };
         let mut requests = Requests::default();
         requests.note(header(b"a"), 1, 100, &Ok(vec![7]));

@@ -10,7 +10,7 @@ use crate::engine::formats::command::SessionHeader;
 
 /// A session expires this many entries after its last command.
 const MAX_IDLE_ENTRIES: u64 = 1 << 20;
-/// Limit for the number of sessions. The least recently used one is evicted.
+/// The maximum number of client sessions. The least recently used one is evicted.
 const MAX_SESSIONS: usize = 10_000;
 
 /// The state machine's result or rejection.
@@ -31,7 +31,7 @@ pub(super) fn take_outcome(from: &mut Take<'_>) -> Option<Outcome> {
 struct Session {
     /// The log index of the session's last command.
     last_used: u64,
-    /// The client has the results of all commands before this one.
+    /// The client has received the results of all its commands with a lower number than this.
     acknowledged: u64,
     results: BTreeMap<u64, Outcome>,
 }

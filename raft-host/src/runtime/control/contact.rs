@@ -1,8 +1,8 @@
 //! The socket of the control channel, and the file in the host's folder that names it.
 //!
 //! The socket itself is not in the folder: programs that copy folders fail on sockets, and a socket
-//! path is limited to about 100 bytes. So any local user can connect, and the secret authenticates
-//! them.
+//! path is limited to about 100 bytes. So any local user can connect, and must authenticate with
+//! the secret from the file.
 
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
 use std::io::{self, Write};
@@ -17,7 +17,8 @@ use crate::control::{Contact, FILE};
 /// Linux has abstract socket names, which vanish with their socket. Elsewhere the socket is a file.
 const SOCKET_PREFIX: &str = if cfg!(target_os = "linux") { "@raftcore-" } else { "/tmp/raftcore-" };
 
-/// The contact file in a folder. It is removed when this value is dropped.
+/// The file in a host's folder that tells the CLI how to reach the host. It is removed when this
+/// value is dropped.
 pub(super) struct Published {
     folder: PathBuf,
     pub(super) contact: Contact,
@@ -27,7 +28,8 @@ impl Published {
     pub(super) fn new(folder: &Path) -> io::Result<(Self, CloseOnFork<UnixListener>)> {
         let folder = folder.canonicalize()?;
         let metadata = folder.metadata()?;
-        // Remove the contact file and socket that a killed host has left behind.
+        // Remove the control socket, and the file that names it, if a killed host has left them
+        // behind.
         if let Ok(Some(old)) = Contact::read(&folder) {
             remove_socket(&old);
         }
@@ -80,13 +82,13 @@ fn secret() -> io::Result<String> {
     Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
 }
 
-/// Makes the file readable for the users who may modify the folder's files. On failure it stays
-/// more restricted.
+/// Makes the file readable for the users who may modify the folder's files. If that fails, the file
+/// keeps its stricter permissions.
 fn share_with_writers(file: &File, path: &Path, folder: &Metadata) {
     let _ = fchown(file, Some(folder.uid()), None);
     let has_group = fchown(file, None, Some(folder.gid())).is_ok();
-    // With the sticky bit, other users can only add files. With an ACL, the mode bits have another
-    // meaning.
+    // Do not share the file in two cases. With the folder's sticky bit, other users can only add
+    // files. With an ACL, the mode bits have another meaning.
     if folder.mode() & 0o1000 != 0 || has_acl(path) {
         return;
     }

@@ -26,9 +26,9 @@ use crate::error::{Error, ErrorKind};
 use contact::Published;
 pub(super) use problems::Problems;
 
-/// Limit for the clients that are served at a time.
+/// The maximum number of CLI clients that are served at a time.
 const MAX_SESSIONS: usize = 16;
-/// Limit for the clients that have not sent the secret yet. A new client evicts the oldest.
+/// The maximum number of clients that have not authenticated yet. A new client evicts the oldest.
 const MAX_UNIDENTIFIED: usize = 8;
 /// Unauthenticated clients are closed after this idle time.
 const UNIDENTIFIED_TIMEOUT: Timespec = Timespec { tv_sec: 30, tv_nsec: 0 };
@@ -47,7 +47,7 @@ fn socket(stream: UnixStream) -> Socket {
 pub(super) struct Control(Socket);
 
 impl Control {
-    /// Opens the channel of the host that has this folder.
+    /// Opens the control channel, through which the CLI reaches the host that runs on this folder.
     pub(super) fn start(folder: &Path, link: &Arc<Link>) -> io::Result<Self> {
         let (handle, stop) = UnixStream::pair()?;
         let (handle, stop) = (socket(handle), socket(stop));
@@ -58,7 +58,7 @@ impl Control {
         Ok(Self(handle))
     }
 
-    /// Tells the threads to end. Closing the host waits for them.
+    /// Tells the control channel's threads to end. Closing the host waits for them.
     pub(super) fn stop(self) {
         let _ = self.0.shutdown(Shutdown::Both);
     }
@@ -148,7 +148,8 @@ impl Server {
         if self.sessions.len() < MAX_SESSIONS {
             let (own, link) = (Arc::clone(&socket), Arc::clone(link));
             let builder = thread::Builder::new().name("raftcore-tool".to_owned());
-            // Ignore a session error: the client is gone or too slow, so it cannot be told.
+            // Ignore a session error: the client is gone or too slow, so the error cannot be sent
+            // to it.
             if let Ok(thread) = builder.spawn(move || drop(session::run(&own, &link))) {
                 return self.sessions.push((thread, Arc::downgrade(&socket)));
             }

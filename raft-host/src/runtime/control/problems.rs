@@ -9,7 +9,7 @@ use crate::json;
 const MAX_WARNINGS: usize = 8;
 /// Limit for the hosts whose connection error is kept. A new host evicts the oldest.
 const MAX_HOSTS: usize = 64;
-/// Longer messages are truncated.
+/// Messages with more characters than this are truncated.
 const MAX_CHARACTERS: usize = 1000;
 
 #[derive(Default)]

@@ -132,7 +132,7 @@ fn verification(found: Verification) -> Vec<u8> {
     json::object(&[("index", &found.index), ("differing", &differing), ("silent", &silent)]).into()
 }
 
-/// Sends a backup. The session writes nothing until that has ended.
+/// Sends a backup's bytes to the CLI. The session writes nothing else until the backup has ended.
 struct DataWriter(Arc<Socket>);
 
 impl Write for DataWriter {

@@ -13,15 +13,16 @@ use crate::event::Event;
 /// An engine counts as stalled after this many election timeouts without a turn. By then the other
 /// members consider it dead.
 const STALL_ELECTION_TIMEOUTS: u32 = 2;
-/// A shorter pause is normal on a busy machine.
+/// The minimum time without progress that counts as a stall. A shorter pause is normal on a busy
+/// machine.
 const MIN_STALL: Duration = Duration::from_secs(2);
 
 /// The watchdog thread's view of the engine's progress.
 pub(super) struct Stall {
     limit: Duration,
     turns: u64,
-    /// For how long `turns` has not changed. It is counted in checks and not by the clock, so that
-    /// a pause of the whole process is not blamed on the disk.
+    /// For how long the engine's turn counter has not changed. It is counted in watchdog checks and
+    /// not by the clock, so that a pause of the whole process is not blamed on the disk.
     quiet: Duration,
     is_stalled: bool,
 }
@@ -38,7 +39,7 @@ impl Stall {
         self.observe(link.turns.load(Ordering::Relaxed));
         if self.is_stalled != was_stalled {
             link.shared_status.set_stalled(self.is_stalled);
-            // A closing host has no more turns, and `close` reports a hang itself.
+            // The engine of a closing host no longer runs, and `close` reports a hang itself.
             if !link.is_closing() {
                 link.report(Event::Warning { group: 0, reason: self.news(link) });
             }
@@ -49,8 +50,8 @@ impl Stall {
         }
     }
 
-    /// A stall ends at the second sign of progress. After the first, the statuses are still stale,
-    /// and the next sync may hang again.
+    /// A stall ends only when the engine is seen to make progress a second time. After the first
+    /// time, the statuses are still stale, and the next sync may hang again.
     fn observe(&mut self, turns: u64) {
         if std::mem::replace(&mut self.turns, turns) == turns {
             self.quiet = self.quiet.saturating_add(WATCH_INTERVAL);

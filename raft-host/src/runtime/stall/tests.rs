@@ -94,7 +94,7 @@ fn a_leader_task_ends_while_the_disk_hangs_and_starts_again_in_a_later_term() {
 }
 
 #[test]
-fn single_turns_between_long_syncs_do_not_end_a_stall() {
+fn one_engine_turn_between_two_hanging_syncs_does_not_end_a_stall() {
     let mut stall = Stall::new(Duration::from_secs(1));
     let seen = [1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4].map(|turns| {
         stall.observe(turns);

@@ -1,4 +1,4 @@
-//! Builds the rustls configurations from the three TLS files.
+//! Builds the rustls configurations from the authority, certificate and key files.
 
 use std::fs::File;
 use std::io::Read;
@@ -16,14 +16,14 @@ use rustls::{CertificateError, ClientConfig, RootCertStore, ServerConfig, versio
 use super::expiry::{Expiry, earliest};
 use super::{Tls, explain, pem, verify_names};
 
-/// Size limit for a TLS file. All public authorities together take less than 1 MiB.
+/// Size limit for a TLS file. The certificates of all public CAs together take less than 1 MiB.
 const MAX_FILE_BYTES: u64 = 16 << 20;
 
 fn in_file(path: &Path, cause: &str) -> String {
     format!("{}: {cause}", path.display())
 }
 
-/// The bytes of the three files.
+/// The bytes of the authority, certificate and key files.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Contents {
     authority: Vec<u8>,
@@ -68,7 +68,7 @@ fn read(path: &Path, role: &str) -> Result<Vec<u8>, String> {
     ))
 }
 
-/// Files that rustls accepts. Other hosts may still refuse them: see [`Credentials::check`].
+/// TLS files that rustls accepts. Other hosts may still refuse them: see [`Credentials::check`].
 pub(super) struct Credentials {
     pub(super) contents: Contents,
     pub(super) client: Arc<ClientConfig>,
@@ -115,7 +115,8 @@ impl Credentials {
         Ok(Self { contents, client, server, expiry, chain, roots, client_verifier })
     }
 
-    /// Checks this host's certificate as other hosts will: dates, chain, both usages and the name.
+    /// Checks this host's certificate as other hosts will: the dates, the chain, the server and
+    /// client usages, and the name.
     pub(super) fn check(&self, files: &Tls, names: &[ServerName<'_>]) -> Result<(), String> {
         self.verify(names).map_err(|error| {
             let mut cause = format!("this host's certificate {}", explain::certificate(&error));

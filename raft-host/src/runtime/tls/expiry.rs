@@ -33,7 +33,7 @@ pub(super) fn earliest(certificates: &[CertificateDer<'_>]) -> Option<i64> {
     certificates.iter().filter_map(|certificate| not_after(certificate)).min()
 }
 
-/// Follows the structure of RFC 5280, section 4.1.
+/// Parses a certificate's expiry time, following the structure of RFC 5280, section 4.1.
 fn not_after(certificate: &[u8]) -> Option<i64> {
     let mut fields = enter(enter(certificate)?)?;
     // The version is optional. The serial number, the algorithm and the issuer follow it.
@@ -46,7 +46,7 @@ fn not_after(certificate: &[u8]) -> Option<i64> {
     seconds(tag, text)
 }
 
-/// The contents of the sequence that these bytes begin with.
+/// The contents of the DER sequence that these bytes begin with.
 fn enter(mut bytes: &[u8]) -> Option<&[u8]> {
     take(&mut bytes).filter(|(tag, _)| *tag == SEQUENCE).map(|(_, contents)| contents)
 }

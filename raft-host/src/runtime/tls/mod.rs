@@ -23,8 +23,9 @@ use credentials::{Contents, Credentials};
 pub(super) use expiry::Expiry;
 pub(super) use explain::refusal;
 
-/// Three files, in PEM or DER form. A host checks its own certificate when it opens. It reads the
-/// files again for new connections, so that renewed certificates take effect without a restart.
+/// The authority, certificate and key files for TLS, in PEM or DER form. A host checks its own
+/// certificate when it opens. It reads the files again for new connections, so that renewed
+/// certificates take effect without a restart.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Tls {
     /// The certificates of the authority that all hosts trust, and no others.
@@ -43,12 +44,13 @@ pub(super) struct Identity {
     /// own name.
     names: Vec<ServerName<'static>>,
     credentials: Credentials,
-    /// The contents of the last failed renewal, so that they are not checked again.
+    /// The contents of the TLS files that last failed to reload, so that they are not checked
+    /// again.
     refused: Option<Contents>,
 }
 
 impl Identity {
-    /// Reads the files of a host that has these addresses.
+    /// Reads the TLS files of a host that has these addresses.
     pub(super) fn load(files: &Tls, addresses: &[&str]) -> Result<Self, Error> {
         let files = Tls {
             authority: paths::file(&files.authority)?,
@@ -126,7 +128,8 @@ fn name_in(address: &str) -> Result<ServerName<'static>, String> {
         .map_err(|_| format!("no certificate can be valid for {name}: use a DNS name or an IP"))
 }
 
-/// Checks that a certificate is valid for one of these names. The error is about the first one.
+/// Checks that a certificate is valid for one of these names. The error describes the mismatch with
+/// the first name.
 fn verify_names(
     certificate: &CertificateDer<'_>,
     names: &[ServerName<'_>],

@@ -71,7 +71,7 @@ fn clean_text(bytes: &[u8]) -> Option<String> {
     Some(lines.flat_map(|line| [line, "\n"]).collect())
 }
 
-/// The message never quotes the file, which may hold a key.
+/// Explains a PEM error. The message never quotes the file, which may hold a key.
 fn explain(error: &pem::Error, wanted: &str, text: &str) -> String {
     let label = text.lines().find_map(|line| line.strip_prefix(BEGIN)?.strip_suffix("-----"));
     let label = label.filter(|label| label.len() < 40);

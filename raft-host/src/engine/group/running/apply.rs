@@ -21,11 +21,12 @@ use crate::engine::ids::MemberId;
 use crate::engine::machine::apply::Application;
 use crate::error::{Error, ErrorKind};
 
-/// The results of an [`Application`] that have not been delivered yet.
+/// The results of an apply job ([`Application`]) that have not been delivered to callers yet.
 struct Results {
     rest: std::vec::IntoIter<Answer>,
     has_member_requests: bool,
-    /// The error for the calls after a failure. Other members may still apply their commands.
+    /// The "outcome unknown" error for the calls behind a command that failed. Other members may
+    /// still apply the commands of those calls.
     unknown: Option<Error>,
 }
 
@@ -144,7 +145,8 @@ impl Running {
         Ok(())
     }
 
-    /// In format version 1, a removed member is dropped without waiting for the removal to settle.
+    /// In format version 1, a removed member is dropped from the member table without waiting until
+    /// the removal is final.
     fn drop_departed_in_version_one(&mut self) {
         if self.applied.state.version < Version::TWO {
             self.applied.state.members.drop_departed(&self.applied.configuration);
@@ -202,7 +204,7 @@ impl Running {
         Ok(changes_members)
     }
 
-    /// Completes a call. A removal completes only once it is settled.
+    /// Completes a call. A call that removes a member completes only once the removal is final.
     fn answer(&mut self, proposal: &Proposal, result: Answer, context: &mut Context) {
         if proposal.kind == Kind::Timer {
             self.on_timer_applied(context);

@@ -9,14 +9,14 @@ use crate::engine::context::Context;
 use crate::engine::snapshots::schedule::ENTRY_BYTES;
 use crate::engine::state::members::Member;
 
-/// The limit is multiplied by this factor during a restore. Pausing replication then would cause
-/// another snapshot and another restore.
+/// The backlog limit is multiplied by this factor while a snapshot is restored. Pausing replication
+/// then would cause another snapshot and another restore.
 const RESTORE_FACTOR: u64 = 8;
 
 #[derive(Default)]
 pub(super) struct Backlog {
-    /// The size of the unapplied entries stored since the start. The context has the sum over all
-    /// groups.
+    /// The size of the entries that were stored since the member started and are not applied yet.
+    /// `Context` has the sum over all groups.
     bytes: u64,
     /// The commit index at the last tick.
     commit: Index,
@@ -24,7 +24,7 @@ pub(super) struct Backlog {
     /// Whether entries that were committed at the last tick are still unapplied.
     pub(super) is_late: bool,
     pub(super) is_too_long: bool,
-    /// Whether the backlog is over the limit because nothing is being committed.
+    /// Whether the unapplied entries exceed their limit because nothing is being committed.
     is_blocked: bool,
 }
 
@@ -49,12 +49,13 @@ impl Backlog {
 }
 
 impl Running {
-    /// Checks the backlog limit. It is shared by the whole host, but only groups with a lagging
-    /// state machine are paused.
+    /// Checks the limit on stored but unapplied entries. The limit is shared by the whole host, but
+    /// only groups with a lagging state machine are paused.
     pub(super) fn tick_backlog(&mut self, context: &mut Context) {
         let applied = self.applied.position.index;
         if applied >= self.node.last_position().index {
-            // Entries that a new leader has overwritten were never applied.
+            // Reset the byte count: it may include entries that a new leader has overwritten, which
+            // are never applied.
             self.backlog.clear(context);
         }
         let commit = std::mem::replace(&mut self.backlog.commit, self.node.hard_state().commit);
@@ -77,8 +78,8 @@ impl Running {
         }
     }
 
-    /// On the leader: whether new commands must wait for the leader's backlog. They need not wait
-    /// if a voter without a backlog is about to take over.
+    /// On the leader: whether new commands must wait until the leader has applied its backlog of
+    /// entries. They need not wait if a voter without a backlog is about to take over.
     pub(super) fn is_overloaded(&self, context: &Context) -> bool {
         let is_free = |voter: &Member| !self.observe(voter, context).health_report.has_backlog;
         self.backlog.is_blocked

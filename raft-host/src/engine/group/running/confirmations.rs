@@ -1,5 +1,6 @@
-//! Asks the other voters whether they are ready. Any member may need that before it stops. A leader
-//! also asks hosts older than protocol version 3, which send no health reports.
+//! Asks the other voters whether they are ready, that is, keep up with the log. Any member may need
+//! to know that before it stops. A leader also asks hosts older than protocol version 3, which send
+//! no health reports.
 
 use std::time::Duration;
 

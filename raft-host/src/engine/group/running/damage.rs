@@ -1,4 +1,5 @@
-//! Detects an unreadable stored snapshot, and replaces it from the intact state.
+//! Detects an unreadable stored snapshot, and replaces it with a new snapshot of the running state
+//! machine.
 
 use raftcore::{Index, Storage};
 use raftcore_log::SnapshotReader;
@@ -10,7 +11,7 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::command::Kind;
 use crate::engine::jobs::Work;
 
-/// A snapshot up to this size is read synchronously, which is cheaper than a job.
+/// A snapshot up to this size is read synchronously, which is cheaper than a background job.
 const SMALL_BYTES: u64 = 64 << 10;
 
 /// Reads a small snapshot completely. Returns the reader if the snapshot is too large for that.
@@ -66,9 +67,9 @@ impl Running {
         }
     }
 
-    /// Whether the replacement must wait for a new entry. A leader may have sent part of the old
-    /// file, and a transfer resumes if the term, the last index and the size match. Followers need
-    /// no new entry, and so no quorum.
+    /// Whether replacing an unreadable snapshot must wait for a new log entry. A leader may have
+    /// sent part of the old file, and a transfer resumes if the term, the last index and the size
+    /// match. Followers need no new entry, and so no quorum.
     pub(super) fn awaits_later_entry(&self) -> bool {
         self.snapshots.lacks_entry_for_replacement() && self.is_leader()
     }

@@ -1,4 +1,5 @@
-//! The deadline of the state machine. The leader appends an entry when the group's time reaches it.
+//! The timer that a state machine sets with `next_deadline`. The leader appends an entry when the
+//! group's time reaches the deadline.
 
 use std::time::Duration;
 
@@ -50,7 +51,8 @@ impl Running {
         }
     }
 
-    /// Proposes a timer entry if the deadline has passed, and otherwise sets the alarm.
+    /// Proposes a timer entry if the state machine's deadline has passed, and otherwise schedules
+    /// the next check.
     pub(super) fn check_deadline(&mut self, context: &mut Context) {
         self.deadline_timer.alarm = None;
         let is_due_here = self.leading_term() > 0 && self.calls.proposals.has_version_two;

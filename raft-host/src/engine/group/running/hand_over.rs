@@ -19,7 +19,8 @@ use crate::status::Health;
 /// How long a leader must be unhealthy before it hands over, in election timeouts. The fault may be
 /// transient.
 const UNWELL_ELECTION_TIMEOUTS: u32 = 2;
-/// Upper limit for how long another voter must have been healthier, in election timeouts.
+/// Upper limit for how long another voter must have been healthier than the leader before the
+/// leader hands over, in election timeouts.
 const MAX_BETTER_ELECTION_TIMEOUTS: u32 = 5;
 
 #[derive(Default)]
@@ -67,9 +68,9 @@ impl Running {
         self.hand_over_if_unwell(context);
     }
 
-    /// Hands over if this leader stays unhealthy. A command that is slow everywhere finishes at
-    /// about the same time on all members, so another voter must have been healthier for a good
-    /// part of that time.
+    /// Hands over leadership if this leader stays unhealthy. A command that is slow everywhere
+    /// finishes at about the same time on all members, so another voter must have been healthier
+    /// for a good part of that time.
     fn hand_over_if_unwell(&mut self, context: &mut Context) {
         let (now, timeout, health) =
             (context.now(), context.election_timeout(), self.own_health(context));
@@ -108,7 +109,7 @@ impl Running {
         })
     }
 
-    /// The healthy voters that reach more voters than this member.
+    /// The healthy voters that are connected to more voters than this member is.
     fn better_connected_voters(&self, context: &Context) -> Vec<MemberId> {
         let own = self.observe_self(context).health_report.live_voters;
         let reaches_more =
@@ -118,8 +119,8 @@ impl Running {
 
     /// The voters that are healthier than this member.
     fn better_voters(&self, context: &mut Context) -> Vec<MemberId> {
-        // The successor needs a majority with disk space. It may reach a voter that this member
-        // cannot. Otherwise it needs this member's vote, which needs disk space too.
+        // The successor needs the votes of a majority, and voting needs disk space. The successor
+        // may reach a voter that this member cannot reach. Otherwise it needs this member's vote.
         let can_vote = context.disk.folder.allocated_bytes() > 0;
         let may_store = |health: Health| health.can_store() || health == Health::Down && can_vote;
         if !self.is_majority(|voter| may_store(self.health_of(voter, context))) {
@@ -152,7 +153,7 @@ impl Running {
         voters.into_iter().filter(has_applied).map(|voter| voter.id).collect()
     }
 
-    /// On the leader: the voters that may take over for leader balancing.
+    /// On the leader: the voters that may take over leadership, to spread leaders across hosts.
     pub(crate) fn successors(&self, context: &Context) -> impl Iterator<Item = &Member> {
         self.voters().filter(|voter| {
             voter.id != self.own

@@ -18,10 +18,11 @@ use crate::status::Health;
 /// A member's view of its own health.
 #[derive(Default)]
 pub(super) struct OwnHealth {
-    /// The highest commit index that the leader has sent. The node's own may be lower. A snapshot
-    /// does not set it.
+    /// The highest commit index that the leader has sent. The local Raft node's commit index may be
+    /// lower. Receiving a snapshot does not set this field.
     pub(super) leader_commit: Option<Index>,
-    /// `None` until the member has had a leader for a tick.
+    /// How far applying lags behind the commit index. `None` until the member has had a leader for
+    /// a tick.
     lag: Option<Lag>,
     /// The last health report, and whether the next report is due with the next heartbeat response.
     reported: HealthReport,
@@ -39,7 +40,8 @@ impl OwnHealth {
         self.lag.is_some_and(|lag| lag.keeps_up())
     }
 
-    /// Whether ticks are needed to detect a recovery, or a change in disk latency.
+    /// Whether ticks are needed to detect that this member is healthy again, or that its disk
+    /// latency has changed.
     pub(super) fn needs_ticks(&self) -> bool {
         !self.keeps_up() || !self.reported.sync_time.is_zero()
     }
@@ -98,10 +100,11 @@ impl Running {
         let has_all = is_current && applied >= commit;
         let (now, limit) = (context.now(), context.election_timeout());
         match &mut self.health.lag {
-            // A leader older than protocol version 3 never sends a commit index beyond this
-            // member's log.
+            // Start measuring the lag. A leader older than protocol version 3 never sends a commit
+            // index beyond this member's log.
             None => self.health.lag = Some(Lag::default()),
-            // This host was paused, so the entries may have been waiting for the whole pause.
+            // Restart the lag measurement: this process was paused, so the entries may have been
+            // waiting for the whole pause.
             Some(lag) if context.has_just_resumed() && lag.keeps_up() && !has_all => {
                 *lag = Lag::default();
             }
@@ -198,7 +201,7 @@ impl Running {
         let Some(leadership) = self.leadership.as_mut().filter(|_| is_sender) else { return };
         let contact = leadership.contact_mut(id);
         if health_report.applied < contact.health_report.applied {
-            // The member has restarted, or is restoring a snapshot.
+            // Restart the lag measurement: the member has restarted, or is restoring a snapshot.
             contact.lag = Lag::default();
         }
         contact.health_report = health_report;
@@ -253,7 +256,7 @@ impl Running {
         }
     }
 
-    /// On the leader: the current observation of a member.
+    /// On the leader: the current facts from which a member's health is derived.
     pub(super) fn observe(&self, member: &Member, context: &Context) -> Observation {
         if member.id == self.own {
             return self.observe_self(context);

@@ -1,4 +1,5 @@
-//! The leader invites hosts to provide a folder: for new members, and for members that lost theirs.
+//! The leader invites hosts to join the group with their current folder: for new members, and for
+//! members that have lost their folder.
 
 use super::Running;
 use crate::engine::context::Context;
@@ -48,7 +49,8 @@ impl Running {
                 let reason = "its release does not know the group's format. Upgrade it";
                 context.warn(group, format!("host {host} cannot join: {reason}"));
             } else if let Some(leadership) = &mut self.leadership {
-                // Protocol version 1 has no invitations.
+                // Protocol version 1 has no invitations, so treat the connected folder as having
+                // accepted one.
                 leadership.invitees.insert(member.id, link.folder);
             }
         }
@@ -72,8 +74,8 @@ impl Running {
         }
     }
 
-    /// Handles a host's notice that its folder no longer has the data of this member. Zero means
-    /// any member.
+    /// Handles a host's notice that its folder no longer has the data of member `id`. An `id` of
+    /// zero means any member.
     pub(super) fn on_left(&mut self, sender: Endpoint, id: MemberId, context: &mut Context) {
         let id = if id.0 == 0 { self.member_at(sender).unwrap_or(id) } else { id };
         let member = self.applied.state.members.get(id).filter(|member| member.leaving.is_none());

@@ -29,19 +29,22 @@ pub(super) struct Leadership {
     /// The time elapsed in this term, counted in ticks.
     pub(super) clock: Duration,
     pub(super) contacts: Vec<(MemberId, Contact)>,
-    /// Whether a membership step may be due, and the index of the last step's entry.
+    /// Whether a membership change may need its next step, and the index of the entry with the last
+    /// step.
     pub(super) should_plan: bool,
     last_step: Index,
-    /// The last applied membership entry. A member that has this entry was alive after the request.
+    /// The last applied membership entry. A member that has this entry was alive after the change
+    /// was requested.
     checkpoint: Index,
-    /// The first pending removal, and when it became the first.
+    /// The oldest pending removal of a member, and since when it has been the oldest.
     removal: Option<(MemberId, Duration)>,
-    /// Folders that have accepted an invitation.
+    /// For each member, the folder that has accepted the invitation to run it.
     pub(super) invitees: BTreeMap<MemberId, FolderId>,
     /// Members whose folder still exists but has deleted the group's data.
     pub(super) emptied: Vec<MemberId>,
     pub(super) hand_over: HandOver,
-    /// The offset of the time that the voters' clocks agree on.
+    /// The time that a majority of the voters' clocks agrees on, as an offset from this host's
+    /// monotonic clock.
     agreed_offset: Option<i128>,
 }
 
@@ -85,7 +88,7 @@ impl Running {
         }
     }
 
-    /// Called after applying an entry that may require a membership step.
+    /// Called after applying an entry that may require the next step of a membership change.
     pub(super) fn plan_again(&mut self) {
         if let Some(leadership) = &mut self.leadership {
             leadership.should_plan = true;
@@ -104,7 +107,7 @@ impl Running {
         self.invite(context);
     }
 
-    /// Executes the next membership step, if one may be due.
+    /// Executes the next step of a membership change, if one may be due.
     pub(super) fn lead(&mut self, context: &mut Context) -> Result<(), Failure> {
         if self.is_leader() && self.must_hand_over(context) {
             self.hand_over(context);
@@ -122,8 +125,8 @@ impl Running {
         let step = if applied.term.0 == self.term() {
             self.with_situation(&status, context, |situation| situation.next_step())
         } else if status.last_index == applied.index.next() {
-            // Only the new leader's empty entry is unapplied. So a new group raises its version
-            // before the first command.
+            // Only the new leader's empty entry is unapplied. Raising the format version already
+            // now lets a new group do so before its first command.
             self.with_situation(&status, context, |situation| situation.raise_version())
         } else {
             None
@@ -135,7 +138,8 @@ impl Running {
         Ok(())
     }
 
-    /// Updates the removal timer and the invitees, which the next step depends on.
+    /// Updates the inputs for planning the next membership change: the timer of the pending
+    /// removal, and the folders that have accepted an invitation.
     fn prepare_plan(&mut self, context: &Context) {
         let Some(leadership) = &mut self.leadership else { return };
         let (now, members) = (context.now(), &self.applied.state.members);
@@ -219,7 +223,8 @@ impl Running {
         }
     }
 
-    /// Proposes a membership step. If the node rejects it, the next tick plans again.
+    /// Proposes one step of a membership change. If the Raft node rejects it, the next tick plans
+    /// again.
     fn take(&mut self, step: Step, context: &mut Context) {
         let is_appended = match step {
             Step::HandOver => return self.hand_over(context),
@@ -246,7 +251,8 @@ impl Running {
         }
     }
 
-    /// Registers folders on behalf of their members, in a format that version 1 can apply too.
+    /// Appends commands that record the members' folder ids on their behalf, in a format that
+    /// version 1 can apply too.
     fn append_bindings(
         &mut self,
         bindings: &[(MemberId, FolderId)],
@@ -260,8 +266,8 @@ impl Running {
         self.node.propose(part.finish()).is_ok()
     }
 
-    /// Drops the cached agreed time, which would go stale without ticks. It is then computed on
-    /// demand.
+    /// Drops the cached time that the voters' clocks agree on, which would go stale without ticks.
+    /// It is then computed on demand.
     pub(super) fn forget_agreed_time(&mut self) {
         self.leadership.iter_mut().for_each(|leadership| leadership.agreed_offset = None);
     }

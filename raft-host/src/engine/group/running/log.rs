@@ -11,18 +11,21 @@ use raftcore_log::GroupStorage;
 
 use crate::engine::failure::Failure;
 
-/// The size of one read in the search for configuration changes.
+/// How many bytes of entries are read at a time when searching the log for configuration changes.
 const PAGE_BYTES: u64 = 1 << 20;
 
 /// The `Storage` that a group's node reads.
 #[derive(Debug)]
 pub(super) struct NodeLog {
     log: GroupStorage,
-    /// The same log, with reads that fail as temporarily unavailable instead of blocking.
+    /// The same log, but reading entries that are only on disk fails as temporarily unavailable
+    /// instead of blocking.
     non_blocking: GroupStorage,
-    /// Whether reads may block. They may on a follower, after a restart.
+    /// Whether reading entries may block on the disk. That is allowed on a follower, after a
+    /// restart.
     pub(super) may_wait: Cell<bool>,
-    /// Whether a job must fetch entries that the node could not read.
+    /// Whether a background job must load entries from disk, because the Raft node could not get
+    /// them without blocking.
     pub(super) needs_fetch: Cell<bool>,
 }
 
@@ -114,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_does_not_wait_for_old_entries() {
+    fn a_leader_does_not_block_on_the_disk_to_read_old_entries() {
         let mut options = Options::default();
         (options.memory_bytes, options.segment_bytes) = (4096, 32 << 10);
         let folder = Folder::open_on(Arc::new(SimDisk::new(1)), &options).unwrap();

@@ -20,9 +20,10 @@ pub(super) struct MachineWork {
     /// When the last apply job started.
     pub(super) apply_began: Duration,
     pub(super) is_restoring: bool,
-    /// Whether the last task was a read. Reads and commands alternate.
+    /// Whether the state machine's last task ran client reads. Reads and commands alternate.
     has_read_last: bool,
-    /// When the state must be persisted, because of `persist_interval` or because it is closed.
+    /// When the state must be persisted, because of `persist_interval` or because the group is
+    /// being closed.
     pub(super) persist_at: Option<Duration>,
     /// Whether `persist` has reported that the state machine is not durable.
     is_volatile: bool,
@@ -30,12 +31,13 @@ pub(super) struct MachineWork {
     is_halted: bool,
     /// The commit index that was known at startup.
     last_old: Index,
-    /// The inquiries that wait for a digest of the current state. Applying pauses until it is
-    /// computed.
+    /// The nonces of the `verify` calls that wait for a digest of the current state. Applying
+    /// pauses until the digest is computed.
     pub(super) to_digest: Vec<u64>,
     pub(super) replaying: Option<Box<Replaying>>,
-    /// Whether the persisted mark has the member's former number. The mark is replaced after the
-    /// next sync, which stores the new member identity.
+    /// Whether the metadata (mark) that the state machine has persisted still has the member's
+    /// former number. The mark is replaced after the next sync, which stores the new member
+    /// identity.
     pub(super) has_former_mark: bool,
 }
 
@@ -77,8 +79,8 @@ impl Running {
             && !self.work.is_halted
     }
 
-    /// Whether a digest has interrupted a batch. The node does not know yet that the batch's first
-    /// entries are applied, so no snapshot may compact them.
+    /// Whether computing a state digest has interrupted a batch of entries. The Raft node does not
+    /// know yet that the batch's first entries are applied, so no snapshot may compact them.
     pub(super) fn is_within_batch(&self) -> bool {
         let first = self.to_apply.first().and_then(|batch| batch.entries.iter().next());
         first.is_some_and(|entry| entry.index <= self.applied.position.index)

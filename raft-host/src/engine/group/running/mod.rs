@@ -88,8 +88,8 @@ pub(crate) struct Running {
     tag: GroupTag,
     /// This host's member number.
     own: MemberId,
-    /// The last entry that a recovery has appended in this folder. The member table is valid only
-    /// from that entry on.
+    /// The last entry that a quorum recovery has appended in this folder. The member table is valid
+    /// only from that entry on.
     recovered_at: Index,
     storage: GroupStorage,
     node: Node<NodeLog>,
@@ -117,7 +117,7 @@ pub(crate) struct Running {
     skips: Skips,
     /// The command at which an earlier run stopped, until this run has advanced past it.
     failed: Option<u64>,
-    /// The latest digests of the state, by the nonce of their inquiry.
+    /// The latest digests of the state, by the nonce of the `verify` call that requested each.
     digests: Vec<(u64, Digest)>,
     /// Whether the program is closing the group.
     is_closing: bool,
@@ -129,7 +129,8 @@ struct Applied {
     /// The last applied entry.
     position: Position,
     state: State,
-    /// The core's configuration after that entry. The node's own may be ahead of it.
+    /// The Raft configuration after the last applied entry. The Raft node may already have a newer
+    /// one.
     configuration: Membership,
     clock: GroupClock,
 }
@@ -149,7 +150,8 @@ struct Routes {
 #[derive(Default)]
 struct Timers {
     /// After a restart the node neither sends nor receives until this time, or until all members
-    /// have checked the folder. An old copy must be refused before it votes.
+    /// have checked this host's folder. An outdated copy of the folder must be refused before it
+    /// votes.
     muted_until: Option<Duration>,
     /// The ticks until this founder campaigns. Founders are staggered for the first election.
     first_election: Option<u32>,
@@ -186,9 +188,11 @@ impl Running {
     }
 
     pub(super) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
-        // Ticks expire overdue calls. The alarm for a call's deadline only restarts the ticks.
+        // Overdue calls are failed by ticks. So a call's deadline needs an alarm only if the group
+        // gets no ticks, to restart them.
         let first_deadline = if is_ticked { None } else { self.calls.first_deadline() };
-        // A busy state machine persists when its job returns, and needs no alarm.
+        // A resting leader's next heartbeats also need an alarm only without ticks. A busy state
+        // machine persists when its job returns, and needs no alarm.
         let next_probe = self.rest.next_probe.filter(|_| !is_ticked);
         let persist = self.work.persist_at.filter(|_| self.machine.is_some());
         [self.deadline_timer.alarm, persist, first_deadline, next_probe].into_iter().flatten().min()
@@ -241,8 +245,8 @@ impl Running {
         self.route_to(self.node.soft_state().leader?.into())
     }
 
-    /// The route to a member. A founder that has not registered yet is routed to its founding
-    /// folder.
+    /// The host and folder that a member's frames are sent to. A founder that has not registered
+    /// yet is routed to the folder with which it founded the group.
     fn route_of(&self, member: &Member) -> Route {
         let is_founder = member.id == member.host.as_founder();
         let first = || self.routes.founders.folder_of(member.host).filter(|_| is_founder);
@@ -315,7 +319,7 @@ impl Running {
         }
     }
 
-    /// Whether the node may still not send or receive after a restart.
+    /// Whether the Raft node must still wait after a restart before it sends or receives messages.
     fn is_muted(&mut self, context: &Context) -> bool {
         let Some(until) = self.timers.muted_until else { return false };
         let knows_members = self.applied.position.index >= self.node.hard_state().commit;
@@ -347,7 +351,7 @@ impl Running {
         }
     }
 
-    /// Frees the entries up to `needless`, and the buffers that a resting group does not need.
+    /// Frees the cached entries up to `needless`, and the buffers that an idle group does not need.
     fn release_memory(&mut self, needless: Index) {
         self.storage.release_memory(needless);
         self.calls.proposals.shrink();

@@ -39,8 +39,8 @@ impl Running {
         }
     }
 
-    /// Whether the state machine waits only for entries. A running read counts as idle, because
-    /// reads may follow each other without a gap.
+    /// Whether the state machine waits only for committed entries. It also counts as idle while it
+    /// runs client reads, because those may follow each other without a gap.
     fn wants_page(&self) -> bool {
         (self.machine.is_some() || self.calls.reads.has_batch())
             && self.paging.bytes == 0

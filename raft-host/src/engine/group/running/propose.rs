@@ -49,8 +49,8 @@ impl Running {
         } else if self.calls.proposals.is_waiting()
             && let Some(leader) = self.leader()
         {
-            // Other groups' entries may keep the connection full, so always allow one part in
-            // flight.
+            // Other groups' entries may keep the connection full, so always allow one forwarded
+            // batch in flight.
             let limit = |in_flight| match in_flight {
                 0 => MAX_UNSENT_BEFORE_ENTRIES,
                 _ => MAX_UNSENT_BEFORE_COMMANDS,
@@ -71,7 +71,7 @@ impl Running {
         Ok(())
     }
 
-    /// Whether the group stays at format version 1, rather than being about to leave it.
+    /// Whether the group stays at format version 1, rather than being about to raise its version.
     pub(super) fn is_staying_in_version_one(&self) -> bool {
         self.health.keeps_up() && !self.awaits_first_version()
     }

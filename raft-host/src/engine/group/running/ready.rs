@@ -12,7 +12,7 @@ use crate::engine::ids::{MemberId, Route};
 use crate::engine::jobs::Work;
 use crate::engine::peers::MAX_UNSENT_BEFORE_ENTRIES;
 
-/// The unfinished work of the Readies that were taken.
+/// The work that remains from the Raft node's earlier `Ready` values.
 #[derive(Default)]
 pub(super) struct Replication {
     /// Replies that wait for the next sync.
@@ -21,8 +21,8 @@ pub(super) struct Replication {
     commit_notices: Vec<Message>,
     /// Whether a job is reading entries for a lagging member.
     is_fetching: bool,
-    /// Whether that job has finished. The entries are freed once the node has put them into
-    /// messages.
+    /// Whether the job that reads entries for a lagging member has finished. The entries are freed
+    /// once the node has put them into messages.
     has_fetched: bool,
     /// Whether the log holds a snapshot from the leader that the state machine has not restored
     /// yet.
@@ -61,7 +61,8 @@ impl Running {
             self.storage.release_fetched();
         }
         if !self.node.backlog().is_empty() {
-            // The log bounds the memory of these entries for all groups, and the node does not.
+            // Drop the node's copies of durable entries that are not applied yet. The log's cache
+            // bounds their memory across all groups, and the node does not.
             self.node.release_durable();
         }
         if self.node.storage().needs_fetch.take() && !self.replication.is_fetching {
@@ -86,8 +87,8 @@ impl Running {
         }
         let mut ready = self.node.ready();
         if matches!(ready, Err(raftcore::Error::Storage(StorageError::TemporarilyUnavailable))) {
-            // Allow blocking reads: a new leader still applies the entries that were in its log at
-            // startup.
+            // Allow blocking disk reads: a new leader still applies the entries that were in its
+            // log at startup.
             self.node.storage().may_wait.set(true);
             ready = self.node.ready();
             self.node.storage().may_wait.set(false);
@@ -104,7 +105,7 @@ impl Running {
         (self.replication.is_fetching, self.replication.has_fetched) = (false, true);
         match result {
             Ok(()) => self.node.retry_appends()?,
-            // The member's next heartbeat response triggers a retry.
+            // Only warn: the lagging member's next heartbeat response triggers a retry.
             Err(failure) => context.warn(
                 self.tag.group,
                 format!("log entries that another member needs cannot be read: {failure}"),
@@ -156,13 +157,15 @@ impl Running {
         if context.disk.needs_sync() { Ok(()) } else { self.on_synced(context) }
     }
 
-    /// Requests a sync. A sole voter makes no promise while no learner is connected. If its writes
-    /// raised the epoch, an old copy of the folder could catch up by itself.
+    /// Requests a sync. No other host relies on a sole voter's writes while no learner is
+    /// connected, so they do not raise the folder's epoch. Otherwise an old copy of the folder
+    /// could reach the current epoch by itself.
     fn request_sync(&self, context: &mut Context) {
         let is_only_voter = |configuration: &Membership| {
             configuration.voters().iter().all(|voter| MemberId::from(*voter) == self.own)
         };
-        // Use the applied configuration. The node's may be newer, but is more expensive to get.
+        // Use the applied configuration. The Raft node's configuration may be newer, but is more
+        // expensive to get.
         let is_alone = is_only_voter(&self.applied.configuration)
             && !self.others().any(|(route, _)| context.peers.directory.is_connected(route))
             && !self.replication.replies.iter().any(|reply| matches!(reply, Reply::Peer(_)))
@@ -194,7 +197,7 @@ impl Running {
 
     pub(super) fn send(&mut self, message: &Message, context: &mut Context) -> Result<(), Failure> {
         let route = self.route_to(message.to.into()).filter(|_| !self.is_muted(context));
-        // Only founders may receive messages before their folder is known.
+        // Only founders may be sent messages before the leader knows their folder id.
         let route = route.filter(|route| {
             route.folder.is_some() || !self.applied.configuration.is_learner(message.to)
         });
@@ -208,7 +211,8 @@ impl Running {
                 if !append.entries.is_empty()
                     && !self.takes_entries(message.to.into(), route, context) =>
             {
-                // The node then resends the entries after each heartbeat.
+                // Once the member is reported as unreachable, the node resends the entries after
+                // each heartbeat.
                 return Ok(self.node.report_unreachable(message.to)?);
             }
             Body::Heartbeat(heartbeat) => self.tell_commit(heartbeat, route, context),

@@ -32,8 +32,8 @@ impl Running {
             GroupFrame::Forward { term, part } => {
                 self.on_forward(sender.endpoint, term, part, context);
             }
-            // Ignore a refusal of protocol version 1: it does not identify the incarnation that it
-            // is for.
+            // Ignore a refusal of protocol version 1: it does not say which run of this host
+            // forwarded the commands.
             GroupFrame::NotProposed { origin: None, .. } => {}
             GroupFrame::NotProposed { first, reason, origin: Some(origin) } => {
                 self.calls.proposals.on_not_proposed(origin, first, reason, &mut context.out);
@@ -171,7 +171,7 @@ impl Running {
         if let Body::Append(append) = &mut message.body
             && !context.disk.space.admit_first_of(&mut append.entries)
         {
-            // The leader sends the entries again after its next heartbeat.
+            // Drop the message. The leader sends the entries again after its next heartbeat.
             return Ok(());
         }
         // The node counts the messages that it rejects. They need no response.
@@ -181,8 +181,8 @@ impl Running {
         }
     }
 
-    /// Whether the sender may act as this member. Only the member's own folder has its votes and
-    /// entries.
+    /// Whether the sender may act as this member. Only a host on the member's own folder has the
+    /// member's votes and entries.
     pub(super) fn may_speak_for(
         &mut self,
         sender: Endpoint,

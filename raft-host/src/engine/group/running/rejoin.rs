@@ -15,8 +15,8 @@ use crate::engine::ids::{Endpoint, GroupTag, MemberId};
 use crate::engine::state::members::Member;
 
 impl Running {
-    /// Whether this endpoint is about to be invited under a new member number, and can assume it
-    /// without a restart. The notice of its removal would stop it.
+    /// Whether this host and folder are about to be invited under a new member number, and can take
+    /// it without a restart. A notice of the old member's removal would stop the group there.
     pub(super) fn can_rejoin(&self, endpoint: Endpoint, context: &Context) -> bool {
         let is_free = |member: &Member| member.may_be_replaced || member.route().leads_to(endpoint);
         let link = context.peers.directory.link(endpoint.into());
@@ -24,7 +24,7 @@ impl Running {
             && link.is_some_and(|link| link.version >= Version::THREE)
     }
 
-    /// Accepts an invitation with a higher member number.
+    /// Accepts a leader's invitation to rejoin under a higher member number.
     pub(super) fn claim(
         &self,
         leader: Endpoint,
@@ -41,8 +41,9 @@ impl Running {
         Ok(())
     }
 
-    /// Returns the records if a leader addresses the member identity that this folder has claimed,
-    /// and the old member has no work in flight. Otherwise a later message retries.
+    /// Returns the group's stored records if a leader addresses the new member identity that this
+    /// folder has agreed to take, and the old member has no work in flight. Otherwise a later
+    /// message retries.
     pub(in crate::engine::group) fn records_to_rejoin(
         &self,
         tag: GroupTag,

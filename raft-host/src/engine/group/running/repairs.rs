@@ -13,7 +13,7 @@ use crate::engine::group::stopped::Stopped;
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::machine::apply::Application;
 
-/// How many digests a member keeps for inquiries.
+/// How many state digests a member keeps for `verify` calls.
 const KEPT_DIGESTS: usize = 16;
 
 impl Running {
@@ -25,7 +25,7 @@ impl Running {
         self.health.keeps_up()
     }
 
-    /// Whether any member runs a release that does not support these calls.
+    /// Whether any member runs a release that does not support upgrade, verify and skip calls.
     pub(in crate::engine::group) fn has_old_release(&self) -> bool {
         self.applied.state.version < Version::TWO && self.is_staying_in_version_one()
     }
@@ -57,7 +57,7 @@ impl Running {
         Report { nonce, machine_version, applied, is_stopped: false, digest, history }
     }
 
-    /// Stores the digest that a job has computed, for the inquiries that requested it.
+    /// Stores the state digest that a job has computed, for the `verify` calls that requested it.
     pub(super) fn on_digested(&mut self, made: Result<u128, Failure>, context: &mut Context) {
         let warn = |failure: &Failure| {
             context.warn(self.tag.group, format!("the state has no digest: {failure}"));
@@ -90,8 +90,9 @@ impl Running {
         Ok(())
     }
 
-    /// Drops skips of commands that a recovery has lost, because new commands will reuse their
-    /// indexes. A sole voter has every command, so it can tell once it has applied its whole log.
+    /// Removes commands that a quorum recovery has lost from the skip list, because new commands
+    /// will reuse their indexes. A sole voter has every command, so it knows which are lost once it
+    /// has applied its whole log.
     pub(super) fn drop_lost_skips(&mut self, context: &mut Context) -> Result<(), Failure> {
         let Applied { position, state, configuration, .. } = &self.applied;
         if self.skips.commands().last().is_some_and(|command| *command > state.commands)
@@ -104,7 +105,7 @@ impl Running {
         Ok(())
     }
 
-    /// Builds the state that remains after the state machine has failed on an entry.
+    /// Builds what remains of this member after the state machine has failed on an entry.
     pub(in crate::engine::group) fn make_stopped(
         &mut self,
         failed_command: Option<u64>,
@@ -121,7 +122,8 @@ impl Running {
         }
     }
 
-    /// Whether a member skips the same commands. If that is unknown, the member is queried.
+    /// Whether another member skips the same commands as this one. If that is unknown, the other
+    /// member is queried.
     pub(super) fn agrees_on_skips(
         &self,
         member: MemberId,
@@ -131,7 +133,8 @@ impl Running {
         if self.skips.commands().is_empty() {
             return true;
         }
-        // Check the version each time: the member may have been downgraded since it agreed.
+        // Check the protocol version each time: the member may have been downgraded since it sent a
+        // matching skip list.
         if context.peers.directory.link(route).is_some_and(|link| link.version < Version::TWO) {
             let reason = "runs a release that cannot skip commands, so it is excluded: upgrade it";
             context.warn(self.tag.group, format!("host {} {reason}", route.host));
@@ -156,7 +159,7 @@ impl Running {
     }
 
     pub(super) fn may_send(&self, message: &Message, route: Route, context: &mut Context) -> bool {
-        // A new member can respond only after a heartbeat has admitted it.
+        // A new member can respond only after its first heartbeat has admitted it to the group.
         let is_first_heartbeat = || {
             matches!(&message.body, Body::Heartbeat(heartbeat) if heartbeat.commit == Index::ZERO)
                 && self.applied.configuration.is_learner(message.to)

@@ -59,9 +59,9 @@ fn last_of(batches: &[StorageApply]) -> Index {
 }
 
 impl Running {
-    /// Takes the batches to apply now. The rest wait until their commit index is sent and stored.
-    /// So every member reaches a fatal command at each start, even without a quorum, and can report
-    /// it.
+    /// Takes the batches of entries to apply now. The rest wait until their commit index is sent
+    /// and stored. So every member reaches a command that crashes the process at each start, even
+    /// without a quorum, and can report that command.
     pub(super) fn take_batches(&mut self, context: &mut Context) -> Vec<StorageApply> {
         // Do not wait on a full disk: only applying and taking a snapshot can free space.
         let replaying = self.work.replaying.as_mut().filter(|_| !context.disk.is_space_short);
@@ -81,14 +81,15 @@ impl Running {
         self.to_apply.drain(..count).collect()
     }
 
-    /// The crash tracking for a job that applies these batches.
+    /// Creates the recorder with which a job notes the commands that it is applying, so that a
+    /// crash can be traced to one of them.
     pub(super) fn notes(&self, batches: &[StorageApply]) -> Option<Notes> {
         let file = Arc::clone(&self.work.replaying.as_ref()?.file);
         Some(Notes::new(file, self.tag.group, self.node.hard_state().commit, last_of(batches)))
     }
 
-    /// Stops crash tracking only after catching up: a command that crashed another member may reach
-    /// this member after startup.
+    /// Stops recording the commands being applied, but only after catching up: a command that
+    /// crashed another member may reach this member after startup.
     pub(super) fn end_replay_if_caught_up(&mut self) {
         let is_over = self.machine.is_some() && self.health.keeps_up();
         let applied = self.applied.position.index;

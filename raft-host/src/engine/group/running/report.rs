@@ -86,7 +86,8 @@ impl Running {
         self.applied.state.members.is_shown_as_voter(member, &self.applied.configuration)
     }
 
-    /// Emits a leader event. The leader itself emits it only once it has caught up.
+    /// Emits the event that names the leader. A member that is itself the leader emits it only once
+    /// it has caught up.
     pub(super) fn report_leader(&mut self, context: &mut Context) {
         let (host, term) = (self.leader().map(|leader| leader.host), self.term());
         let is_behind = self.is_leader() && self.applied.position.term != Term(term);

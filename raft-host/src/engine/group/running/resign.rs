@@ -1,4 +1,5 @@
-//! Ends a term whose leader task has stopped, because the task failed or the host stalled.
+//! Ends a term in which the application's leader-only task has stopped, because the task failed or
+//! the host stalled.
 //!
 //! A task starts once per term, so the group needs a new term. The leader offers leadership to the
 //! other voters in round-robin order of member numbers, so that each is tried if the task fails on
@@ -52,7 +53,8 @@ impl Running {
         self.resignation.as_ref().is_some_and(|it| it.term == self.term() && self.is_leader())
     }
 
-    /// The term that a leadership watch returns.
+    /// The term that `watch_leadership` returns: zero unless this member leads and has not
+    /// resigned.
     pub(super) fn watched_term(&self) -> u64 {
         if self.has_resigned() { 0 } else { self.leading_term() }
     }
@@ -69,8 +71,8 @@ impl Running {
                 && self.health_of(voter, context).is_running()
         });
         let Some(next) = later.map(|voter| voter.id).min_by_key(|id| place(*id)) else {
-            // Allow blocking reads: a candidate reads its unapplied entries, which may be only on
-            // disk.
+            // Allow blocking disk reads: a candidate reads its unapplied entries, which may be only
+            // on disk.
             self.node.storage().may_wait.set(true);
             return Ok(self.node.renew_term()?);
         };

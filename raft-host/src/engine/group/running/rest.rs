@@ -39,8 +39,8 @@ const PROBE_ELECTION_TIMEOUTS: u32 = 5;
 #[derive(Default)]
 pub(super) struct Rest {
     pub(super) is_resting: bool,
-    /// While resting: when the rest began. Otherwise: when the leader last had work, or when the
-    /// follower last received a message from it.
+    /// While the group rests (is idle without heartbeats): when the rest began. Otherwise: when the
+    /// leader last had work, or when the follower last received a message from the leader.
     pub(super) since: Duration,
     /// On a follower: the ticks since the last message from the leader.
     silent_ticks: u32,
@@ -49,9 +49,9 @@ pub(super) struct Rest {
 }
 
 impl Rest {
-    /// Whether a follower has gone enough ticks without a heartbeat. Wall time would mislead: with
-    /// very many groups, ticks and heartbeats are late, and asking for heartbeats would keep all
-    /// groups awake.
+    /// Whether a follower has gone so many ticks without a heartbeat that it should ask for one.
+    /// Wall time would mislead: with very many groups, ticks and heartbeats are late, and asking
+    /// for heartbeats would keep all groups awake.
     pub(super) const fn has_missed_heartbeats(&self) -> bool {
         self.silent_ticks >= QUIET_TICKS
     }
@@ -80,7 +80,8 @@ impl Running {
         match body {
             // These may be responses to messages that the leader sent before it rested.
             Body::AppendResponse(_) | Body::HeartbeatResponse { .. } => {}
-            // A member that is partitioned from the leader sends pre-votes repeatedly.
+            // Keep resting: a member that is partitioned from the leader sends pre-votes
+            // repeatedly.
             Body::PreVote(_) if !self.is_leader() && !self.is_led_by(from) => {}
             Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_) => {
                 self.wake(context);
@@ -175,7 +176,7 @@ impl Running {
         }
     }
 
-    /// A resting leader wakes for a member that returns, and when it loses its majority.
+    /// A resting leader wakes when a member reconnects, and when the leader loses its majority.
     fn check_followers(&mut self, context: &Context) {
         let directory = &context.peers.directory;
         let has_returned = |(route, _): (Route, _)| {
@@ -265,7 +266,7 @@ impl Running {
     }
 }
 
-/// Whether the host of a route is live, on any folder.
+/// Whether the host of a route is connected and responsive, whichever folder it runs on.
 fn is_host_live(route: Route, context: &Context) -> bool {
     let directory = &context.peers.directory;
     directory.is_live(route) || directory.is_live(Route { folder: None, ..route })

@@ -109,7 +109,8 @@ impl Running {
         }
         let bytes = self.snapshots.expected_bytes();
         if !context.disk.space.may_claim(bytes) {
-            // A requested snapshot is retried on each tick.
+            // Keep the snapshot requested, so that it is retried on each tick until the disk has
+            // room.
             self.snapshots.request();
             return false;
         }
@@ -132,13 +133,14 @@ impl Running {
         self.snapshots.on_room();
     }
 
-    /// On the leader: the entry after which a member that is catching up needs the log.
+    /// On the leader: the index after which the log must be retained for a member that is catching
+    /// up.
     pub(crate) fn needed_after(&self) -> Option<Index> {
         self.snapshots.needed_after(&self.node.status().progress)
     }
 
-    /// Starts the job that writes a snapshot: from the frozen copy if there is one, or else from
-    /// the state machine.
+    /// Starts the job that writes a snapshot: from a point-in-time copy of the state if there is
+    /// one, or else from the state machine.
     pub(super) fn save(&mut self, copy: Option<Frozen>, context: &mut Context) {
         self.snapshots.on_begun(self.applied.state.commands);
         let save = Box::new(Save {
@@ -175,7 +177,8 @@ impl Running {
                 let _ = self.storage.compact(last_dropped);
                 let what = format!("made, {bytes} bytes");
                 context.out.event(Event::Snapshot { group: group.0, index: index.0, what });
-                // The sync deletes the previous snapshot. Calls complete only after the sync.
+                // The sync deletes the previous snapshot. Calls that wait for the new snapshot
+                // complete only after the sync.
                 context.disk.request_sync();
                 context.disk.space.on_freed();
             }

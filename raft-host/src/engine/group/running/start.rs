@@ -23,13 +23,15 @@ use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
 use crate::engine::snapshots::header::{Mark, Owner};
 
-/// How long a restarted member waits for the other members' `Welcome`, in election timeouts.
+/// How long a restarted member waits for the other members to accept its folder with a `Welcome`
+/// frame, in election timeouts.
 const MUTED_ELECTION_TIMEOUTS: u32 = 2;
 
 /// The stagger, in ticks, between the founders' campaigns in the first election.
 const TICKS_BETWEEN_FOUNDERS: u32 = 4;
 
-/// The mark of a durable state machine, if its state is at least as new as the snapshot.
+/// The metadata (mark) that a durable state machine has persisted, if its state is at least as new
+/// as the snapshot.
 fn usable_mark(
     machine: &mut Machine,
     (folder, member_identity): (FolderId, MemberIdentity),
@@ -44,8 +46,8 @@ fn usable_mark(
         return Err(Failure::StateOfGroup(group));
     }
     let is_own = mark.owner == Owner::new(folder, member_identity.member);
-    // A mark with a former member number is valid only for a member that has kept its log. Any
-    // other new member has an empty log.
+    // State that was persisted under a former member number is valid only for a member that has
+    // kept its log. Any other new member has an empty log.
     let is_former = |old: &MemberIdentity| {
         old.identity == member_identity.identity && mark.owner == Owner::new(folder, old.member)
     };
@@ -166,7 +168,8 @@ impl Running {
             .storage
             .open_snapshot(snapshot)
             .map_or(0, |reader| raftcore_log::SnapshotReader::bytes(&reader));
-        // The mark may have been stored just before the snapshot, so that its byte count is stale.
+        // The state machine may have persisted just before the snapshot, so the stored count of log
+        // bytes since the last snapshot may be stale.
         let log_bytes = if entries > 0 { log_bytes } else { 0 };
         self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, log_bytes);
         self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));

@@ -18,7 +18,7 @@ impl Running {
     /// Starts a call that waits for a condition of the group.
     ///
     /// # Errors
-    /// The condition can never be met.
+    /// Fails if the condition can never be met.
     pub(crate) fn wait(&mut self, wait: Wait, context: &mut Context) -> Result<(), Error> {
         if let Until::Leads(host) = wait.until {
             let refuse =
@@ -54,14 +54,14 @@ impl Running {
             Until::Saved(index) if index > self.snapshots.last() => self.snapshots.request(),
             Until::Saved(_) => {
                 self.check_snapshot(context);
-                // The record of an automatic snapshot may not be durable yet.
+                // The log record of an automatically taken snapshot may not be durable yet.
                 context.disk.request_sync();
             }
             _ => {}
         }
         self.calls.waits.push(wait);
-        // Skip the scan of all waits for a watch that stays pending: there may be very many
-        // watches.
+        // Skip the scan of all waiting calls for a leadership watch that stays pending: there may
+        // be very many watches.
         if wait.until != Until::LeadershipChanges(self.watched_term()) {
             self.pursue_waits(context);
         }
@@ -75,8 +75,8 @@ impl Running {
         (commit, self.applied.position.index)
     }
 
-    /// Completes the waits whose condition is met, and sends the requests that the other waits
-    /// need.
+    /// Completes the waiting calls whose condition is met, and sends the requests that the other
+    /// waiting calls need.
     fn pursue_waits(&mut self, context: &mut Context) {
         self.finish_waits(context);
         self.ask_for_transfer(context);
@@ -132,7 +132,8 @@ impl Running {
             Until::Removed(id) => match members.get(id) {
                 None => Some(number(id.0)),
                 Some(member) if member.leaving.is_some() => None,
-                // The entry with the leader's reason was covered by a snapshot.
+                // The leader has refused the removal, but the entry with its reason was covered by
+                // a snapshot.
                 Some(_) => {
                     Some(Err(Error::rejected(b"the leader has refused the removal".to_vec())))
                 }
@@ -160,7 +161,8 @@ impl Running {
         }
     }
 
-    /// Gives a specific error to timed-out calls that waited for a lost member to become a voter.
+    /// Gives a specific error to timed-out calls that waited for a member to become a voter, if
+    /// that member has lost its data.
     fn expire_waits_for_lost(&mut self, context: &mut Context) {
         let members = &self.applied.state.members;
         for place in (0..self.calls.waits.len()).rev() {
@@ -178,14 +180,14 @@ impl Running {
         }
     }
 
-    /// Drops timed-out commands from the window, but not while they may still be in the log waiting
-    /// to be committed or applied.
+    /// Drops timed-out commands from the flow control window, but not while they may still be in
+    /// the log waiting to be committed or applied.
     fn forget_late_commands(&mut self, context: &Context) {
         if self.applied.position.index >= self.node.last_position().index {
             self.calls.proposals.forget_late(context.now());
         } else if self.health.keeps_up() && self.backlog.has_commit_advanced {
-            // A busy group always has unapplied entries. But a catch-up round ends within an
-            // election timeout, and an entry waits for at most two rounds.
+            // A busy group always has unapplied entries. But a member that keeps up applies each
+            // entry within two catch-up rounds, and each round ends within an election timeout.
             let applied_until = context.now().saturating_sub(context.election_timeout() * 2);
             self.calls.proposals.forget_late(applied_until);
         }
