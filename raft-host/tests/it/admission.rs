@@ -50,9 +50,9 @@ fn remove(engines: &mut Engines, host: u64) {
     engines.wait(call).unwrap();
 }
 
-/// Host 3 is rolled back to a copy from before it joined the second group. The copy is refused, and
-/// a recovery lifts the refusal. Of the other hosts, only host 1 has the command "paid". All hosts
-/// are stopped.
+/// Host 3 is rolled back to a copy of its folder from before it joined the second group. The copy
+/// is refused, and a recovery lifts the refusal. Of the other hosts, only host 1 has the command
+/// "paid". All hosts are stopped.
 fn with_recovered_copy(founders: &[u64]) -> Engines {
     let mut engines = Engines::founded(3);
     let copy = engines.disks[&3].copy();
@@ -70,7 +70,8 @@ fn with_recovered_copy(founders: &[u64]) -> Engines {
     engines
 }
 
-/// Starts host 3 on this copy until it is refused, then stops all hosts and recovers `survivors`.
+/// Starts host 3 on this old copy of its folder until it is refused, then stops all hosts and
+/// recovers `survivors`.
 fn recover_copy(engines: &mut Engines, copy: SimDisk, survivors: &[u64]) {
     engines.stop(3);
     engines.disks.insert(3, copy);
@@ -88,7 +89,7 @@ fn recover_copy(engines: &mut Engines, copy: SimDisk, survivors: &[u64]) {
 }
 
 #[test]
-fn a_copy_that_is_older_than_a_group_is_not_admitted_if_the_recovery_missed_that_group() {
+fn a_folder_copy_older_than_a_group_is_not_admitted_if_the_recovery_missed_that_group() {
     let mut engines = Engines::founded(5);
     let copy = engines.disks[&3].copy();
     [1, 3].into_iter().for_each(|host| open_second(&mut engines, host, &[1, 3]));
@@ -105,7 +106,7 @@ fn a_copy_that_is_older_than_a_group_is_not_admitted_if_the_recovery_missed_that
 }
 
 #[test]
-fn a_copy_that_is_older_than_a_group_does_not_vote_in_it_after_a_recovery() {
+fn a_folder_copy_older_than_a_group_does_not_vote_in_it_after_a_recovery() {
     for founders in [&[1, 2, 3][..], &[1, 2]] {
         let mut engines = with_recovered_copy(founders);
         for host in [2, 3] {
@@ -128,7 +129,7 @@ fn a_copy_that_is_older_than_a_group_does_not_vote_in_it_after_a_recovery() {
 }
 
 #[test]
-fn a_copy_that_is_older_than_a_group_does_not_found_it_again_after_a_recovery() {
+fn a_folder_copy_older_than_a_group_does_not_found_it_again_after_a_recovery() {
     let mut engines = with_recovered_copy(&[3]);
     engines.start(3);
     open_second(&mut engines, 3, &[3]);
@@ -141,7 +142,8 @@ fn a_copy_that_is_older_than_a_group_does_not_found_it_again_after_a_recovery() 
 fn an_accepted_invitation_survives_a_restart() {
     let mut engines = Engines::founded(3);
     engines.start(4);
-    // The leader has the response to its invitation, but no majority to bind the folder.
+    // The new host accepts the leader's invitation, but the leader has no majority to commit that
+    // host's folder id.
     engines.add_member(1, 4);
     [2, 3].into_iter().for_each(|host| engines.hold(host, 1, true));
     let last = engines.status(1).last;
@@ -154,7 +156,7 @@ fn an_accepted_invitation_survives_a_restart() {
 }
 
 #[test]
-fn a_founder_with_a_shorter_list_waits_and_starts_after_the_correction() {
+fn a_founder_with_a_shorter_member_list_waits_until_the_list_is_corrected() {
     for shorter in [&[1][..], &[1, 2]] {
         let mut engines = Engines::founded(3);
         engines.options.first_start = FirstStart::Auto;
@@ -178,7 +180,7 @@ fn a_founder_with_a_shorter_list_waits_and_starts_after_the_correction() {
 }
 
 #[test]
-fn a_founder_with_a_shorter_list_starts_when_the_others_take_that_list() {
+fn a_founder_with_a_shorter_member_list_starts_when_the_others_adopt_that_list() {
     let mut engines = Engines::founded(2);
     engines.options.first_start = FirstStart::Auto;
     engines.stop(1);
@@ -229,7 +231,7 @@ fn a_host_that_was_removed_and_added_while_it_was_down_joins_with_one_start() {
         assert_eq!(engines.wait(early).unwrap(), b"a b c d");
         engines.write(3, "e");
 
-        // The database may still belong to the old member number.
+        // Restart, because the state machine's database may still carry the old member number.
         engines.stop(3);
         engines.start(3);
         assert_eq!(engines.commands(3), "a b c d e");
@@ -245,7 +247,7 @@ fn a_late_notice_of_removal_does_not_cancel_the_next_invitation() {
         engines.stop(3);
         remove(&mut engines, 3);
         engines.run(ELECTION_TIMEOUT);
-        // Host 2 knows of the removal, but not of the addition.
+        // Host 2 knows that host 3 was removed, but not that it was added again.
         [[1, 2], [2, 3]].into_iter().for_each(|hosts| engines.part(hosts));
         engines.add_member(1, 3);
         engines.start_without_groups(3);
@@ -295,7 +297,7 @@ fn a_host_keeps_its_database_through_two_changes_of_its_member_number() {
 }
 
 #[test]
-fn a_recovered_copy_can_be_added_again_to_a_group_that_skips_a_command() {
+fn a_host_on_a_recovered_folder_copy_can_rejoin_a_group_that_skips_a_command() {
     let founders = &[1, 2, 3];
     let mut engines = with_recovered_copy(founders);
     let start = |engines: &mut Engines, host| {

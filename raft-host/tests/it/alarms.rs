@@ -1,4 +1,4 @@
-//! The engine asks for no more turns than it needs. These tests drive it in virtual time.
+//! The engine asks to be woken no more often than it needs. These tests drive it in virtual time.
 
 use std::time::Duration;
 
@@ -67,7 +67,7 @@ fn a_watch_in_a_resting_group_ends_at_its_deadline_without_a_busy_loop() {
     let watch = Operation::new(1, 1, deadline, OperationKind::WaitForNewer(0));
     let operations = vec![Operation::new(1, 0, Duration::MAX, open), watch];
     let mut alone = Alone { operations, ..Alone::default() };
-    // The loop covers 100 ticks. Time passes only if the engine asks for a later turn.
+    // The loop covers 100 ticks. Time passes only if the engine asks to be woken later.
     for _ in 0..200 {
         engine.turn(&mut alone);
         if !alone.answers.is_empty() {

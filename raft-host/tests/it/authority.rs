@@ -1,4 +1,4 @@
-//! An authority that issues certificates for tests.
+//! A certificate authority that issues TLS certificates for tests.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -45,7 +45,7 @@ impl Authority {
         (params.signed_by(&key, &self.issuer).unwrap(), key)
     }
 
-    /// Writes the files of a host.
+    /// Writes a host's certificate and key files.
     pub(crate) fn write(&self, host: u64, (certificate, key): &(Certificate, KeyPair)) -> Tls {
         let file = |kind: &str| self.folder.join(format!("{host}.{kind}"));
         fs::write(file("key"), key.serialize_pem()).unwrap();
@@ -53,7 +53,7 @@ impl Authority {
         Tls { authority: self.file(), certificate: file("pem"), key: file("key") }
     }
 
-    /// Writes the files of a host with a good certificate for this name.
+    /// Writes a host's TLS files, with a valid certificate for this name.
     pub(crate) fn sign(&self, host: u64, name: &str) -> Tls {
         self.write(host, &self.issue(name, |_| {}))
     }

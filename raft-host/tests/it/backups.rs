@@ -136,13 +136,13 @@ impl StateMachine for Saving {
 }
 
 #[test]
-fn a_backup_waits_for_save_beyond_its_timeout_and_reports_its_failure() {
+fn a_backup_outlasts_the_call_timeout_while_save_runs_and_reports_a_failed_save() {
     let cluster = Cluster::new(&[1]);
     let host = Host::open(cluster.path(1), &cluster.founder_options(1)).unwrap();
     let ((results, result), (begins, has_begun)) = (channel(), channel());
     let group = host.group(1, Box::new(Saving(Mutex::new(result), begins))).unwrap();
     group.propose("a").unwrap();
-    // A local handle that has caught up waits only for the snapshot.
+    // A backup through a local handle that has caught up waits only for the snapshot.
     let impatient = group.local(0).with_timeout(Duration::from_millis(100));
     let (answers, answer) = channel();
     let begin = || {
@@ -151,7 +151,7 @@ fn a_backup_waits_for_save_beyond_its_timeout_and_reports_its_failure() {
     };
     begin();
     wait_for("the snapshot to begin", || {
-        // On a busy machine even the first step can time out.
+        // Retry: on a busy machine the backup can time out before its snapshot starts.
         answer.try_recv().into_iter().for_each(|_| begin());
         has_begun.try_recv().is_ok()
     });

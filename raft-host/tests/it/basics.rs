@@ -43,7 +43,7 @@ fn a_timeout_error_mentions_a_very_long_election_timeout() {
     cluster.change = |options| options.election_timeout = Duration::from_secs(1000);
     cluster.start(1);
     let group = cluster.group(1).with_timeout(Duration::from_millis(1));
-    // Otherwise the first tick would fail the call itself, with a different reason.
+    // Wait for the first tick, which would otherwise fail the proposal with a different reason.
     cluster.wait_for_event("host 2: not connected");
     let error = group.propose("a").unwrap_err();
     assert!(error.reason.contains("is 1000 seconds"), "{error}");

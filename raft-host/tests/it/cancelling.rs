@@ -33,7 +33,7 @@ fn a_dropped_local_read_releases_its_function() {
 }
 
 #[test]
-fn a_dropped_write_is_applied_and_a_dropped_linearizable_function_runs() {
+fn a_write_or_linearizable_read_still_runs_after_its_future_is_dropped() {
     let mut cluster = Cluster::new(&[1, 2]);
     cluster.start(1);
     let (group, (sender, has_run)): (Group, _) = (cluster.group(1).clone(), mpsc::channel());

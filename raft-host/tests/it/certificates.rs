@@ -173,7 +173,8 @@ fn a_renewal_is_noticed_when_the_file_times_stay_the_same() {
 fn the_days_until_expiry_follow_the_files_in_use() {
     let site = Site::new();
     let host = site.open().unwrap();
-    // Differences do not depend on today's date. rcgen's certificates end with 4096-01-01.
+    // Compare the two expiry dates, because their difference does not depend on today's date.
+    // rcgen's certificates expire on 4096-01-01.
     let days_before_authority = || {
         let metrics = host.metrics();
         (metrics.authority_days.unwrap() - metrics.certificate_days.unwrap()).round() as i64

@@ -77,7 +77,7 @@ fn saves_that_are_queued_do_not_begin_after_close() {
     wait_for("the folder", || Host::open(cluster.path(1), &cluster.options(1)).is_ok());
 }
 
-/// Asserts that closing reports the callback that blocks at the gate, and succeeds once it has
+/// Asserts that closing the host reports the blocked callback, and succeeds once that callback has
 /// returned.
 fn close_reports(blocker: &str, cluster: &Cluster, host: &Host, gate: &Arc<Gate>) {
     gate.wait_for_a_callback();
@@ -127,7 +127,7 @@ fn a_slow_receiver_gets_no_event_after_close() {
     }));
     let host = Host::open(cluster.path(1), &options).unwrap();
     drop(options);
-    // Each group has an event for its leader.
+    // Open many groups: each emits an event when it has a leader.
     let groups: Vec<_> =
         (1..=60).map(|id| host.group(id, Box::new(List::default())).unwrap()).collect();
     for group in &groups {

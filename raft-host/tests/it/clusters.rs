@@ -17,7 +17,8 @@ fn hosts_that_dial_a_reused_address_do_not_disturb_its_new_cluster() {
     [1, 2].into_iter().for_each(|host| old.start(host));
     new.wait_until_told(3, "another cluster");
     [1, 2].into_iter().for_each(|host| old.wait_until_told(host, "another cluster"));
-    // Host 3 needs its connection to the host 1 of its own cluster.
+    // Stop host 2, so that host 3 needs its connection to the host 1 of its own cluster for a
+    // quorum.
     new.stop(2);
     new.write(3, "new");
     assert_eq!((old.list(1), new.list(3)), ("a old".to_owned(), "a new".to_owned()));

@@ -11,7 +11,8 @@ use crate::pair::{ACCEPTED, DIALED, ELECTION_TIMEOUT, RAFT, Side, deliver, frame
 use crate::probe::{Controls, Probe};
 use crate::support::List;
 
-/// Pairs that have dialed each other: one after the other in both orders, and at the same time.
+/// Pairs of hosts that have dialed each other: one after the other in both orders, and at the same
+/// time.
 fn pairs() -> [[Side; 2]; 3] {
     let [a, b] = [0, 1].map(|from| [(from, DIALED), (1 - from, ACCEPTED), (from, DIALED)]);
     [[a, b].concat(), [b, a].concat(), vec![a[0], b[0], a[1], b[1], a[2], b[2]]].map(|order| {
@@ -57,7 +58,7 @@ fn a_frame_before_the_hello_only_closes_the_connection() {
     }
 }
 
-/// The first frame of a host, for host 1.
+/// The handshake frame that this host would send to host 1.
 pub(crate) fn hello(host: u64) -> Vec<u8> {
     let (kind, versions, life) = (&[1][..], [1u32; 2].map(u32::to_le_bytes), [1; 41]);
     let hosts = [host, 1].map(u64::to_le_bytes);
@@ -104,7 +105,7 @@ fn calls_that_wait_for_a_slow_peer_take_limited_memory() {
     for (place, ask) in [0, 1].into_iter().flat_map(|place| asks.map(|ask| (place, ask))) {
         let [mut pair, ..] = pairs();
         run(&mut pair, 30);
-        // The limit is 10,000 bytes.
+        // The fourth call exceeds the limit of 10,000 bytes for pending calls.
         (10..14).for_each(|call| pair[place].ask(call, ask(vec![b'a'; 4000])));
         let refusal = pair[place].outside.answers[&13].clone().unwrap_err();
         assert_eq!(refusal.to_string(), "not accepted: too many calls wait on this host");

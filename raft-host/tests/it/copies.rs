@@ -55,8 +55,8 @@ fn an_old_copy_is_refused_after_an_empty_start_and_the_host_rejoins_on_an_empty_
 #[test]
 fn an_old_copy_is_refused_after_many_starts_that_no_host_has_seen() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
-    // Close it properly: a dropped host may not have stored the epochs from its last election
-    // timeout.
+    // Close the host properly. A dropped host may not have stored its peers' latest sync counts
+    // (epochs), by which it detects an old copy of a folder.
     cluster.hosts.remove(&3).unwrap().0.close();
     cluster.hosts.clear();
     cluster.wipe(2);

@@ -17,7 +17,7 @@ fn snapshot(engines: &mut Engines, host: u64) {
     assert_eq!(engines.wait(call), Ok(1u64.to_le_bytes().to_vec()));
 }
 
-/// Three resting hosts. The snapshot of `host` covers all entries, and is corrupt at its end.
+/// Three idle hosts. The snapshot of `host` covers all entries, and is corrupt at its end.
 fn with_damage_on(host: u64) -> Engines {
     let mut engines = Engines::founded(3);
     engines.write(1, &"a".repeat(1_200_000));

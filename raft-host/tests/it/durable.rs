@@ -8,12 +8,13 @@ use raftcore_host::{ApplyError, At, Error, ErrorKind, Host, Options, StateMachin
 use crate::operator::{copy, for_each_case, write};
 use crate::support::{Cluster, wait_for};
 
-/// The commands and the mark that were stored last.
+/// The commands and the host's metadata (mark) that the state machine persisted last.
 type Database = Arc<Mutex<(String, Option<Vec<u8>>)>>;
 
-/// Keeps every command, with spaces in between.
+/// A durable state machine that keeps every command, with spaces in between.
 struct Durable {
-    /// Loaded at the start, when the host asks for the mark.
+    /// The applied commands. They are loaded from the database at the start, when the host calls
+    /// `persisted`.
     commands: String,
     database: Database,
     /// Runs before each restore.

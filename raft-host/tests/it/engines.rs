@@ -45,7 +45,7 @@ pub(crate) struct Engines {
     pub(crate) disks: BTreeMap<u64, SimDisk>,
     wires: Vec<Wire>,
     holds_all: bool,
-    /// The host that is simulated as being in a long sync, and gets no turn.
+    /// The host that is simulated as being in a long disk sync, so that its engine does not run.
     in_sync: Option<u64>,
     /// The pairs of hosts that cannot connect.
     pub(crate) parted: Vec<[u64; 2]>,
@@ -53,7 +53,7 @@ pub(crate) struct Engines {
 }
 
 impl Engines {
-    /// Hosts from 1 to `hosts` with one group. Host 1 leads, and the group rests.
+    /// Hosts from 1 to `hosts` with one group. Host 1 leads, and the group is idle.
     pub(crate) fn founded(hosts: u64) -> Self {
         Self::founded_with(hosts, 1, |_| {})
     }
@@ -143,7 +143,7 @@ impl Engines {
         self.run(TICK);
     }
 
-    /// Gives a host only one turn while `meanwhile` runs, as if its sync took that long.
+    /// Runs a host's engine only once while `meanwhile` runs, as if its disk sync took that long.
     pub(crate) fn during_one_turn(&mut self, host: u64, meanwhile: impl FnOnce(&mut Self)) {
         self.in_sync = Some(host);
         meanwhile(self);
@@ -232,7 +232,7 @@ impl Engines {
         self.sides.insert(host, side);
     }
 
-    /// Makes many calls before the host's next turn.
+    /// Makes many proposals before the host's engine runs again.
     pub(crate) fn propose_many(&mut self, host: u64, command: &str, count: u64) -> Vec<Call> {
         let (first, deadline) = (self.calls + 1, self.now + CALL_TIMEOUT);
         for call in first..first + count {
@@ -342,7 +342,7 @@ impl Engines {
         self.now - start
     }
 
-    /// Moves the clock to the next turn that an engine asks for, but not beyond `end`.
+    /// Moves the clock to the next time at which an engine wants to run, but not beyond `end`.
     fn advance(&mut self, end: Duration) {
         let free = self.sides.iter().filter(|(host, _)| self.in_sync != Some(**host));
         let next = free.map(|(_, side)| side.next_turn()).fold(end, Ord::min);
@@ -374,7 +374,8 @@ impl Engines {
         panic!("the engines stay busy at {:?}", self.now);
     }
 
-    /// Delivers the bytes or the close of one wire to its engine. Returns that engine's host.
+    /// Delivers the pending bytes or the close of one connection to the receiving engine. Returns
+    /// that engine's host.
     fn deliver(&mut self) -> Option<u64> {
         self.wires.retain(|wire| wire.to.1.is_some());
         let has_news = |wire: &Wire| !wire.bytes.is_empty() || wire.from.1.is_none();

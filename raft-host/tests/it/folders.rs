@@ -70,7 +70,7 @@ fn an_older_copy_of_a_folder_is_refused() {
 }
 
 #[test]
-fn an_older_copy_is_refused_without_a_start_in_between() {
+fn an_older_folder_copy_is_refused_even_without_a_restart_since_it_was_made() {
     put_an_older_copy_back(false);
 }
 

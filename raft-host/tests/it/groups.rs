@@ -59,7 +59,8 @@ fn many_groups_open_with_shared_syncs_and_keep_their_own_commands() {
 fn one_invalid_group_in_a_list_fails_the_opening_of_all() {
     let cluster = Cluster::founded(&[1]);
     let malformed = new_group(3).with_members([(1, "no port")]);
-    // Group 1 is open, and 2 is in the list already.
+    // Each of these is invalid: group 0 is reserved, 1 is open, 2 is in the list already, and the
+    // last has a bad address.
     for wrong in [new_group(0), new_group(1), new_group(2), malformed] {
         assert_eq!(kind(cluster.host(1).groups(vec![new_group(2), wrong])), ErrorKind::Misuse);
     }

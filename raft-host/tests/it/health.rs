@@ -65,7 +65,7 @@ fn a_leader_with_a_full_disk_hands_over_and_its_commands_wait_for_the_successor(
 }
 
 #[test]
-fn a_full_leader_hands_over_to_a_member_that_may_reach_more_voters() {
+fn a_leader_with_a_full_disk_hands_over_to_a_member_that_may_reach_more_voters() {
     let mut engines = Engines::founded(3);
     fill_disks(&mut engines, &[1]);
     engines.stop(2);
@@ -304,7 +304,7 @@ fn a_stuck_leader_hands_over_to_a_leaving_voter_if_it_reaches_no_other() {
 }
 
 #[test]
-fn a_member_that_has_crashed_catches_up_although_each_of_its_turns_brings_a_commit() {
+fn a_member_catches_up_after_a_crash_although_new_commits_keep_arriving() {
     let folder = std::env::temp_dir().join(format!("raftcore-busy-{}", std::process::id()));
     std::fs::create_dir_all(&folder).unwrap();
     std::fs::write(folder.join(raftcore_log::REPLAY_FILE), []).unwrap();

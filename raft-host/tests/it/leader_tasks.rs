@@ -144,7 +144,7 @@ fn a_leader_whose_task_has_failed_skips_unhealthy_voters() {
 }
 
 #[test]
-fn the_failure_of_an_earlier_term_does_not_end_the_current_one() {
+fn a_leader_task_failure_from_an_earlier_term_does_not_end_the_current_term() {
     let mut engines = Engines::founded(3);
     let term = engines.status(1).term;
     engines.operate(1, OperationKind::Resign { term: term - 1, has_failed: true });

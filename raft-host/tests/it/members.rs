@@ -81,7 +81,7 @@ fn leadership_is_transferred_to_the_requested_host() {
 }
 
 #[test]
-fn a_slow_receiver_of_events_gets_the_latest() {
+fn a_slow_event_receiver_gets_the_latest_events() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     let (released, seen) = (Arc::clone(&cluster.is_released), Arc::new(Mutex::new(Vec::new())));
     let mut options = cluster.options(1);

@@ -37,7 +37,7 @@ pub(crate) struct Relays {
 }
 
 impl Relays {
-    /// Takes over the addresses of these hosts, none of which may run yet.
+    /// Puts a relay on the address of each of these hosts, none of which may be running yet.
     pub(crate) fn new(cluster: &mut Cluster, hosts: &[u64]) -> Self {
         let (network, mut addresses) = (Network::default(), Vec::new());
         for &host in hosts {

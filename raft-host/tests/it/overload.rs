@@ -58,7 +58,8 @@ fn members_stay_ready_while_all_hosts_are_overloaded() {
     for tick in 0..200 {
         (1..=3).for_each(|host| calls.extend(engines.propose_many(host, "x", 30)));
         engines.run(TICK);
-        // The first windows were filled before the speed was known.
+        // Skip the first ticks: the flow control windows were filled before the state machines'
+        // speed was known.
         assert!(tick < 40 || (1..=3).all(|host| engines.status(host).is_ready), "tick {tick}");
     }
     engines.run(CALL_TIMEOUT);
@@ -116,7 +117,7 @@ fn a_slow_follower_takes_no_more_entries_and_catches_up_from_a_snapshot() {
     engines.hang(3, true);
     let command = "x".repeat(10_000);
     for _ in 0..200 {
-        // The state stays small.
+        // The command is rejected, so that the log grows and the state stays small.
         let call =
             engines.ask(1, Ask::Propose(CommandKind::Plain, format!("reject{command}").into()));
         assert!(engines.wait(call).is_err());
@@ -231,7 +232,7 @@ fn commands_whose_refusal_was_lost_free_their_window_slots_in_a_busy_group() {
 }
 
 #[test]
-fn a_refusal_that_is_lost_with_its_connection_is_repeated() {
+fn a_leader_resends_a_refusal_of_commands_that_was_lost_with_its_connection() {
     let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 1000);
     (1..=3).for_each(|host| engines.hang(host, true));
     engines.propose(1, &format!("forget:{}", "x".repeat(2000)));

@@ -11,7 +11,7 @@ use raftcore_host::{Answer, Event, Metrics, Options, StateMachine};
 use raftcore_log::{Folder, SimDisk};
 
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
-/// The numbers that an engine gives to its first two connections.
+/// The connection numbers that an engine gives to its first two connections.
 pub(crate) const DIALED: u64 = 1;
 pub(crate) const ACCEPTED: u64 = 2;
 /// A frame's length, its complement and the checksum.

@@ -72,7 +72,7 @@ pub(crate) struct Controls {
     pub(crate) restore: Arc<Gate>,
     pub(crate) persist: Arc<Gate>,
     is_durable: bool,
-    /// The mark and the state of the last `persist`.
+    /// The host's metadata (mark) and the state that the last `persist` stored.
     database: Mutex<Option<(Vec<u8>, State)>>,
 }
 
@@ -184,13 +184,14 @@ impl StateMachine for Probe {
     }
 }
 
-/// One host's member of a group of probes.
+/// One host's member of the group whose state machines are `Probe`s.
 pub(crate) struct Member {
     pub(crate) group: Group,
     pub(crate) controls: Arc<Controls>,
 }
 
-/// The number of the group of probes. Group 1 is the cluster's list.
+/// The id of the group whose state machines are `Probe`s. Group 1 has the cluster's `List` state
+/// machine.
 pub(crate) const PROBES: u64 = 2;
 
 impl Cluster {

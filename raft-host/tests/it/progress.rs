@@ -43,10 +43,10 @@ fn commands_are_applied_while_a_transfer_to_a_dead_or_silent_host_waits() {
     });
 }
 
-/// Two rules prevent a duplicate, and either is enough: a leader closes the connections of an
-/// earlier incarnation, and a host ignores a refusal for one.
+/// Two rules prevent a duplicate, and either is enough: a leader closes the connections of a host's
+/// earlier run, and a host ignores a refusal that is meant for its earlier run.
 #[test]
-fn a_refusal_for_an_earlier_incarnation_does_not_apply_a_command_twice() {
+fn a_leaders_refusal_from_before_a_restart_does_not_apply_a_command_twice() {
     let mut engines = Engines::founded(3);
     let restart = |engines: &mut Engines| {
         engines.stop(2);
@@ -55,8 +55,8 @@ fn a_refusal_for_an_earlier_incarnation_does_not_apply_a_command_twice() {
     };
     restart(&mut engines);
 
-    // The first command of one incarnation is delayed. The first command of the next has the same
-    // call number.
+    // The first command before the restart is delayed. The first command after it has the same call
+    // number.
     engines.hold(2, 1, true);
     engines.propose(2, "old");
     restart(&mut engines);

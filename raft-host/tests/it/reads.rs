@@ -59,7 +59,7 @@ fn a_local_read_and_a_watch_wait_for_their_index() {
 }
 
 #[test]
-fn the_index_is_never_below_that_of_a_completed_command() {
+fn the_applied_command_index_is_never_below_that_of_a_completed_command() {
     let cluster = Cluster::founded(&[1, 2]);
     let probes = cluster.probes();
     for probe in probes.values().cycle().take(50) {

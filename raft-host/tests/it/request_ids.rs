@@ -62,7 +62,7 @@ fn an_id_has_1_to_128_bytes() {
 }
 
 #[test]
-fn a_full_table_refuses_new_ids_and_forgets_none() {
+fn a_full_request_id_table_refuses_new_ids_and_forgets_none() {
     let cluster = Cluster::founded_with(&[1], |options| options.max_request_bytes = 4096);
     let group = cluster.probe(1).group;
     let request = |number: u64| group.propose_once(format!("{number:0100}"), "x");
@@ -76,7 +76,7 @@ fn a_full_table_refuses_new_ids_and_forgets_none() {
 }
 
 #[test]
-fn a_table_above_1_gib_is_refused() {
+fn a_request_id_table_limit_above_1_gib_is_refused() {
     let cluster = Cluster::new(&[1]);
     let mut options = cluster.options(1);
     options.max_request_bytes = (1 << 30) + 1;
@@ -84,7 +84,7 @@ fn a_table_above_1_gib_is_refused() {
 }
 
 #[test]
-fn an_id_is_forgotten_after_the_window() {
+fn a_request_id_is_forgotten_after_its_retention_window() {
     let cluster = Cluster::founded_with(&[1], |options| {
         options.request_window = Duration::from_millis(100);
     });

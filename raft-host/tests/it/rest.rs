@@ -24,7 +24,8 @@ fn wait_for_rest(cluster: &Cluster) {
 fn resting_groups_send_and_write_nothing() {
     let [one, fifty] = [1, 50].map(|groups| {
         let mut engines = Engines::founded_with(3, groups, |_| {});
-        // Within an election timeout the hosts record how often the others have synced.
+        // Let the hosts store each other's sync counts first. They do so within an election
+        // timeout.
         engines.run(ELECTION_TIMEOUT);
         let (sent, written) = (engines.bytes_sent, engines.disk_operations());
         engines.run(10 * ELECTION_TIMEOUT);

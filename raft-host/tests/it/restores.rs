@@ -225,7 +225,7 @@ impl Read for Crash<'_> {
 }
 
 #[test]
-fn after_a_crash_in_the_middle_the_group_does_not_open_until_it_is_restored_again() {
+fn after_a_crash_during_a_restore_the_group_does_not_open_until_it_is_restored_again() {
     let (backup, first, mut second) = (long_backup(), Cluster::new(&[1]), Cluster::new(&[1]));
     first.restore(backup[..150_000].chain(Crash(&first.path(1), &second.path(1)))).unwrap_err();
     for _ in 0..2 {

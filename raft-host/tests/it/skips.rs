@@ -140,7 +140,7 @@ fn a_command_that_another_member_has_applied_is_not_skipped() {
 }
 
 #[test]
-fn a_member_that_has_skipped_alone_is_kept_out_until_it_is_replaced() {
+fn a_member_that_alone_has_skipped_a_command_is_ignored_until_it_is_replaced() {
     let mut cluster = founded([Fragile::default(), corrected(), corrected()]);
     assert_eq!(fail(&cluster, 2), 1);
     cluster.write(2, "b");

@@ -174,7 +174,7 @@ fn a_follower_whose_apply_hangs_still_replicates() {
     let cluster = Cluster::founded(&[1, 2]);
     let probes = cluster.probes();
     let held = probes[&2].controls.apply.hold();
-    // No command commits without the follower's log.
+    // With two voters, these commands commit only if the follower stores them.
     assert_eq!(["x", "y", "z"].map(|command| index_of(&probes[&1].group, command)), [1, 2, 3]);
     held.wait_for_a_call();
     assert_eq!(probes[&2].group.index(), 0);

@@ -134,7 +134,7 @@ fn a_damaged_snapshot_is_reported_and_replaced() {
         count += 1;
         is_compacted
     });
-    // Only the damage can cause another snapshot after this start.
+    // Restart with the default options, so that only the corruption can cause another snapshot.
     cluster.change = |_| {};
     [1, 2].into_iter().for_each(|host| cluster.stop(host));
     [1, 2].into_iter().for_each(|host| cluster.start(host));

@@ -129,9 +129,10 @@ impl Load {
 }
 
 #[test]
-fn a_volume_of_the_size_in_the_guide_takes_every_command() {
+fn a_disk_of_the_documented_minimum_size_accepts_every_command() {
     for groups in [1, 2, 10] {
-        // With the default, the volume is smaller than the log between two snapshots.
+        // With the default snapshot interval, the disk is smaller than the log between two
+        // snapshots.
         for change in [small_files, frequent_snapshots] {
             let mut load = Load::new(3, groups, change);
             (1..=3).for_each(|host| load.disk(host).set_capacity(Some(VOLUME)));
@@ -173,7 +174,7 @@ fn a_follower_on_a_small_volume_catches_up_from_snapshots() {
 
 #[test]
 fn a_follower_with_the_extra_room_in_the_guide_catches_up_under_load() {
-    // The load writes the state once in an election timeout.
+    // The load overwrites the whole state once per election timeout.
     for written in [1, 3] {
         let mut load = Load::new(3, 1, frequent_snapshots);
         (1..=3).for_each(|host| load.disk(host).set_capacity(Some(VOLUME + 8 * written * STATE)));
@@ -225,7 +226,7 @@ fn the_log_for_a_member_that_loads_a_snapshot_does_not_fill_the_leader() {
 }
 
 #[test]
-fn a_full_leader_stops_sending_a_snapshot_that_it_has_replaced() {
+fn a_leader_with_a_full_disk_stops_sending_a_snapshot_that_it_has_replaced() {
     let mut load = loading_member();
     load.write(3);
     load.engines.fill_disk(1, true);
@@ -263,7 +264,7 @@ fn a_full_disk_frees_the_part_of_a_snapshot_whose_sender_is_gone() {
 fn a_volume_of_the_size_in_the_guide_is_enough_with_the_log_of_a_closed_group() {
     for logged in [STATE / 4, STATE, 2 * STATE] {
         let mut load = Load::new(1, 2, small_files);
-        // The entries of both groups share the files.
+        // Alternate between the groups, so that their entries share the log files.
         for row in 0..logged / ROW {
             load.try_set(2, 0).unwrap();
             load.try_set(1, row % (STATE / ROW)).unwrap();

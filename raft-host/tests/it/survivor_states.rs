@@ -285,7 +285,7 @@ fn damage_after_the_reports_is_refused_and_the_copy_that_was_set_aside_continues
 }
 
 #[test]
-fn a_disk_without_room_for_the_copy_keeps_its_groups() {
+fn recovery_changes_no_group_if_the_disk_has_no_room_for_a_copy_of_the_folder() {
     let (mut engines, _) = two_of_four();
     let (one, two) = (engines.report(1), engines.report(2));
     engines.fill_disk(1, true);
@@ -315,7 +315,7 @@ fn recover_after_each_step(host: u64, begin: fn() -> Engines) -> Vec<RecoveryAct
                 engines.run(5 * ELECTION_TIMEOUT);
                 engines.write(host, "b");
             }
-            // The member's removal is complete.
+            // No step is planned: the member's removal is complete.
             [] => break,
             _ => assert!(plan.remarks[0].starts_with("Group 1 is left out"), "{plan:?}"),
         }
@@ -330,7 +330,8 @@ fn a_joiner_is_recovered_or_left_out_after_every_step_of_its_addition() {
     let seen = recover_after_each_step(7, || {
         let mut engines = Engines::founded(1);
         engines.write(1, "a");
-        // The entries that name the joiner come in a later message than the first.
+        // Make the log so long that the entries that add the joining host arrive in a later message
+        // than the first.
         (0..3).for_each(|_| engines.write(1, &format!("forget:{}", "x".repeat(600_000))));
         engines.start(7);
         engines.hold_all();
@@ -456,7 +457,7 @@ fn a_member_with_a_new_number_continues_from_the_database_of_its_old_one() {
 }
 
 #[test]
-fn a_pending_addition_is_undone_by_an_entry_that_earlier_releases_know() {
+fn recovery_undoes_a_pending_member_addition_with_an_entry_that_old_releases_know() {
     const COMMANDS: u8 = 1;
     let mut engines = Engines::founded(3);
     engines.write(1, "a");
@@ -534,7 +535,8 @@ fn a_removed_host_that_was_invited_again_is_reported_as_left_out() {
 
     engines.controls.remove(&3);
     engines.start(3);
-    // The leader has the response to its invitation, but no majority to bind the folder.
+    // The new host accepts the leader's invitation, but the leader has no majority to commit that
+    // host's folder id.
     engines.add_member(1, 3);
     engines.hold(2, 1, true);
     let last = engines.status(1).last;

@@ -14,7 +14,7 @@ fn a_deadline_fires_once_at_the_same_index_on_all_members() {
 }
 
 #[test]
-fn a_command_can_move_a_deadline_forwards() {
+fn a_command_can_make_the_state_machines_deadline_earlier() {
     let cluster = Cluster::founded(&[1]);
     let group = cluster.probe(1).group;
     index_of(&group, "timer:3600000");

@@ -18,7 +18,8 @@ fn start(cluster: &mut Cluster, authority: &Authority, host: u64, name: &str) {
     start_with(cluster, host, Some(authority.sign(host, name)));
 }
 
-/// A host starts with a wrong certificate only in a folder that exists.
+/// Creates the folder first, because a host starts with a wrong certificate only on an existing
+/// folder.
 fn start_with_wrong_name(cluster: &mut Cluster, authority: &Authority, host: u64, name: &str) {
     drop(Folder::open(cluster.path(host), &cluster.options(host).log).unwrap());
     start(cluster, authority, host, name);
@@ -66,7 +67,7 @@ fn added_members_reach_each_other_by_their_names() {
         cluster.group(1).add_member(host, &cluster.addresses[&host]).unwrap();
         wait_for("its vote", || (2..=host).all(|at| votes(&cluster, at, host)));
     }
-    // New connections have only the replicated addresses.
+    // Restart the hosts, so that their new connections use only the replicated addresses.
     (1..=3).for_each(|host| cluster.stop(host));
     [2, 3].into_iter().for_each(|host| start(&mut cluster, &authority, host, "localhost"));
     assert_eq!(cluster.group(2).propose("a"), Ok(b"0".to_vec()));
@@ -105,7 +106,7 @@ fn a_certificate_for_another_name_is_refused_until_it_is_replaced() {
 }
 
 #[test]
-fn a_refusal_names_the_ip_address_in_a_certificate() {
+fn a_certificate_refusal_names_the_ip_address_in_the_certificate() {
     let mut cluster = Cluster::new(&[1, 2]);
     let authority = Authority::new(&cluster.folder);
     start(&mut cluster, &authority, 1, "127.0.0.1");
@@ -148,7 +149,7 @@ fn wait_for_the_refusal_in(group: &Group, cause: &str, call: fn(&Group) -> Optio
 const REFUSED_BY_2: &str = "host 2: it has refused this host's certificate";
 
 #[test]
-fn a_refusal_is_part_of_the_error_of_a_founder_and_of_a_member() {
+fn a_certificate_refusal_appears_in_call_errors_on_a_founder_and_on_a_member() {
     for has_run_before in [false, true] {
         let mut cluster = Cluster::new(&[1, 2]);
         if has_run_before {
@@ -165,7 +166,7 @@ fn a_refusal_is_part_of_the_error_of_a_founder_and_of_a_member() {
 }
 
 #[test]
-fn a_refusal_by_a_peer_is_a_warning_that_is_not_repeated() {
+fn a_certificate_refusal_by_a_peer_causes_only_one_warning() {
     let mut cluster = Cluster::new(&[1, 2]);
     start_so_that_host_2_refuses_host_1(&mut cluster);
     let refused = format!("host 2 at {}: it has refused this host's", cluster.addresses[&2]);
@@ -185,7 +186,7 @@ fn a_host_without_tls_says_that_its_peer_uses_it() {
 }
 
 #[test]
-fn a_hello_is_checked_also_when_its_connection_ends_with_it() {
+fn the_certificate_is_checked_even_if_the_peer_closes_right_after_its_hello() {
     let mut cluster = Cluster::new(&[1, 2]);
     let authority = Authority::new(&cluster.folder);
     start(&mut cluster, &authority, 1, "127.0.0.1");
@@ -211,7 +212,7 @@ fn a_host_resumes_no_session_as_a_server() {
         socket.set_read_timeout(Some(TIMEOUT)).unwrap();
         let mut stream = StreamOwned::new(client(&config), socket);
         stream.write_all(&hello(2)).unwrap();
-        // Tickets would arrive before the answer.
+        // TLS session tickets, if any, would arrive before this byte.
         stream.read_exact(&mut [0]).unwrap();
         assert_eq!(stream.conn.handshake_kind(), Some(HandshakeKind::Full));
     }
@@ -241,7 +242,7 @@ fn a_host_resumes_no_session_as_a_client() {
 }
 
 #[test]
-fn a_refusal_is_part_of_the_error_while_a_host_is_added() {
+fn a_certificate_refusal_appears_in_the_error_while_a_host_is_added() {
     let mut cluster = Cluster::new(&[1]);
     cluster.add_address(2);
     start_so_that_host_2_refuses_host_1(&mut cluster);

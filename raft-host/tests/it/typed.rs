@@ -240,7 +240,7 @@ fn a_member_that_cannot_decode_a_command_stops_until_it_is_upgraded() {
     assert_eq!(open::<Last<New>>(&cluster, 3).read(|last| last.0.clone()), Ok(Some(command)));
 }
 
-/// The mark and the count of the last `persist`.
+/// The host's metadata (mark) and the counter value that the last `persist` stored.
 type Database = Arc<Mutex<Option<(Vec<u8>, u8)>>>;
 
 /// A durable counter that serde cannot encode. Its results cannot be encoded either.

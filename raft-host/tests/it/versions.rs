@@ -8,7 +8,7 @@ use raftcore_host::{ApplyError, At, Error, ErrorKind, Host, StateMachine};
 use crate::operator::{IN_VAIN, write};
 use crate::support::{Cluster, wait_for};
 
-/// The commands and the mark that were stored last.
+/// The commands and the host's metadata (mark) that the state machine persisted last.
 type Database = Arc<Mutex<Option<(String, Vec<u8>)>>>;
 
 /// Stores each command with the version that was active. A snapshot starts with its version.
@@ -41,7 +41,7 @@ impl StateMachine for Versioned {
         if self.noise == "fail" {
             return Err(io::Error::other("on purpose"));
         }
-        // A database is copied as it was committed.
+        // A durable state machine saves the committed contents of its database.
         let stored = self.database.as_ref().and_then(|database| database.lock().unwrap().clone());
         let commands = stored.map_or_else(|| self.commands.clone(), |(commands, _)| commands);
         write!(out, "{}|{commands}|{}", self.version, self.noise)

@@ -24,7 +24,7 @@ fn set_limit(limit: Option<i32>) {
 /// Sockets whose descriptors are above the limit, so that they use none of the hosts' descriptors.
 fn sockets_beyond_the_limit() -> Vec<TcpStream> {
     set_limit(None);
-    // SAFETY: each socket is new, and its copy gets one owner.
+    // SAFETY: each socket is new, and it and its duplicated descriptor each get one owner.
     let socket = |_| unsafe {
         let low = TcpStream::from_raw_fd(libc::socket(libc::AF_INET, libc::SOCK_STREAM, 0));
         let high = libc::fcntl(low.as_raw_fd(), libc::F_DUPFD, LIMIT);
@@ -69,7 +69,8 @@ fn unidentified_clients_leave_descriptors_for_the_log_when_few_are_free() {
         cluster.start(1);
         cluster.group(1).propose("a").unwrap();
         let mut files: Vec<_> = std::iter::from_fn(|| File::open("/dev/null").ok()).collect();
-        // Leave fewer descriptors than the eighth that unidentified clients normally get.
+        // Leave fewer free descriptors than the eighth of the limit that unidentified clients
+        // normally get.
         files.truncate(files.len() - 30);
         flood(&mut sockets, &cluster.addresses[&1]);
         // Each of these commands needs a new log file.

@@ -38,7 +38,8 @@ fn workers() -> (impl Fn() -> libc::pid_t, PipeWriter) {
     let (reader, writer) = io::pipe().unwrap();
     let inherited = writer.as_raw_fd();
     let work = move || {
-        // SAFETY: the worker's copy of the writing end, which nothing in it uses.
+        // SAFETY: this closes the worker's inherited copy of the pipe's writing end, which nothing
+        // in the worker uses.
         unsafe { libc::close(inherited) };
         i32::from((&reader).read(&mut [0]).is_err())
     };
@@ -107,7 +108,7 @@ fn a_crashed_host_leaves_no_control_socket_in_its_worker() {
 }
 
 #[test]
-fn a_worker_keeps_its_own_files_when_it_forks() {
+fn a_forked_worker_keeps_its_own_files_when_it_forks_again() {
     in_own_process(|| {
         let cluster = Cluster::started(&[1]);
         let worker = fork(|| {

@@ -20,7 +20,7 @@ fn redirect_stderr(to: &impl AsRawFd) {
 }
 
 #[test]
-fn a_pipe_gets_warnings_and_raises_no_sigpipe_without_its_reader() {
+fn a_stderr_pipe_gets_warnings_and_raises_no_sigpipe_once_its_reader_is_gone() {
     in_own_process(|| {
         // SAFETY: this only sets the default disposition, as in a C program.
         unsafe { libc::signal(libc::SIGPIPE, libc::SIG_DFL) };

@@ -124,7 +124,8 @@ impl Clients {
         self.sessions.iter().filter(|it| it.0 == group).map(|it| it.1).collect()
     }
 
-    /// Makes these the clients of a cluster that was restored from the cluster of `old`.
+    /// Sets these clients up for a cluster that was restored from a backup of the cluster that
+    /// `old` called.
     pub(crate) const fn follow(&mut self, old: &Self) {
         (self.next_command, self.may_sessions_expire) = (old.next_command, old.may_sessions_expire);
     }
@@ -277,7 +278,7 @@ impl Simulator {
 
     /// Retries a session command on a random host. It must still be applied only once.
     fn repeat(&mut self, group: usize, call: InSession) {
-        // The commands of an expired session fail every time.
+        // Limit the attempts, because the commands of an expired session fail every time.
         if call.attempts < 6 {
             let host = self.random.index(HOSTS);
             self.write_in_session(host, group, call);

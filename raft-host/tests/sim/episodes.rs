@@ -16,7 +16,7 @@ const CAPACITY: u64 = 40;
 /// may cause an election.
 const MAX_LEADER_CHANGES: u32 = 4;
 
-/// The part of an episode that is checked.
+/// The period of a long-lasting fault (an episode) during which the group's behaviour is checked.
 pub(crate) struct Episode {
     feature: Feature,
     /// The host that is too slow to lead.
@@ -86,7 +86,8 @@ impl Simulator {
             let episode = self.watch_after(feature, self.plan.progress_bound(), 6 * timeout);
             episode.unfit = (time >= least).then_some(host);
         } else {
-            // The disks count as slow. With still slower ones, elections time out.
+            // Make all hosts just slow enough to count as slow. With still slower disks, elections
+            // time out.
             for host in 0..HOSTS {
                 self.make_unwell(feature, host, timeout * 35 / 100);
                 if feature == Feature::SlowDisk {

@@ -13,8 +13,8 @@ use crate::simulator::{HOSTS, Simulator, seconds};
 /// A ready member must have applied its leader's commit index from this many samples ago. That is
 /// eight election timeouts, in which a member also notices a partition.
 const READY_SAMPLES: usize = 16;
-/// A ready member may lack this many of those entries, which can wait long for a new leader's first
-/// entry.
+/// A ready member may lag behind that earlier commit index by this many entries, which can wait
+/// long for a new leader's first entry.
 const FEW_ENTRIES: u64 = 3;
 
 #[derive(Debug, Default)]

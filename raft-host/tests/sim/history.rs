@@ -57,14 +57,14 @@ pub(crate) struct History {
     applied: BTreeSet<u64>,
     /// The commands whose callers got `NotAccepted`.
     refused: BTreeSet<u64>,
-    /// The earliest position that a call starting now may have.
+    /// The earliest position in the linearization order that a call starting now may have.
     floor: u64,
     /// After a quorum recovery, the history may be truncated once, at this index or later.
     may_lose_from: Option<u64>,
     /// The index of the last command that set a deadline, and of the last `on_deadline` call.
     pub(crate) timer_indexes: (u64, u64),
     pub(crate) answers: u64,
-    /// The time of the world.
+    /// The simulation's current virtual time.
     pub(crate) now: u64,
     /// Whether wrong clocks have always been a minority.
     pub(crate) has_true_time: bool,
@@ -109,7 +109,7 @@ impl History {
         verdict.unwrap_or_else(|failure| report("agreement", failure.reason));
     }
 
-    /// The earliest position that a call starting now may have.
+    /// The earliest position in the linearization order that a call starting now may have.
     pub(crate) const fn floor(&self) -> u64 {
         self.floor
     }

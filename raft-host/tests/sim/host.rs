@@ -72,7 +72,7 @@ pub(crate) struct HostState {
     pub(crate) had_space_at: u64,
     /// The recent peak size of unapplied entries, and when it occurred.
     pub(crate) waited: (u64, u64),
-    /// The log's memory use at that time.
+    /// The memory that the host's log uses, in bytes.
     pub(crate) bytes_in_memory: u64,
 }
 
@@ -82,7 +82,8 @@ impl HostState {
         host.drift = random.between(0, 2000);
         host.date_error = random.between(0, MAX_SKEW) as i64;
         host.disk_latency = random.between(50, 500);
-        // A leader whose disk is slow for every operation soon loses leadership.
+        // Usually only one disk operation per clock reading is slow: a leader whose disk is slow
+        // for every operation soon loses leadership.
         if plan.has(Feature::SlowDisk) && random.percent(70) {
             host.timed_operations = 1;
         }

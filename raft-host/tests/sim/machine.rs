@@ -22,7 +22,7 @@ pub(crate) const fn is_rejected(command: u64) -> bool {
     command % 16 == 7
 }
 
-/// The database of a durable state machine: its last transaction, with the mark.
+/// The database of a durable state machine: its last transaction, with the host's metadata (mark).
 #[derive(Clone, Default)]
 pub(crate) struct Database(Option<(u64, u64, At, u64, Vec<u8>)>);
 

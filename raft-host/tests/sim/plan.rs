@@ -22,14 +22,15 @@ macro_rules! features {
 features! {
     /// Empties a folder, or replaces a disk whose log is damaged.
     Wipe = ("wipe", 35),
-    /// Puts back a copy of a folder whose later state another host knows.
+    /// Rolls a host back to a copy of its folder, whose later state another host knows.
     OldCopy = ("old-copy", 25),
-    /// Puts back a copy that is too recent for other hosts to distinguish it from the current
-    /// folder.
+    /// Rolls a host back to a copy of its folder that is too recent for other hosts to distinguish
+    /// from the current folder.
     YoungCopy = ("young-copy", 12),
-    /// Runs an old copy beside the original.
+    /// Runs a host on an old copy of its folder while the original host runs too.
     Clone = ("clone", 15),
-    /// Copies a running host and starts the copy at once. Either of them may win.
+    /// Copies a running host's folder and starts a second host on the copy at once. The peers may
+    /// refuse either of the two.
     LiveClone = ("live-clone", 10),
     /// Starts two hosts with each other's folders.
     Swap = ("swap", 10),

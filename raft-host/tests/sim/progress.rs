@@ -93,7 +93,8 @@ impl Simulator {
     /// The members that have their state and run without a fault, one bit for each host.
     fn healthy_members(&self, group: usize) -> usize {
         let roster = &self.rosters[group];
-        // A learner may be an earlier member's successor, or not know yet that it was added.
+        // A learner counts only once it reports this member number: its host may still run an
+        // earlier member, or not know yet that it was added.
         let has_joined = |member: &&MemberStatus| {
             let own = self.hosts[place(member)].status(group).map(|status| status.member);
             member.is_voter || own == Some(member.member)
@@ -167,7 +168,8 @@ impl Simulator {
     /// Whether slow state machine calls have made a member fall behind. Its own calls may then time
     /// out.
     fn works_off_slow_calls(&self, host: usize, group: usize) -> bool {
-        // On a small volume there is no room to retain the entries that the member lacks.
+        // With a small disk, compare with the leader's commit index: the leader has no room to
+        // retain the entries that the member lacks.
         let holder = self.leader(group).filter(|_| self.plan.has(Feature::SmallVolume));
         let commit = self.hosts[holder.unwrap_or(host)].status(group).map_or(0, |it| it.commit);
         let applied = self.hosts[host].status(group).map_or(commit, |it| it.applied);

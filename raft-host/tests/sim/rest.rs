@@ -27,7 +27,8 @@ impl Simulator {
 
     /// Makes a host's state machines hang for a while.
     pub(crate) fn hang_machines(&mut self, host: usize) {
-        // An earlier hang may have ended since the last sample.
+        // Check the promotions first, because an earlier hang may have ended since the last
+        // periodic check.
         for group in 0..GROUPS {
             self.check_promotions(group, self.rosters[group].machine_version);
         }

@@ -48,7 +48,8 @@ pub(crate) enum Event {
     Restart {
         host: usize,
     },
-    /// The program opens a group late or reopens it, unless this incarnation has stopped.
+    /// The program opens a group late or reopens it, unless the host has stopped since the event
+    /// was scheduled.
     Reopen {
         host: usize,
         life: u64,

@@ -7,7 +7,7 @@ use crate::host::{MEMORY_BYTES, SEGMENT_BYTES};
 use crate::plan::{Feature, Plan};
 use crate::simulator::{GROUPS, HOSTS, Simulator, seconds};
 
-/// The reserve and six files.
+/// The disk space for the log's reserve and six log files.
 const LOG_BYTES: u64 = 7 * SEGMENT_BYTES;
 /// The number of commands in a host's initial window, and the size of an entry without its padding.
 const WINDOW: u64 = 64;
@@ -68,8 +68,9 @@ impl Simulator {
         }
         let (memory, used) = (state.bytes_in_memory, disk.used());
         check!(memory <= 16 * MEMORY_BYTES, "memory", "{state} has {memory} bytes in memory");
-        // Beyond the limit for a backlog, each host's window may wait to be committed or applied.
-        // One entry can hold a window. The log may take twice the space of what it needs.
+        // Beyond the limit for unapplied entries, one flow control window of commands per host may
+        // wait to be committed or applied. One entry can hold a whole window. The log may take
+        // twice the space of what it needs.
         let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64) * WINDOW;
         let entry_bytes = ENTRY_BYTES + self.plan.command_filling() as u64;
         let windows = 2 * entry_bytes * state.statuses.iter().map(waiting).sum::<u64>();

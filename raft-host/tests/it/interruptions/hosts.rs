@@ -108,7 +108,7 @@ impl Hosts {
     /// Applies a command, with the number of the group at its end.
     #[track_caller]
     pub(super) fn write(&mut self, host: u64, group: u64, command: &str) {
-        // The read waits for a leader that runs.
+        // Read first, to wait until the group has a running leader.
         self.read(host, group);
         let command = Ask::Propose(CommandKind::Plain, format!("{command}{group} ").into());
         self.ask(host, group, command).unwrap();

@@ -76,8 +76,9 @@ fn an_interrupted_restore_of_a_deleted_group_beside_others_can_be_retried() {
     });
 }
 
-/// Hosts 1 to 3 are left of five, and host 3 is a refused copy. Group 1 has no other members and
-/// keeps its quorum. Only host 1 has the command "c" of group 2, and only host 2 that of group 3.
+/// Hosts 1 to 3 are left of five, and host 3 runs on an old copy of its folder that was refused.
+/// Group 1 has no other members and keeps its quorum. Only host 1 has the command "c" of group 2,
+/// and only host 2 that of group 3.
 fn survivors() -> Disks {
     let mut hosts = written(5);
     for lost in [4u64, 5] {
@@ -160,7 +161,7 @@ fn an_interrupted_snapshot_replacement_can_be_retried() {
         lone.operate(2, OperationKind::Snapshot).map(drop)
     };
     let mut hosts = written(2);
-    // The next write stores that "b" is committed.
+    // Write once more, so that the commit of "b" is stored.
     hosts.write(1, 2, "c");
     sweep(2, &hosts.stop(), operation, |mut hosts| {
         hosts.assert_serves(2, &["a", "b", "c"]);

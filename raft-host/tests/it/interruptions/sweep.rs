@@ -55,7 +55,8 @@ fn assert_not_half(before: &View, found: &View, after: &View) {
     );
 }
 
-/// Many interruptions leave the same files, which need only one check.
+/// Hashes the files on these disks. Many interruptions leave the same files, which need only one
+/// check.
 fn hash<'a>(disks: impl IntoIterator<Item = &'a SimDisk>) -> u64 {
     let mut hasher = DefaultHasher::new();
     for disk in disks {
@@ -86,7 +87,8 @@ pub(super) fn sweep(
     let (mut seen, mut checked) = (BTreeSet::new(), BTreeSet::new());
     for (&host, disk) in &whole {
         let (before, after) = (view(host, founders, &start[&host]), view(host, founders, disk));
-        // The last interruption comes after the last change, before the caller has the result.
+        // The last interruption comes after the last disk operation, before the caller has the
+        // result.
         for (change, how) in (1..=disk.operations() + 1).flat_map(|change| {
             [Interruption::Kill, Interruption::LosesAll, Interruption::LosesSome]
                 .map(|how| (change, how))
@@ -96,7 +98,8 @@ pub(super) fn sweep(
             for _ in 0..if matches!(how, Interruption::LosesSome) { 2 } else { 1 } {
                 disks[&host].fail_power_at(change);
                 let _ = operation(&disks);
-                // The disk's random numbers decide what is lost.
+                // Advance the disk's random generator, which decides which unsynced writes are
+                // lost.
                 (0..change).for_each(|_| _ = disks[&host].random());
                 how.apply(&mut disks);
                 if seen.insert(hash([&disks[&host]])) {

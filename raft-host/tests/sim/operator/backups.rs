@@ -19,7 +19,8 @@ use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 #[derive(Clone, Debug)]
 pub(crate) struct BackupCall {
     pub(crate) group: usize,
-    /// The acknowledged state when the backup started: the history's floor, and the open sessions.
+    /// The acknowledged state when the backup started: the earliest position in the history that it
+    /// must reach, and the open sessions.
     floor: u64,
     sessions: Vec<u64>,
     stage: Stage,

@@ -117,7 +117,7 @@ impl Simulator {
         let is_whole_host = self.engine_stop(host).is_some();
         let may_refuse = &state.folder.may_refuse;
         let is_mistake = may_refuse[group] || is_whole_host && may_refuse.contains(&true);
-        // The database of a removed member is not valid for the host's next member.
+        // The state machine database of a removed member is not valid for the host's next member.
         let is_removal = host < HOSTS
             && self.rosters[group].may_have_left(host)
             && (reason.contains("remov") || state.databases.is_some() && is_about_database(reason));

@@ -64,7 +64,7 @@ impl Simulator {
             }
         }
         for host in 0..self.plan.founders {
-            // Limit 2 excludes a copy of the only voter.
+            // Rule 2 in `limits.rs` forbids copying the folder of a group's only voter.
             if self.world.is_up(host) && self.plan.founders > 1 {
                 self.copy_folder(host);
             }
@@ -80,7 +80,7 @@ impl Simulator {
         }
         self.later(10, Self::approach_disaster);
         let (group, host) = (self.random.index(GROUPS), self.random.index(HOSTS));
-        // A group that no survivor can continue is restored.
+        // Take a backup first, because a group that no survivor can continue is restored from one.
         if let Some(group) = self.operator.group_backups.iter().position(Vec::is_empty) {
             self.begin_backup(group, self.rosters[group].leader.unwrap_or(host));
         }
@@ -178,14 +178,14 @@ impl Simulator {
         let name = names.get(self.random.index(names.len().max(1)))?;
         let bytes = disk.open(name).and_then(|file| file.bytes()).expect("it is listed");
         disk.flip_bit(name, self.random.next().checked_rem(bytes)?, self.random.next() as u32);
-        // The file may be one that the log does not refer to.
+        // The damaged file may be one that the log does not refer to.
         let group = inspect_disk(disk, true).err()?.group?;
         trace!(self, "fault: a bit flips in the snapshot of group {group} on host {}", host + 1);
         Some(group as usize - 1)
     }
 
-    /// Whether the operator uses this folder as a survivor. Limit 2 excludes an old copy that no
-    /// host has refused.
+    /// Whether the operator uses this folder as a survivor. Rule 2 in `limits.rs` excludes an old
+    /// copy that no host has refused.
     fn is_usable(&self, host: usize) -> bool {
         let state = &self.hosts[host].folder;
         let copy = Arc::new(self.world.hosts[host].disk.copy());

@@ -46,10 +46,12 @@ pub(crate) struct OldCopy {
     /// The witnesses: the hosts that saw a later state of the folder, each with its folder's
     /// generation.
     pub(super) witnesses: Vec<(usize, u64)>,
-    /// Whether the copy may connect only to its witnesses.
+    /// Whether the old copy may connect only to hosts that saw a later state of the folder (its
+    /// witnesses).
     pub(super) is_confined: bool,
     since: u64,
-    /// For how long the copy has run unrefused while a witness was dialing it.
+    /// For how long the old copy has run unrefused while a host that saw a later state of the
+    /// folder was dialing it.
     unrefused_for: u64,
 }
 
@@ -57,14 +59,16 @@ pub(super) struct Backup {
     host: usize,
     generation: u64,
     made: u64,
-    /// The versions of the rosters.
+    /// By group: how often the reported members had changed when the copy was made.
     versions: [u64; GROUPS],
     disk: SimDisk,
     databases: Option<Databases>,
-    /// By host: for how long that host has been in continuous contact with the original.
+    /// By host: for how long that host has been in continuous contact with the host on the original
+    /// folder.
     heard_for: [u64; HOSTS],
     witnesses: Vec<(usize, u64)>,
-    /// By group: the member numbers that the original has had since the copy was made.
+    /// By group: the member numbers that the original folder has had since this copy of it was
+    /// made.
     later_numbers: [BTreeSet<u64>; GROUPS],
 }
 
@@ -108,7 +112,8 @@ impl Simulator {
         }
         self.crash(host, None);
         self.give_empty_folder(host);
-        // A database that is kept would be ahead of the log.
+        // Usually empty the state machine databases too: one that is kept would be ahead of the
+        // log.
         if !self.has_faults || self.random.percent(80) {
             self.hosts[host].empty_databases();
         }
@@ -201,7 +206,8 @@ impl Simulator {
         self.replace_by_backup(host, backup);
     }
 
-    /// Puts back a copy that will be refused. Returns whether there was one.
+    /// Rolls a host back to an old copy of its folder that other hosts will refuse. Returns whether
+    /// there was such a copy.
     pub(super) fn put_back_with_witness(&mut self, host: usize) -> bool {
         let backup = self.choose_backup(host, true, false);
         self.replace_by_backup(host, backup)
@@ -250,7 +256,8 @@ impl Simulator {
         self.after(self.plan.progress_bound(), Self::end_clone);
     }
 
-    /// Switches the clone off. An original that lost the race is an old copy, and is wiped.
+    /// Switches off the clone of a host. If the peers accepted the clone instead, the original's
+    /// folder is now an old copy, and is wiped.
     pub(super) fn end_clone(&mut self) {
         if let Some(host) = self.operator.racing.take() {
             let has_stopped = |host: usize| {
@@ -291,7 +298,8 @@ impl Simulator {
         }
     }
 
-    /// Notes which hosts become witnesses, and checks that witnesses refuse old copies.
+    /// Records which hosts have seen a later state of a copied folder, and checks that they refuse
+    /// the old copy.
     pub(crate) fn watch_copies(&mut self) {
         let mut backups = std::mem::take(&mut self.operator.backups);
         backups.iter_mut().for_each(|backup| self.find_witnesses(backup));

@@ -44,14 +44,15 @@ fn worst_case(roster: &Roster, losing: usize, leaving: Option<usize>) -> (usize,
     (intact, lost)
 }
 
-/// Whether limit 1 still holds if only these hosts keep their folders, one bit for each.
+/// Whether a majority of the voters keeps its folders (limit 1) if only these hosts do, one bit for
+/// each.
 pub(super) fn keeps_majority(roster: &Roster, hosts: usize) -> bool {
     let (intact, lost) = worst_case(roster, !hosts, None);
     intact > lost
 }
 
 impl Simulator {
-    /// Whether limit 1 allows this host to lose its folder.
+    /// Whether a majority of the voters keeps its folders (limit 1) if this host loses its folder.
     pub(crate) fn may_lose_folder(&self, host: usize) -> bool {
         let keeps_majority = |roster: &Roster| {
             let (intact, lost) = worst_case(roster, 1 << host, None);
@@ -61,7 +62,7 @@ impl Simulator {
         self.operator.is_active && self.rosters.iter().all(keeps_majority)
     }
 
-    /// Whether limit 1 allows the removal of this host.
+    /// Whether a majority of the voters keeps its folders (limit 1) if this host is removed.
     pub(super) fn may_remove(&self, group: usize, host: usize) -> bool {
         let roster = &self.rosters[group];
         let (intact, lost) = worst_case(roster, 0, Some(host));
@@ -76,7 +77,7 @@ impl Simulator {
             })
     }
 
-    /// Limit 2: whether a copy of this folder would need other hosts to act.
+    /// Whether this folder may be copied (limit 2): the copy must need other hosts to act.
     pub(super) fn may_copy(&self, host: usize) -> bool {
         let state = &self.hosts[host];
         let needs_others = |group: usize| {
@@ -88,7 +89,8 @@ impl Simulator {
         self.world.is_up(host) && state.folder.copy.is_none() && (0..GROUPS).all(needs_others)
     }
 
-    /// Limit 2: whether the network lets two processes connect.
+    /// Whether two processes may connect. An old copy may reach only hosts that will refuse it
+    /// (limit 2).
     pub(crate) fn may_meet(&self, one: usize, other: usize) -> bool {
         let admits = |host: usize, other: usize| {
             let copy = self.hosts[host].folder.copy.as_ref();
@@ -119,7 +121,8 @@ impl Simulator {
             && members().all(|host| self.is_healthy(host))
     }
 
-    /// Limit 2: pauses the original of a live clone if it leads.
+    /// Pauses a leader whose running host is being cloned, until the clone has reached the other
+    /// members (limit 2).
     pub(super) fn hold_leader_for_clone(&mut self, host: usize) {
         let state = &self.hosts[host];
         let leads = |group| state.status(group).is_some_and(|it| it.leader == Some(state.id));
@@ -128,7 +131,8 @@ impl Simulator {
         }
     }
 
-    /// Limit 2 for founders. Returns whether the host may start now.
+    /// Whether the host may start now. A wiped founder must reach a host that knows its group
+    /// (limit 2).
     pub(crate) fn prepare_start(&mut self, host: usize) -> bool {
         let founders = self.plan.founders;
         let is_blank = |host: usize| {
@@ -167,7 +171,8 @@ impl Simulator {
         true
     }
 
-    /// Limit 3. Call it whenever a clock or the members may have changed.
+    /// Records whether wrong clocks are still a minority of the voters (limit 3). Call it whenever
+    /// a clock or the members may have changed.
     pub(super) fn note_wrong_clocks(&mut self) {
         let Some(wrong) = (0..CLONE).find(|&host| self.hosts[host].clock_error != 0) else {
             return;

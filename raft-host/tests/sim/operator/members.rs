@@ -72,7 +72,8 @@ impl Simulator {
         let (ask, timeout) = match what {
             What::Add { address } => (add_request(*host, *address), usual),
             What::Remove { .. } => (remove_request(*host), usual),
-            // A transfer that blocks writes until its deadline fails the check of progress.
+            // Use a long timeout, so that a leadership transfer that blocks writes until its
+            // deadline fails the progress check.
             What::Transfer => (Ask::Transfer(*host as u64 + 1), 2 * usual),
             What::Close => (Ask::Close, 2 * self.plan.timeout),
         };
@@ -154,7 +155,8 @@ impl Simulator {
     }
 
     fn remove_at(&mut self, at: usize, group: usize, host: usize, then: Then) {
-        // A third call may overtake a pair, and complete its second removal.
+        // A third removal call may overtake a pair of removals and complete the second, so stop
+        // checking their order.
         if self.rosters[group].leaving[host] > 0 {
             self.operator.first_removals.clear();
         }

@@ -52,7 +52,7 @@ pub(crate) struct Operator {
     used: Vec<Feature>,
     /// The host whose address the second cluster has taken.
     displaced: Option<usize>,
-    /// The host that races with its clone.
+    /// The host that runs at the same time as its clone, until the peers refuse one of them.
     racing: Option<usize>,
     /// The host that the last action was about.
     last_host: usize,
@@ -240,7 +240,7 @@ impl Simulator {
             Feature::OldJoiner => self.add_old_program(group, host),
             Feature::LateOpen => self.return_to_unknown_leader(group, host),
             Feature::Learners => self.add_learner(group),
-            // These are settings of the whole run.
+            // These features are settings of the whole run, not actions.
             Feature::FounderList
             | Feature::Recover
             | Feature::Outage

@@ -87,7 +87,7 @@ impl Simulator {
             let status = self.hosts[host].status(group);
             let failed = status
                 .and_then(|it| it.failed_command.filter(|n| !it.skipped_commands.contains(n)));
-            // A refused copy takes no calls. It needs another cure.
+            // A host on a refused old copy of its folder takes no calls. It needs another remedy.
             let takes_calls = self.world.is_up(host) && self.engine_stop(host).is_none();
             if let Some(command) = failed.filter(|_| takes_calls) {
                 trace!(self, "operator: skips command {command} on {}", self.hosts[host]);

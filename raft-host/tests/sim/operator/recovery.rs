@@ -230,13 +230,14 @@ impl Simulator {
         }
     }
 
-    /// A folder whose refusal is lifted is the host's current one.
+    /// Treats an old copy as the host's current folder, once a recovery has lifted its refusal.
     fn accept_old_copy(&mut self, host: usize) {
         let (_, refusal) = repair::owner(&self.open_folder(host)).expect("its log is whole");
         let state = &mut self.hosts[host];
         if refusal.is_none() {
             state.folder.was_refused = false;
-            // The host's databases may be newer than the folder.
+            // Empty the host's state machine databases: they may be newer than the old copy of its
+            // folder.
             if state.folder.copy.take().is_some() {
                 state.empty_databases();
             }

@@ -149,7 +149,8 @@ impl Simulator {
     pub(super) fn return_address(&mut self, host: usize) {
         for group in 0..GROUPS {
             let answers = self.histories.of(FOREIGN_HOSTS.start, group).answers;
-            // Without names, a founder that the first cluster dials may have lost its disk there.
+            // Without cluster names, a founder of the second cluster may be refused: the first
+            // cluster dials it as a member that has lost its disk.
             let is_refused = self.stop_reason(FOREIGN_HOSTS.start, group).is_some();
             check!(
                 answers > 20 || is_refused,
