@@ -198,7 +198,8 @@ __all__ = [
 
 
 def _settle() -> None:
-    # Tracebacks and pickles name the public module. The native classes already do.
+    # Set `__module__`, so that tracebacks and pickles name the public module. The native classes
+    # already have that module name.
     for name in __all__:
         thing = globals().get(name)
         if isinstance(thing, type) and thing.__module__ != "raftcore":

@@ -8,7 +8,7 @@ from ._raftcore import _inspect_folder
 
 
 def main() -> int:
-    """Run the command."""
+    """Run the command-line tool, and return its exit status."""
     parser = argparse.ArgumentParser(prog="python -m raftcore", description=__doc__)
     parser.add_argument(
         "command",

@@ -59,7 +59,7 @@ class ConfChangeKind(IntEnum):
 
 
 class ConfChangeTransition(IntEnum):
-    """Whether a ConfChangeV2 uses a joint configuration, and how that is left."""
+    """Whether a ConfChangeV2 uses a joint configuration, and how the group leaves it."""
 
     AUTO = 0
     JOINT_IMPLICIT = 1

@@ -1,4 +1,4 @@
-"""The native part of raftcore."""
+"""Type stubs for the extension module of raftcore, which is implemented in Rust."""
 
 import builtins
 from collections.abc import Iterable, Iterator, Mapping

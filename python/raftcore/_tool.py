@@ -7,7 +7,7 @@ from ._raftcore import _run_tool
 
 
 def main() -> int:
-    """Run the command."""
+    """Run the command-line tool, and return its exit status."""
     # Python's own handler of Ctrl-C would wait until the native code returns.
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         signal.signal(signal.SIGINT, signal.SIG_DFL)

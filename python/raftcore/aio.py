@@ -82,7 +82,7 @@ __all__ = [
     "restore_backup",
 ]
 
-# Tracebacks and pickles name the public module.
+# Set `__module__`, so that tracebacks and pickles name this public module.
 for _public in (Group, Host, Session, Storage):
     _public.__module__ = __name__
 
@@ -247,7 +247,7 @@ class Node:
         self._results: dict[int, object] = {}
         self._applied = config.applied
         self._ticks = 0
-        # The role and term that the proposals of `_waiters` were last checked against.
+        # The node's role and term at the last check of whether pending proposals must fail.
         self._checked: tuple[Role, int] | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._process = os.getpid()
@@ -256,7 +256,7 @@ class Node:
         self._failure: BaseException | None = None
         self._is_closed = False
 
-    # Start and stop.
+    # Methods that start and stop the node.
 
     async def __aenter__(self) -> Self:
         if self._raw is not None or self._is_closed:
@@ -314,7 +314,8 @@ class Node:
         if pending:
             done, pending = await asyncio.wait(pending, timeout=_CLOSE_SECONDS)
             for future in done:
-                # Ignore the error: a write that fails now was never acknowledged.
+                # Ignore the storage error: a write that fails during `close` was never
+                # acknowledged.
                 _ = future.cancelled() or future.exception()
         self._log.stop_thread()
         if self._raw is not None:
@@ -560,8 +561,8 @@ class Node:
         for to, batch in batches.items():
             is_sent = self._try_send(self._transport.send, to, batch)
             if to in with_snapshot:
-                # Delivery is not confirmed, but the next heartbeat response reveals the member's
-                # log.
+                # The transport does not confirm that the snapshot arrived, but the next heartbeat
+                # response reveals the state of the member's log.
                 status = SnapshotStatus.FINISHED if is_sent else SnapshotStatus.FAILED
                 self._open().report_snapshot(to, status)
 
@@ -579,7 +580,7 @@ class Node:
         return True
 
     def _finish(self, ready: Ready) -> None:
-        """Return results to callers, now that everything in this Ready is done."""
+        """Complete the callers' pending futures, now that this Ready is fully processed."""
         if ready.snapshot is not None:
             self._applied = ready.snapshot.index
             self._emit(SnapshotRestored(ready.snapshot.position, ready.snapshot.conf_state))

@@ -80,7 +80,8 @@ class MsgspecCodec(Codec):
             with suppress(Exception):
                 again = self._validated(name, annotated.merged(fields, defaults), unset)
                 check_identical(value, again, keeps_sharing=keeps_sharing)
-                # A union of models may choose another class when fields are missing.
+                # For a union of pydantic models, decoding may choose another class when default
+                # fields are omitted.
                 if has_models and defaults:
                     check_equal(value, self._validated(name, fields, unset))
                 return [name, fields, unset, defaults][: 4 if defaults else 3 if unset else 2]
@@ -148,7 +149,8 @@ class MsgspecCodec(Codec):
         return kind.encode is MsgspecCodec.encode and kind.decode is MsgspecCodec.decode
 
     def _as_digested(self, value: object) -> object:
-        # Digests must be equal across releases, so they ignore the exact form.
+        # State digests must be equal across raftcore releases, so they ignore the exact form of a
+        # value, which old releases lack.
         if self._checks_itself():
             if value.__class__ in self._classes.names:
                 with suppress(Exception):

@@ -83,7 +83,7 @@ class _Future(Future[_Result]):
             self.finish(error=error)
 
     def finish(self, result: Any = None, error: BaseException | None = None) -> None:
-        """Set the outcome, unless the caller has cancelled."""
+        """Set the future's result or exception, unless the caller has cancelled the future."""
         if self.done() or not self.set_running_or_notify_cancel():
             return
         if error is None:
@@ -140,7 +140,7 @@ class Node:
         self._calls = threading.Condition()
         self._is_closed = False
         self._pending: set[_Future[Any]] = set()
-        # Calls that the node's thread has not begun yet.
+        # Queued calls on the node that the node's thread has not begun yet.
         self._queue: list[tuple[_Future[Any], Callable[[], Coroutine[Any, Any, Any]]]] = []
 
     def start(self) -> Self:

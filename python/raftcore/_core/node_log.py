@@ -81,14 +81,14 @@ class NodeLog:
             self._own = storage
         self._folder = storage.folder if isinstance(storage, DurableStorage) else None
         self._thread = ThreadPoolExecutor(1, f"raftcore-{config.id}")
-        # The worker's current call, and the tick at which it began. A write that waits for disk
-        # space counts as one call across its retries.
+        # The worker thread's current storage call, and the tick at which it began. A write that
+        # waits for disk space counts as one call across its retries.
         self._call: Future[Any] | None = None
         self._waits_for_space = False
         self._began = 0
         self._now = 0
-        # The applied index at startup, and each later membership change with the membership before
-        # it.
+        # The applied index at startup; and for each later membership change, its index and the
+        # membership before that change.
         self._started_at = 0
         self._changes: list[tuple[int, ConfState]] = []
 
@@ -203,7 +203,7 @@ class NodeLog:
         return self._folder is not None and self._folder.is_space_short
 
     def tick(self, limit_ticks: int) -> bool:
-        """Count a tick, and return whether the worker's current call has exceeded the limit."""
+        """Count a tick, and return whether the current storage call exceeds `limit_ticks`."""
         self._now += 1
         if self._waits_for_space or self.pending_call is not None:
             return self._now - self._began >= limit_ticks
@@ -229,5 +229,5 @@ class NodeLog:
         return self._call
 
     async def _in_thread(self, call: Callable[..., Any], *arguments: object) -> Any:
-        """Run a call in the worker thread. Cancelling stops the wait, not the call."""
+        """Run `call` in the worker thread. Cancelling the task stops the wait, not `call`."""
         return await asyncio.wrap_future(self._submit(call, *arguments))

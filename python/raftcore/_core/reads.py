@@ -28,7 +28,8 @@ class Reads:
     def __init__(self, send: Callable[[bytes], None], retry_ticks: int) -> None:
         self._send = send
         self._retry_ticks = retry_ticks
-        # Responses from before a restart may still arrive, so contexts get a random prefix.
+        # Responses from before a restart may still arrive, so the context bytes that identify each
+        # read request get a random prefix.
         self._prefix = secrets.token_bytes(16)
         self._last_request = 0
         self._last_request_tick = 0

@@ -53,7 +53,7 @@ class SnapshotWriter(io.BufferedIOBase):
             self._snapshot = self._native.finish()
 
     def abandon(self) -> None:
-        """Remove the file."""
+        """Remove the unfinished snapshot file."""
         if not self.closed:
             super().close()
             self._native.abandon()

@@ -95,7 +95,7 @@ class _Options(TypedDict, total=False):
 async def _to_the_end(
     call: Callable[[], _Result], on_cancel: Callable[[], None] = lambda: None
 ) -> tuple[_Result, bool]:
-    """Run a call in a thread to completion. Also return whether this task was cancelled."""
+    """Run `call` in a thread to its end. Return its result and whether this task was cancelled."""
     work = asyncio.get_running_loop().run_in_executor(None, call)
     is_cancelled = False
     while not work.done():
@@ -108,7 +108,7 @@ async def _to_the_end(
 
 
 async def _until_cancelled(call: Callable[[Event], _Result]) -> _Result:
-    """Run a call in a thread. If this task is cancelled, set the call's event, and wait for it."""
+    """Run `call(stop)` in a thread. On cancellation, set `stop` and wait for `call` to return."""
     stop = Event()
     try:
         result, _ = await _to_the_end(partial(call, stop), stop.set)
@@ -172,7 +172,7 @@ class Group(Generic[_Machine_co]):
         self, native: _Group[_Machine_co], mailbox: _Mailbox, loop: asyncio.AbstractEventLoop
     ) -> None:
         self._waiting, self._mailbox, self._loop = native, mailbox, loop
-        # A second handle, whose methods return futures instead of blocking.
+        # A second native handle to the group, whose methods return futures instead of blocking.
         self._native = native._with_futures(mailbox, loop.create_future)
 
     async def _cancelling(self, future: Awaitable[Any]) -> Any:
@@ -257,7 +257,8 @@ class Group(Generic[_Machine_co]):
             try:
                 await work(term)
             except (Exception, asyncio.CancelledError) as error:
-                # CancelledError can also come from a task that the work awaits. That is a failure.
+                # CancelledError can also come from a task that `work` awaits. That counts as a
+                # failure of `work`.
                 if isinstance(error, asyncio.CancelledError) and task.cancelling():
                     raise
                 self._waiting._report_failed_task(term)
@@ -272,7 +273,7 @@ class Group(Generic[_Machine_co]):
                 return
 
     async def _next_term(self, known: int) -> int | None:
-        """Wait until the term differs from `known`. None means the group closed or stopped."""
+        """Wait for a leadership term other than `known`. None: the group closed or stopped."""
         while True:
             try:
                 return await self.watch_leadership(known, timeout=WATCH_SECONDS)
@@ -393,7 +394,8 @@ class Host:
         if is_cancelled:
             await _to_the_end(host.close)
             raise asyncio.CancelledError
-        # A mailbox belongs to one loop, and so to one process.
+        # The mailbox delivers results from host threads to one event loop, so it belongs to one
+        # process.
         self._mailbox, self._process = _Mailbox(), os.getpid()
         self._host = host
         self._loop = asyncio.get_running_loop()
@@ -470,7 +472,8 @@ class Host:
         try:
             _, is_cancelled = await _to_the_end(self._host.close)
         finally:
-            # Deliver the remaining results. Later calls wake the loop through a callback.
+            # Deliver the results that remain in the mailbox. Later calls wake the event loop
+            # through a callback.
             self._stop_watching()
             with contextlib.suppress(NotImplementedError):
                 self._loop.remove_reader(self._mailbox.fileno())

@@ -39,7 +39,8 @@ class _Stream:
         while data:
             self.check()
             count = self._file.write(data)
-            # Many file objects write all the data and return None.
+            # The `write` method of many file objects writes all the data and returns None, not a
+            # count.
             if count is None and not isinstance(self._file, io.RawIOBase):
                 return
             if count is None or count == 0:
@@ -71,7 +72,7 @@ def _check_file(file: object, method: str) -> None:
 def _replacing(path: _Path) -> Generator[io.BufferedWriter]:
     """Write to a temporary file, and rename it to `path` once it is complete and durable."""
     if os.path.exists(path) and not os.path.isfile(path):
-        # A pipe or a device must not be replaced.
+        # Write directly to a pipe or a device: a rename must not replace it.
         with open(path, "wb") as file:
             yield file
         return

@@ -40,7 +40,7 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
     # When each class of exception from `on_event` was last logged.
     logged: dict[type, float] = {}
 
-    # When the warning about each set of missing founders was last logged.
+    # When the warning about each set of missing initial members was last logged.
     reported: dict[tuple[int, ...], float] = {}
 
     def is_news(hosts: tuple[int, ...]) -> bool:
@@ -54,7 +54,8 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
     def receive(event: HostEvent) -> None:
         levels = {"warning": 30, "stopped": 40}
         if event.kind == "waits" and event.voters and is_news(event.voters):
-            # Log a warning: otherwise a first start with a missing founder looks like a hang.
+            # Log a warning: otherwise a first start that waits for a missing initial member looks
+            # like a hang.
             levels["waits"] = 30
         level = levels.get(event.kind, logging.INFO)
         logging.getLogger("raftcore").log(level, "host %d: %s", id, event)
@@ -140,8 +141,8 @@ class Host:
         given = {name: value for name, value in locals().copy().items() if value is not None}
         for name in ("self", "path", "id", "members", "on_event"):
             given.pop(name, None)
-        # Import these now: after a fork during an import in a host thread, the child could never
-        # import them.
+        # Import these modules now: if the process forked while a host thread was importing one, the
+        # child could never import it.
         for module in ("logging", "raftcore._host.bytecode"):
             __import__(module)
         self.id: int = id
@@ -240,6 +241,7 @@ class Host:
         import warnings  # noqa: PLC0415
 
         warnings.warn(f"unclosed {self!r}", ResourceWarning, stacklevel=2, source=self)
-        # This fails in a host thread. The host then closes when the program exits.
+        # `close` fails if this finalizer runs in a host thread. The host then closes when the
+        # program exits.
         with contextlib.suppress(RaftError):
             self.close()

@@ -30,19 +30,19 @@ def names(function: object) -> tuple[str, ...]:
 
 
 def assigned_by(function: object) -> frozenset[str]:
-    """Return the attributes that the body assigns."""
+    """Return the names of the attributes that the function's body assigns."""
     steps = dis.get_instructions(code) if (code := _code(function)) else ()
     return frozenset(step.argval for step in steps if step.opname == "STORE_ATTR")
 
 
 def does_nothing(function: object) -> bool:
-    """Whether the body uses no names at all, as with `pass` or `return None`."""
+    """Whether the function's body uses no names at all, as with `pass` or `return None`."""
     code = _code(function)
     return code is not None and not (code.co_names or code.co_freevars)
 
 
 def has_return(function: object) -> bool | None:
-    """Whether there is a `return` statement, even `return None`.
+    """Whether the function has a `return` statement, even `return None`.
 
     The compiler's implicit return shares its source position with another instruction. An explicit
     `return` has its own position, at least on a leftover NOP.
@@ -50,7 +50,7 @@ def has_return(function: object) -> bool | None:
     if (code := _code(function)) is None:
         return None
     if does_nothing(function):
-        # `pass` and `return None` have the same instructions.
+        # `pass` and `return None` compile to the same bytecode, so inspect the source code.
         with suppress(OSError, SyntaxError):
             nodes = ast.walk(ast.parse(textwrap.dedent(inspect.getsource(code))))
             return any(isinstance(it, ast.Return | ast.Lambda) for it in nodes)

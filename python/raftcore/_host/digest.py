@@ -38,7 +38,7 @@ def digest_of(machine: StateMachine) -> bytes | None:
 
 
 class _Cycle(ValueError):
-    """A value contains itself."""
+    """Raised when a value contains a reference to itself."""
 
 
 def _shortened(text: str) -> str:
@@ -50,8 +50,8 @@ class _Tree:
 
     def __init__(self, codec: Codec | None) -> None:
         self._codec = codec
-        # Cached strings by `id`; None while in progress. The value is kept, so that its id is not
-        # reused.
+        # The serialized string of each value, by `id`; None while it is being serialized. The value
+        # is kept, so that its id is not reused.
         self._known: dict[int, tuple[object, str | None]] = {}
 
     def text(self, value: Any) -> str:
@@ -62,7 +62,7 @@ class _Tree:
         if kind is int:
             return hex(value)
         if kind is float:
-            # A codec may restore 1 as 1.0.
+            # Serialize a whole float like an int, because a codec may restore 1 as 1.0.
             return hex(int(value)) if value.is_integer() else repr(value)
         return self._compound(value)
 
@@ -107,7 +107,7 @@ class _Graph(_Tree):
         return _shortened(";".join(texts))
 
     def _in_order(self, container: Any) -> object:
-        """Sort a dict, so that the numbers of its values do not depend on its order."""
+        """Sort a dict, so that nested containers are numbered regardless of its order."""
         if container.__class__ is not dict:
             return container
         return {key: container[key] for key in sorted(container, key=self.text)}
@@ -132,7 +132,7 @@ class _TypedGraph(_Graph):
 
 
 def _typed(value: object, codec: Codec) -> str:
-    """Serialize a typed value after a round trip: the codec may order sets arbitrarily."""
+    """Serialize a value after encoding and decoding it: the codec may order sets arbitrarily."""
     try:
         return _Tree(None).text(codec._as_digested(value))
     except (TypeError, _Cycle) as error:

@@ -44,6 +44,7 @@ def _unbuffer(name: str) -> None:
         setattr(sys, f"__{name}__", unbuffered)
 
 
-# `atexit` runs these in reverse order. `_before_exit` is native, so Ctrl-C cannot interrupt it.
+# `atexit` runs these handlers in reverse order. `_before_exit` is native code, so Ctrl-C cannot
+# interrupt it.
 atexit.register(_before_exit)
 atexit.register(_close_all)

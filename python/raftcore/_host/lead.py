@@ -53,7 +53,7 @@ class LeaderWork:
                 self._worker.join()
 
     def _next_term(self, known: int) -> int | None:
-        """Wait until the term differs from `known`. Return None after `close` or a group error."""
+        """Wait for a leadership term other than `known`. None after `close` or a group error."""
         while not self._is_closed.is_set():
             answer: Future[int] = self._group.watch_leadership(known, timeout=WATCH_SECONDS)
             while not answer.done():
@@ -83,7 +83,7 @@ class LeaderWork:
             log_failure(error, f"group {self._group.id}: {FAILED}")
 
     def close(self) -> None:
-        """Set the work's `stop` event, and wait for the work, unless the work is the caller."""
+        """Set the work's `stop` event, and wait for the work to end, unless called from it."""
         if self._process != os.getpid():
             return
         self._is_closed.set()

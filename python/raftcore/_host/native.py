@@ -1,4 +1,4 @@
-"""The native part of the host."""
+"""The host's classes and functions that are implemented in Rust."""
 
 from .._raftcore import (
     At,

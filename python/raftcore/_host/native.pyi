@@ -1,4 +1,4 @@
-"""The native part of the host."""
+"""Type stubs for the host's classes and functions that are implemented in Rust."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import timedelta

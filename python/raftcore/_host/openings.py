@@ -24,7 +24,7 @@ _used: dict[int, weakref.ref[StateMachine]] = {}
 
 
 def _claim(group: int, machine: StateMachine, *, is_strict: bool) -> bool:
-    """Mark a state machine as used, and return whether it was new. Reuse would replay the log."""
+    """Mark a state machine as used; return whether it was new. Reuse would apply the log twice."""
     key, forget = id(machine), _used.pop
     mine = weakref.ref(machine, lambda _: forget(key, None))
     if _used.setdefault(key, mine) is mine:
@@ -93,8 +93,9 @@ class Openings:
         claimed: list[StateMachine] = []
         try:
             for id, machine in machines.items():
-                # Programs for earlier releases open one group at a time, and each only once. They
-                # may reuse a stateless object, so that case only logs a warning.
+                # Programs written for earlier releases open one group at a time, and each group
+                # only once. They may reuse a stateless state machine object, so reuse in that case
+                # only logs a warning.
                 is_strict = len(machines) > 1 or self._counts.get(id, 0) > 0
                 if _claim(id, machine, is_strict=is_strict):
                     claimed.append(machine)
@@ -110,7 +111,7 @@ class Openings:
             self._counts[id] = self._counts.get(id, 0) + change
 
     def abandon(self, opening: _Opening, machines: _Machines, error: BaseException) -> None:
-        """Keep an interrupted call for a retry, or roll back a call that the host failed."""
+        """Keep an interrupted `Host.groups` call for a retry, or roll back a failed one."""
         if not isinstance(error, RaftError):
             self._abandoned[opening] = dict(machines)
         else:

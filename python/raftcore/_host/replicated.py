@@ -57,7 +57,7 @@ class _Replicated:
         return update_wrapper(call, self.method)
 
     def _check(self, instance: Any, arguments: Any, named: Any) -> None:
-        """Check the arguments before proposing: a mismatch in `apply` would stop all members."""
+        """Check the arguments before proposing: a bad call in `apply` would stop all members."""
         if self._signature is None:
             import inspect  # noqa: PLC0415
 
@@ -136,11 +136,11 @@ class ReplicatedObject(StateMachine):
             self._applier = None
 
     def save(self) -> Any:
-        """Return all attributes."""
+        """Return all attributes of the object, as its snapshot."""
         return vars(self)
 
     def restore(self, snapshot: Any) -> None:
-        """Replace all attributes."""
+        """Replace all attributes of the object with those in the snapshot."""
         vars(self).clear()
         vars(self).update(snapshot)
 

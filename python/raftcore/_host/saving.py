@@ -140,7 +140,7 @@ def check_has_run(name: str, result: object) -> None:
 
 
 class _Input(io.RawIOBase):
-    """A snapshot that is being read."""
+    """The raw stream from which a state machine reads a snapshot."""
 
     def __init__(self, native: _SnapshotInput) -> None:
         super().__init__()
@@ -160,7 +160,7 @@ class _Input(io.RawIOBase):
 
 
 class _Output(io.RawIOBase):
-    """A snapshot that is being written."""
+    """The raw stream to which a state machine writes a snapshot."""
 
     def __init__(self, native: _SnapshotOutput) -> None:
         super().__init__()

@@ -52,7 +52,7 @@ class StateMachine:
         raise NotImplementedError
 
     def save(self) -> Any:
-        """Return the whole state. Commands wait meanwhile; see `freeze`.
+        """Return the whole state. No command is applied meanwhile; `freeze` avoids that pause.
 
         If the method lacks a `return`, the snapshot fails and the log is kept.
         """
@@ -99,7 +99,7 @@ class StateMachine:
         return False
 
     def persisted(self) -> bytes | None:
-        """Return the mark of the last `persist`. Commands after it are applied again."""
+        """Return the `mark` that `persist` last stored. Later commands are applied again."""
         return None
 
     def next_deadline(self) -> float | None:
@@ -117,7 +117,7 @@ class StateMachine:
         """
 
     def machine_version(self) -> int:
-        """Return the latest version that this program supports. Called once, at opening."""
+        """Return the latest state machine version supported. Called once, when the group opens."""
         return 1
 
     def on_version(self, version: int) -> None:
@@ -145,7 +145,7 @@ class StateMachine:
 
 
 def supported_version(machine: StateMachine) -> int:
-    """Call `machine_version`. Older programs may use that name for something else."""
+    """Call `machine_version`. Programs older than this method may use its name for other things."""
     method: Any = machine.machine_version
     version = method() if callable(method) else None
     if not isinstance(version, int) or not 0 <= version < 2**32:
@@ -161,7 +161,7 @@ def supported_version(machine: StateMachine) -> int:
 
 
 def has_timers(machine: StateMachine) -> bool:
-    """Whether the class has both timer methods. Older programs may use one of the names."""
+    """Whether both timer methods exist. In an older program, one alone may be unrelated."""
     kind, names = type(machine), ("next_deadline", "on_deadline")
     missing = [name for name in names if getattr(kind, name) is getattr(StateMachine, name)]
     if len(missing) == 1:
@@ -244,6 +244,6 @@ def check(machine: object) -> None:
         own -= _TIMERS
     for name in sorted(own):
         check_not_async(f"{kind.__qualname__}.{name}", getattr(machine, name))
-        # If one of these is a generator, only the snapshot fails, and no data is lost.
+        # These three methods may be generators: then only the snapshot fails, and no data is lost.
         if name not in ("save", "save_to", "freeze"):
             check_not_generator(f"{kind.__qualname__}.{name}", getattr(machine, name))

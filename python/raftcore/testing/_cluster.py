@@ -90,7 +90,7 @@ class _Member:
         self.working: Ready | None = None
         self.due = 0
         self.applied = 0
-        # The node's status at the last `_look`.
+        # The node's status when `_look` last recorded its changes in the trace.
         self.seen: Status
 
 
@@ -136,7 +136,7 @@ class SimCluster:
         for member in self._members:
             self._start(member)
 
-    # Time.
+    # Methods that advance virtual time.
 
     def tick(self, count: int = 1) -> None:
         """Advance virtual time: deliver messages, tick the nodes, and complete disk writes."""
@@ -159,7 +159,7 @@ class SimCluster:
             f"not within {ticks} ticks; you can reproduce this with seed={self.seed}\n{tail}"
         )
 
-    # Faults.
+    # Methods that inject faults.
 
     def partition(self, *groups: Iterable[int]) -> None:
         """Partition the network: messages pass only within each of these groups.
@@ -216,7 +216,7 @@ class SimCluster:
                 self._note("restart", node=member)
                 self._look(member)
 
-    # Requests.
+    # Methods that send requests to the nodes.
 
     def propose(self, data: bytes, member: int | None = None) -> Position | None:
         """Propose on a member, by default the leader. Return None if that is not accepted."""
@@ -267,7 +267,7 @@ class SimCluster:
                 self._note("refused", why=str(error))
             self._settle_all()
 
-    # Inspection.
+    # Methods that inspect the cluster.
 
     @property
     def members(self) -> list[int]:
@@ -314,7 +314,7 @@ class SimCluster:
             len({self.machine(member).snapshot() for member in alive}) == 1
         )
 
-    # The trace.
+    # Methods that export and replay the trace of a run.
 
     def to_json(self) -> str:
         """Return the run as JSON: the inputs for `replay`, and the trace."""
@@ -473,7 +473,8 @@ class SimCluster:
         memory.persist(ready)
 
     def _compact(self, one: _Member) -> None:
-        # A snapshot needs the membership, which a joining node knows only after its first change.
+        # A snapshot needs the membership, which a joining node knows only after it has applied its
+        # first membership change.
         if not self._snapshot_entries or not one.members.voters:
             return
         last = one.memory.snapshot()

@@ -25,7 +25,8 @@ from .._host.state_machine import StateMachine
 from ._states import describe, describe_state
 
 History = list[tuple[int, float, bytes | None, int]]
-"""The index, the time, the bytes and the version of each command. A deadline has no bytes."""
+"""The index, the time, the bytes and the state machine version of each command. A call of
+`on_deadline` has no bytes."""
 
 _IN_REPLAY = "RAFTCORE_IN_REPLAY"
 _CLOCK_SHIFT_SECONDS = 1_000_000_007
@@ -43,7 +44,8 @@ def first_difference(
     name = _name(machine)
     if not history or name is None or _IN_REPLAY in os.environ:
         return None
-    # With a digest that cannot be imported, only the results are compared.
+    # If the replay process cannot import the `digest` function, only the commands' results are
+    # compared.
     task = (name, digest and _name(digest), digest is None, history)
     with ThreadPoolExecutor(2) as pool:
         first, second = pool.map(functools.partial(_run, task, seed), (0, 1))
@@ -114,7 +116,7 @@ def main() -> None:
         machine = Context().run(_load(name))
         digest: Callable[[Any], object] | None = digest_name and _load(digest_name)
         in_force = 1
-        # As on a host, each call begins with an empty context.
+        # As on a real host, each state machine call begins with an empty `contextvars` context.
         for index, when, data, version in history:
             if version > in_force:
                 Context().run(machine._raftcore_on_version, in_force := version)

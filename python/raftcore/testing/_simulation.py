@@ -48,7 +48,7 @@ class SimulationFailure(AssertionError):
 
 
 class _Observer:
-    """Observes one incarnation of a member. The native module calls it around each command."""
+    """Observes a member from one start to the next. The native module calls it around commands."""
 
     def __init__(self, simulation: Simulation[Any], member: int, machine: StateMachine) -> None:
         self.machine = machine

@@ -72,7 +72,8 @@ def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None
 def reorder_sets(machine: StateMachine, member: int) -> None:
     """Give a state's sets a different iteration order on each member, as processes would.
 
-    The order of a set follows from the size of its table, and from the order of insertion.
+    The iteration order of a set depends on the size of its hash table, and on the order of
+    insertion.
     """
     fillers = [(0.5772156649, number) for number in range(20 * member)]
     package = type(machine).__module__.partition(".")[0]
@@ -88,7 +89,7 @@ def reorder_sets(machine: StateMachine, member: int) -> None:
             items = list(value)
             value.clear()
             value.update(fillers, reversed(items))
-            # Unlike difference_update, discard leaves the table as large as it is.
+            # Unlike `difference_update`, `discard` does not shrink the set's hash table.
             for filler in fillers:
                 value.discard(filler)
         pending += (item for _, _, item in parts(value))

@@ -94,9 +94,11 @@ pub(crate) fn register_handlers() {
         SECTIONS.store(usize::from(IS_IN_SECTION.get()), SeqCst);
     }
 
-    // The first call of `this_process` starts the fork counter.
+    // The first call of `this_process` starts counting forks, which is how a child process is
+    // recognized.
     let _ = this_process();
-    // SAFETY: the handlers do not unwind, and the child's handler only stores to atomics.
+    // SAFETY: the fork handlers do not unwind, and the handler that runs in the child only stores
+    // to atomics.
     unsafe { libc::pthread_atfork(Some(before_fork), Some(in_parent), Some(in_child)) };
 }
 

@@ -26,7 +26,7 @@ mod glibc {
     use std::marker::PhantomData;
     use std::time::Duration;
 
-    /// Room for a `struct _pthread_cleanup_buffer`: three pointers and an `int`.
+    /// Room for glibc's `struct _pthread_cleanup_buffer`: three pointers and an `int`.
     type Buffer = [usize; 4];
 
     unsafe extern "C" {
@@ -39,7 +39,8 @@ mod glibc {
     }
 
     thread_local! {
-        /// How many guards share the buffer. Greenlets can drop them in any order.
+        /// How many `ParkAtExit` guards share this thread's cleanup buffer. Greenlets can drop the
+        /// guards in any order.
         static GUARDS: Cell<usize> = const { Cell::new(0) };
         static BUFFER: Cell<*mut Buffer> = const { Cell::new(std::ptr::null_mut()) };
     }
@@ -60,7 +61,8 @@ mod glibc {
         pub(crate) fn new() -> Self {
             if GUARDS.replace(GUARDS.get() + 1) == 0 {
                 BUFFER.set(Box::into_raw(Box::default()));
-                // SAFETY: the buffer lives until `drop` has taken it off the list of this thread.
+                // SAFETY: the buffer lives until `drop` has removed it from this thread's list of
+                // cleanup handlers.
                 unsafe { _pthread_cleanup_push(BUFFER.get(), park, std::ptr::null_mut()) };
             }
             Self(PhantomData)
@@ -70,7 +72,7 @@ mod glibc {
     impl Drop for ParkAtExit {
         fn drop(&mut self) {
             if GUARDS.replace(GUARDS.get() - 1) == 1 {
-                // SAFETY: `new` has put the buffer on the list of this thread.
+                // SAFETY: `new` has put the buffer on this thread's list of cleanup handlers.
                 unsafe {
                     _pthread_cleanup_pop(BUFFER.get(), 0);
                     drop(Box::from_raw(BUFFER.get()));

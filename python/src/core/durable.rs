@@ -59,7 +59,8 @@ impl DurableStorage {
         Self { folder, id, owns_folder: false, memberships: Arc::default() }
     }
 
-    /// Reserves the group for a node and returns its reader, or `None` if another node has it.
+    /// Reserves the group's storage for one node and returns its reader, or `None` if another node
+    /// uses that storage.
     pub(crate) fn take(&self) -> PyResult<Option<Arc<GroupReader>>> {
         self.folder.check_process()?;
         let folder = Arc::clone(&self.folder);
@@ -93,7 +94,7 @@ impl DurableStorage {
             let members = match given {
                 Some(given) => (given, None),
                 None if is_own => self.memberships.for_snapshot(storage, index)?,
-                // A snapshot from another member may be ahead of our log, so use the stored
+                // A snapshot from another member may be ahead of the local log, so use the stored
                 // membership.
                 None => (storage.initial_state()?.1, None),
             };
@@ -516,7 +517,7 @@ impl StorageFolder {
 pub(crate) struct GroupReader {
     folder: Arc<OpenFolder>,
     id: u64,
-    /// Whether reads may block on the disk during the current call.
+    /// Whether storage reads may block on the disk during the current call on the node.
     waits: AtomicBool,
     /// Whether the node requested data that `fetch` must first read from the disk.
     lacks: AtomicBool,

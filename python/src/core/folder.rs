@@ -18,14 +18,15 @@ use crate::common::value::Many;
 /// An open log folder, shared by all Python objects that use it.
 pub(crate) struct OpenFolder {
     path: PathBuf,
-    /// The fork count of the process that opened the folder.
+    /// The fork count (`this_process`) of the process that opened the folder, to detect use in a
+    /// forked child.
     process: u32,
     /// `None` once the folder is closed.
     folder: Mutex<Option<Folder>>,
     /// The ids of the groups that a node is using.
     taken: Mutex<BTreeSet<u64>>,
-    /// Log lines that are queued until the current call returns: a logging handler may call the
-    /// folder.
+    /// Messages for Python's `logging`, queued until the current call on the folder returns: a
+    /// logging handler may call the folder.
     lines: Arc<Mutex<Vec<(Level, String)>>>,
 }
 
@@ -53,8 +54,8 @@ impl OpenFolder {
         Ok(Arc::new(opened))
     }
 
-    /// Returns the folder unless it is closed. A node's reads use this, because they need no
-    /// exception.
+    /// Returns the folder unless it is closed. A node's storage reads use this, because they need
+    /// no Python exception.
     pub(crate) fn get(&self) -> Option<Folder> {
         lock(&self.folder).clone()
     }
@@ -108,7 +109,7 @@ impl OpenFolder {
         }
         let Some(folder) = lock(&self.folder).take() else { return Ok(()) };
         match py.detach(move || folder.sync()) {
-            // The call that stopped the log has already raised this error.
+            // The earlier call whose failure stopped the log has already raised this error.
             Err(error) if error.kind == ErrorKind::Stopped => Ok(()),
             result => self.finish(py, result.map_err(StorageError::from)),
         }

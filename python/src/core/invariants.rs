@@ -55,7 +55,7 @@ impl _InvariantChecks {
         with(&self.0, |checks| checks.on_stored(id, &disk))
     }
 
-    /// Checks a message that this node sends.
+    /// Checks the invariants for a message that this node sends.
     fn released(&self, id: u64, message: &Bound<'_, Message>) -> PyResult<()> {
         let id = node_id(id)?;
         with(&self.0, |checks| checks.on_release(id, &message.get().inner))

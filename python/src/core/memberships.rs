@@ -18,7 +18,7 @@ const KEPT: usize = 16;
 /// Memberships, oldest first, each with an index range that contains the entry that caused it.
 type History = VecDeque<(Membership, RangeInclusive<Index>)>;
 
-/// The recent memberships of a storage's node.
+/// The recent memberships of the node that uses a storage.
 #[derive(Default)]
 pub(crate) struct Memberships(Mutex<History>);
 
@@ -32,7 +32,7 @@ impl Memberships {
         self.lock().clear();
     }
 
-    /// See [`Storage::on_membership`].
+    /// Records a new membership of the node. See [`Storage::on_membership`].
     pub(crate) fn push(&self, membership: &Membership, cause: RangeInclusive<Index>) {
         let mut history = self.lock();
         if history.len() == KEPT {

@@ -44,10 +44,12 @@ pub(crate) struct RawNode {
     id: u64,
     /// Identifies the node within the process, to recognize a Ready of another node.
     serial: u64,
-    /// The fork count of the process that created the node.
+    /// The fork count (`this_process`) of the process that created the node, to detect use in a
+    /// forked child.
     process: u32,
     state: Mutex<Option<State>>,
-    /// The id of the thread that is inside a call, or zero. It detects reentrant calls.
+    /// The id of the thread that is inside a call on this node, or zero. It is used to detect
+    /// reentrant calls.
     inside: AtomicUsize,
     lines: Arc<Lines>,
     callbacks: Option<Arc<Callbacks>>,
@@ -515,8 +517,8 @@ impl RawNode {
             let ours = ready.node == self.serial;
             let number = ready.contents.number;
             let Some(core) = state.outstanding.take_if(|one| ours && one.number() == number) else {
-                // Advance a dummy Ready, so that the core chooses the error, also on a faulted
-                // node.
+                // Advance a dummy Ready, so that the core decides which error to return, even if
+                // the node has faulted.
                 let answer = state.node.advance(raftcore::Ready::default());
                 return answer.map_err(raise);
             };

@@ -192,7 +192,8 @@ fn list<'py>(
     entries: &Entries,
 ) -> PyResult<Bound<'py, entry::Entries>> {
     static EMPTY: Lazy<entry::Entries> = Lazy::new();
-    // Empty lists share one object: few Readies have entries both to persist and to apply.
+    // All empty entry lists share one Python object: in most Readies, either `entries` or
+    // `committed` is empty.
     let cell = if entries.is_empty() { &EMPTY } else { cell };
     cell.get(py, || Bound::new(py, entry::Entries::from(entries.clone())))
 }

@@ -50,7 +50,7 @@ impl Watch {
         }
     }
 
-    /// Checks a Ready.
+    /// Checks the invariants for a Ready that the node returned.
     pub(crate) fn check_ready<S: Storage>(
         &self,
         node: &Node<S>,

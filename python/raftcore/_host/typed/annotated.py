@@ -1,6 +1,7 @@
 """The annotated form of a value: its fields as msgspec and pydantic serialize them, without types.
 
-The reader's type annotations supply the types. Every release with codecs reads this form.
+The type annotations of the decoding program supply the types. Every raftcore release that has
+codecs can decode this form.
 
 Fields that equal their constant defaults are omitted, so that an older program without those fields
 can read the rest. They are stored separately as `Defaults`, because a later program may have
@@ -60,7 +61,7 @@ def decode_model(kind: Any, plain: Any) -> Any:
         items: Any = list
         return deque[Any](from_plain(items[get_args(kind) or Any], plain))
     if not is_model(kind):
-        # msgspec checks the type of the result.
+        # Return the value unchanged: msgspec itself checks the type of this hook's result.
         return plain
     # Validate from JSON: only then do strict models accept a string for a datetime.
     return kind.model_validate_json(msgspec.json.encode(plain), by_alias=False, by_name=True)
@@ -98,7 +99,7 @@ def unset_fields(value: object) -> dict[str, list[str]]:
 
 
 def mark_unset(value: object, unset: dict[str, list[str]]) -> None:
-    """Reverse `unset_fields`."""
+    """Mark the fields that `unset_fields` returned as unset again."""
     for path, part in walk(value) if unset else ():
         if path in unset and is_model(part.__class__):
             part.model_fields_set.difference_update(unset[path])
@@ -164,7 +165,8 @@ def _split_own(value: Any, plain: Any, record: Record) -> tuple[dict[Any, Any], 
         return own, plain
     if plain.__class__ not in (list, tuple) or record.is_model:
         return {}, plain
-    # An array can omit only trailing fields. Such records also have an exact form with all fields.
+    # An object that is encoded as an array can omit only trailing fields. Such objects are also
+    # stored in the exact form (`exact.py`), with all fields.
     rest = list(plain)
     for field in reversed([*record.fields.values()] if len(plain) >= len(record.fields) else []):
         if field not in defaults or field.name not in omitted:
@@ -174,7 +176,7 @@ def _split_own(value: Any, plain: Any, record: Record) -> tuple[dict[Any, Any], 
 
 
 def merged(plain: Any, defaults: Defaults) -> Any:
-    """Reverse `split`."""
+    """Merge the omitted default fields back into `plain`. This reverses `split`."""
     if defaults is None:
         return plain
     own, inner = defaults
@@ -185,7 +187,7 @@ def merged(plain: Any, defaults: Defaults) -> Any:
 
 
 def paths(plain: Any, defaults: Defaults = None, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield the non-default parts with paths. Paths omit positions, as sets are unordered."""
+    """Yield each non-default part and its path. Paths omit item positions: sets are unordered."""
     yield path, plain
     own, inner = defaults or _NO_DEFAULTS
     if plain.__class__ is dict:
@@ -198,12 +200,12 @@ def paths(plain: Any, defaults: Defaults = None, path: str = "") -> Iterator[tup
 
 
 def count_paths(plain: Any, defaults: Defaults = None) -> Counter[str]:
-    """Count the values under each path."""
+    """Count the non-default values at each field path in `plain`."""
     return Counter(path for path, _ in paths(plain, defaults))
 
 
 def check_missing(value: Any, plain: Any, missing: Counter[str], path: str = "") -> None:
-    """Raise TypeError if the default of a field at one of the `missing` paths varies."""
+    """Raise TypeError if a field at one of the `missing` paths has a non-constant default."""
     record, is_dict = record_of(value.__class__), plain.__class__ is dict
     for field in record.fields.values() if record else ():
         if field.is_varying and (f"{path}.{field.key}" if is_dict else f"{path}[...]") in missing:

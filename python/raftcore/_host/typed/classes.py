@@ -28,14 +28,15 @@ class Classes:
 
     def __init__(self, classes: tuple[type, ...], named: dict[str, type]) -> None:
         self.names: dict[type, str] = {}
-        #: The classes in the fields of models that only pydantic can store, such as URLs.
+        #: The field types of pydantic models that only pydantic itself can serialize, such as URLs.
         self.leaves: dict[str, type] = {}
         self._classes: dict[str, type] = {}
         for name, kind in named.items():
             self._add(name, kind)
         self._seen: set[type] = set()
         behind_names = self._add_all([*_STANDARD, *classes, *named.values()])
-        # Ignore errors for these classes: a program never had to give them unique names.
+        # Ignore errors for classes that are reached only through type aliases and TypedDicts:
+        # programs never had to give them unique names.
         while behind_names:
             with suppress(TypeError, NameError):
                 behind_names += self._add_all([behind_names.pop()])
@@ -45,7 +46,7 @@ class Classes:
         self.leaves = dict(sorted(self.leaves.items(), key=lambda it: (-len(it[1].__mro__), it[0])))
 
     def _add_all(self, pending: list[type]) -> list[type]:
-        """Register classes and their field types. Return those behind aliases and TypedDicts."""
+        """Register classes and their field types. Return the classes in aliases and TypedDicts."""
         behind_names: list[type] = []
         while pending:
             kind = pending.pop()

@@ -41,7 +41,7 @@ _STATES: dict[str, Callable[[Any], object]] = {
     "weakref.ReferenceType": lambda it: it(),
 }
 
-#: The path to a differing part, and its value before and after the round trip.
+#: The path to a part that differs, and that part's value before and after encoding and decoding.
 _Difference = tuple[str, object, object] | None
 
 
@@ -146,8 +146,8 @@ class _Equality:
     def _of_records(self, before: Any, after: Any, fields: dict[str, Any]) -> _Difference:
         kind = before.__class__
         for name in fields.keys() - kind.model_fields.keys() if is_model(kind) else ():
-            # A model lists filled `cached_property` values among its fields, so fill them in
-            # `after` too.
+            # A pydantic model lists computed `cached_property` values among its fields, so compute
+            # them in `after` too.
             if isinstance(getattr(kind, name, None), cached_property):
                 getattr(after, name)
         others = _attributes(after) or {}
@@ -161,7 +161,7 @@ class _Equality:
     def _of_sets(self, before: Any, after: Any) -> _Difference:
         if before != after:
             return "", before, after
-        # Equal items can differ in type.
+        # Set items that are equal can still differ in type, like 1 and 1.0.
         equal = {item: item for item in after}
         for item in before:
             if found := self.difference(item, equal[item]):
@@ -173,7 +173,8 @@ class _Equality:
 
     def _is_same_leaf(self, before: Any, after: Any) -> bool:
         if isinstance(before, datetime | time) and before.tzinfo and after.tzinfo:
-            # A named zone has no fixed offset. With only an offset, arithmetic gives other results.
+            # A named time zone has no fixed UTC offset. If it is decoded as a fixed offset, date
+            # arithmetic gives different results.
             offsets = (before.tzinfo.utcoffset(None), after.tzinfo.utcoffset(None))
             return bool(before == after) and offsets[0] == offsets[1]
         # NaN differs from itself.

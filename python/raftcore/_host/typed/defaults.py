@@ -1,4 +1,4 @@
-"""Inspects a default's code to see if it is constant: calling it could have side effects."""
+"""Inspects a default factory's code to see if it is constant: a call could have side effects."""
 
 from __future__ import annotations
 
@@ -119,7 +119,7 @@ def _names_of(function: Any) -> Callable[[str], object]:
         try:
             return cells[name].cell_contents
         except ValueError:
-            # The variable has no value yet.
+            # The closure variable has not been assigned yet.
             return _Attribute(name)
 
     return look_up

@@ -32,7 +32,7 @@ from .unvalidated import accepted
 _SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
 _MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
 _FACTORIES: dict[str, Any] = {it.__name__: it for it in PURE_CLASSES}
-# The reader recurses, and must stay below Python's default limit.
+# Decoding is recursive, and must stay below Python's default recursion limit.
 _MAX_DEPTH = 150
 # Hashing visits a shared part once for each path to it. This limits the visits per stored item.
 _MAX_VISITS = 256
@@ -92,7 +92,8 @@ def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
     """Return the exact form of a value, or raise an error with the failing path and a fix."""
     writer = _Writer(value, classes, keeps_sharing)
     writer.item(value)
-    # Read a snapshot back once: the log is compacted afterwards, so the snapshot must be readable.
+    # Decode a snapshot once as a check: the log is compacted afterwards, so the snapshot must be
+    # readable.
     if writer.needs_check or keeps_sharing:
         again = read(writer.nodes, classes)
         if not writer.needs_check:
@@ -110,7 +111,7 @@ def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
 
 
 def read(nodes: list[Any], classes: Classes) -> Any:
-    """Reverse `write`."""
+    """Rebuild a value from the nodes that `write` returned."""
     reader = _Reader(nodes, classes)
     value = reader.whole()
     if reader.has_defaults:
@@ -146,7 +147,8 @@ class _Writer:
         if value.__class__ in _SIMPLE:
             return value
         if (known := self._numbers.get(id(value))) is not None:
-            # Without `keeps_sharing` this is a cycle. With it, `write` reads the form back anyway.
+            # Without `keeps_sharing`, an object seen before means a cycle, so `write` must verify
+            # the result by decoding it. With `keeps_sharing`, `write` always does that.
             self.needs_check |= not self._keeps_sharing
             return [known[0]]
         if self._depth == _MAX_DEPTH:

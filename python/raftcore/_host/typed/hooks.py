@@ -17,7 +17,7 @@ _SETTERS = ("setattr", "__setattr__", "force_setattr")
 
 
 class Unmade(TypeError):
-    """A value would lack an attribute that it has on other members."""
+    """Raised when a decoded object would lack an attribute that it has on other members."""
 
 
 def run_again(hook: Callable[..., object], value: Any, *rest: Any, stored: Collection[str]) -> None:

@@ -102,7 +102,7 @@ def path_to_cycle(value: object) -> str | None:
 
 
 def _search(value: Any, path: str, is_open: dict[int, bool]) -> Iterator[tuple[str, Any, bool]]:
-    """Yield each part with its path, and whether it closes a cycle. Enter each part once."""
+    """Yield each part, its path, and whether it closes a cycle. Descend into each only once."""
     yield path, value, is_open.get(id(value), False)
     if id(value) not in is_open:
         is_open[id(value)] = True
@@ -171,7 +171,7 @@ def is_mutable(value: Any) -> bool:
         return not options.frozen
     if kind.__hash__ is None or kind.__hash__ is object.__hash__:
         return True
-    # A class that is not frozen may still have a hash of its own.
+    # A class that is not frozen may still define `__hash__`, so check its `frozen` setting.
     if (config := getattr(kind, "__struct_config__", None)) is not None:
         return not config.frozen
     return is_model(kind) and not kind.model_config.get("frozen")

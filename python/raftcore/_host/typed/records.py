@@ -19,16 +19,16 @@ NO_DEFAULT: Any = object()
 
 
 class Field:
-    """A field of a record."""
+    """A field of a dataclass, named tuple, msgspec Struct or pydantic model."""
 
     def __init__(self, name: str, default: Any, factory: Any, key: str | None = None) -> None:
         self.name = name
-        #: The field's key in the annotated form.
+        #: The key under which msgspec or pydantic serializes the field.
         self.key = key or name
         self.factory: Callable[..., Any] | None = factory if callable(factory) else None
         self.has_default = self.factory is not None or default is not NO_DEFAULT
         self.is_varying = self.factory is not None and is_varying(factory)
-        #: The default, if it is certain to be constant.
+        #: The field's default value, if that is certain to be constant.
         self.constant = default if self.factory is None else NO_DEFAULT
         if self.factory is not None and is_constant(factory):
             # A pydantic default factory may require the other fields as its argument.
@@ -52,7 +52,7 @@ class Field:
 
 
 class Record:
-    """The codec's metadata about one record class."""
+    """The codec's metadata about one dataclass, named tuple, Struct or pydantic model class."""
 
     def __init__(self, kind: Any) -> None:
         self.kind = kind
@@ -78,8 +78,8 @@ class Record:
         if self.is_model:
             self.hook = kind.model_post_init if kind.__pydantic_post_init__ else None
             self.needs_exact_form = _has_code_or_rules(kind.__pydantic_core_schema__)
-            # The annotated form lacks excluded fields. A `Literal` tag selects a union's class, so
-            # keep it.
+            # pydantic does not serialize excluded fields, so those need the exact form. A `Literal`
+            # field selects the class within a union, so it is never omitted as a default.
             for name, info in kind.model_fields.items():
                 self.needs_exact_form |= bool(info.exclude)
                 field = self.fields[name]

@@ -125,7 +125,7 @@ def _record(record: Record, plain: Any, convert: _Convert) -> Any:
     record.run_hook(value, record.fields)
     if record.is_model:
         value.model_fields_set.update(stored)
-        # Run the "after" validators, because they may set private attributes.
+        # Run pydantic's `mode="after"` validators, because they may set private attributes.
         for validator in kind.__pydantic_decorators__.model_validators.values():
             if validator.info.mode == "after":
                 run_again(validator.func, value, stored=record.fields)
