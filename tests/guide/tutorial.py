@@ -33,7 +33,8 @@ def with_check(line: str) -> str:
     command, found, text = line.partition("# prints ")
     if found:
         return f'expect {shlex.quote(text)} "$({command.strip()})"'
-    # `set -e` ignores a failure before `||`, which the page has so that a reader's loop stops.
+    # Drop `|| break`, which the tutorial has so that a reader's loop stops on an error: it would
+    # hide the failure from `set -e`.
     return line.removesuffix(" || break")
 
 

@@ -45,7 +45,7 @@ class Locks(ClusterTest):
         self.assertEqual(self.ask(2, "PUT", "/locks/door?owner=ben&seconds=nan", "ben-2")[0], 422)
         self.assertIn("raftcore_", self.ask(3, "GET", "/metrics")[1])
 
-        # The leader dies during a lease. A watcher on another member sees the lease expire.
+        # The leader dies while a lock is leased. A watcher on another member sees the lock expire.
         leader = self.ask(1, "GET", "/readyz")[1]["leader"]
         other = leader % 3 + 1
         self.assertEqual(self.ask(leader, "PUT", "/locks/gate?owner=ben&seconds=1", "b")[0], 200)

@@ -54,29 +54,29 @@ class Examples(ClusterTest):
                 self.assertEqual(ended.returncode, 1, ended.stderr)
                 self.assertRegex(ended.stderr, "^usage: ")
 
-    def test_typos_pop_no_job_in_c(self) -> None:
+    def test_a_mistyped_command_removes_no_job_in_c(self) -> None:
         self.check_typos(*QUEUE_C)
 
     def test_the_rest_of_a_long_line_is_discarded_in_c(self) -> None:
         member = self.cluster.start(1, *QUEUE_C, 1)
         for _ in range(2):
-            # The first 4095 bytes fill the program's buffer.
+            # The first 4095 bytes fill the program's line buffer. The rest must not run as "pop".
             self.assertEqual(member.ask("x" * 4095 + "pop"), "the line is too long")
 
-    def test_typos_pop_no_job_in_cpp(self) -> None:
+    def test_a_mistyped_command_removes_no_job_in_cpp(self) -> None:
         self.check_typos(ROOT / "target/queues/queue-cpp")
 
-    def test_typos_pop_no_job_in_go(self) -> None:
+    def test_a_mistyped_command_removes_no_job_in_go(self) -> None:
         self.check_typos(ROOT / "target/queues/queue-go")
 
-    def test_typos_pop_no_job_in_python_and_ctrl_c_is_quiet(self) -> None:
+    def test_a_mistyped_command_removes_no_job_in_python_and_ctrl_c_is_quiet(self) -> None:
         self.check_typos(PYTHON, ROOT / "examples/host/job_queue.py")
         self.check_ctrl_c_is_quiet()
 
-    def test_typos_pop_no_job_in_rust(self) -> None:
+    def test_a_mistyped_command_removes_no_job_in_rust(self) -> None:
         self.check_typos(ROOT / "target/debug/examples/queue")
 
-    def test_first_survives_late_members_and_ctrl_c_is_quiet(self) -> None:
+    def test_the_readme_program_survives_late_members_and_ctrl_c_is_quiet(self) -> None:
         early = self.cluster.start(1, *FIRST, 1)
         self.assertRegex(early.ask("coffee"), RETRYABLE)
         for id in (2, 3):

@@ -37,7 +37,7 @@ class Store(ClusterTest):
 
 
 def ask(id: int, method: str, path: str, body: str = "", **headers: object) -> tuple[int, str]:
-    """Sends a request to this member first, and to the others until a response is final."""
+    """Sends a request to member `id`, then to the others, until a response needs no retry."""
     servers = [f"127.0.0.1:{8100 + it}" for it in MEMBERS[id - 1 :] + MEMBERS[: id - 1]]
     return request(servers, method, path, body, **headers)
 
@@ -72,12 +72,12 @@ class Axum(Store):
                 stop.set()
             for client in clients:
                 client.result()
-        # A write that was applied twice would leave a gap.
+        # A write that was applied twice would leave a gap in the returned indexes.
         self.assertEqual(sorted(indexes.values()), list(range(1, len(indexes) + 1)))
         for id, (key, index) in zip(itertools.cycle(MEMBERS), indexes.items()):
             self.assertEqual(ask(id, "GET", f"/keys/{key}", Min_Index=index), (200, key))
 
-    def test_expiry_errors_metrics_and_ctrl_c(self) -> None:
+    def test_the_store_expires_keys_reports_errors_and_metrics_and_stops_on_ctrl_c(self) -> None:
         self.assertEqual(ask(1, "PUT", "/keys/a", "tea", Idempotency_Key="a"), (200, "1"))
         self.assertEqual(ask(2, "PUT", "/keys/a", "rum", Idempotency_Key="a")[0], 400)
         self.assertEqual(ask(3, "GET", "/keys/a"), (200, "tea"))

@@ -1,4 +1,4 @@
-"""Builds the drivers, against the library and the Python package of this tree."""
+"""Builds each language's script driver, against this tree's library and Python package."""
 
 import subprocess
 from pathlib import Path
@@ -14,7 +14,7 @@ FORMS = {
     "go": ("blocking", "async"),
     "python": ("blocking", "asyncio"),
 }
-"""The call styles that each driver supports."""
+"""The call styles, such as blocking or callback, that each language's driver supports."""
 
 STRICT = "-Wall -Wextra -Wpedantic -Wshadow -Werror -Iinclude"
 LIBRARY = "target/release/libraftcore.a -pthread -ldl -lm"

@@ -1,4 +1,4 @@
-"""Reads a script, and plays it through a driver. README.md has the format."""
+"""Reads a test script, and runs it through one language's driver. README.md has the format."""
 
 import re
 from contextlib import suppress
@@ -9,9 +9,9 @@ from string import Template
 from processes import PATIENCE_SECONDS, Cluster, free_port, wait_until
 
 CALL_MS = 1000 * PATIENCE_SECONDS // 2
-"""The timeout of a call. It expires before the driver would be killed."""
+"""The timeout of an API call. It expires before the test would kill the driver as hung."""
 ATTEMPT_MS = 5000
-"""The timeout of a call that is repeated."""
+"""The timeout of one attempt at an API call that the script repeats."""
 QUICK_AND_SMALL = ["election_timeout_ms=300", "segment_bytes=1048576", "reserve_bytes=1048576"]
 """The options of every host, unless the script sets them."""
 SCRATCH = "/dev/shm" if Path("/dev/shm").is_dir() else None

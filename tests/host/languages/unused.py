@@ -1,7 +1,7 @@
 """Finds the calls, options and fields of the host that no script uses.
 
-A language that lacks a name fails the script that uses it. So this check ensures that every
-language offers all that Rust or C offers.
+A script fails in a language that lacks a call, option or field that the script uses. So this check
+ensures that every language offers all that Rust or C offers.
 """
 
 import re
@@ -43,7 +43,7 @@ RUST_NAMES = {
 """Rust names for which the scripts and C use a different name."""
 
 C_NAMES = {"raftcore_group_close": "close_group", "raftcore_group_delete": "delete_group"}
-"""Calls whose name would be ambiguous without its prefix."""
+"""Script names for the C functions whose name would be ambiguous without its prefix."""
 
 C_FIELDS = {"disable_control": "control"}
 """Fields that are negated in C, because zero must be the default."""
@@ -56,7 +56,7 @@ ONLY_IN_C = re.compile(r"struct_size|reserved\d*|unused|member_count|event_\w+|\
 
 
 def in_rust() -> Iterator[tuple[str, str | None, str]]:
-    """Yields each name of the Rust API: its location, a field's call, and its name in scripts."""
+    """Yields (full Rust name, the call that a field belongs to, name in scripts) for the API."""
     files = [*(ROOT / "raft-host/src").glob("*.rs"), ROOT / "raft-host/src/recover/mod.rs"]
     source = "".join(path.read_text() for path in files)
 
@@ -93,7 +93,7 @@ def in_c() -> Iterator[tuple[str, str | None, str]]:
 
 
 def unused_names(steps: list[Step]) -> Iterator[str]:
-    """A line for each name that these steps do not use."""
+    """Yields a line for each call, option or field of the API that these steps do not use."""
     used: set[tuple[str | None, str]] = {(None, step.call[0]) for step in steps}
     for step in steps:
         pairs = (word for word in step.call + step.expected if "=" in word)

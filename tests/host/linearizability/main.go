@@ -104,7 +104,7 @@ func (c *cluster) call(client int, m *member, key, value string) bool {
 	return isAnswered
 }
 
-// work calls members until the context ends.
+// work is one client: it sends reads and writes to members until the context ends.
 func (c *cluster) work(ctx context.Context, client int, random *rand.Rand) {
 	for number := 0; ctx.Err() == nil; number++ {
 		c.mu.Lock()
@@ -158,7 +158,7 @@ func (c *cluster) fault(random *rand.Rand) {
 	}
 }
 
-// start gives each host a small disk and a proxy, and starts the founders.
+// start gives each host a small disk and a proxy, and starts the initial members.
 func (c *cluster) start(binary, directory string, flags []string) error {
 	var own [hosts]string
 	for place := range hosts {
@@ -194,7 +194,7 @@ func (c *cluster) start(binary, directory string, flags []string) error {
 	return c.settle()
 }
 
-// settle waits until every voter answers, and reads every key in use from each.
+// settle waits until every voter answers, and reads every key in use from each voter.
 func (c *cluster) settle() error {
 	c.mu.Lock()
 	generation := len(c.history) / (keys * operations)
@@ -216,7 +216,8 @@ func (c *cluster) settle() error {
 	return nil
 }
 
-// run runs the clients under a number of faults, and under more until operate has returned.
+// run runs the clients while it injects the given number of faults, and further faults until
+// operate has returned.
 func (c *cluster) run(seed uint64, faults int, operate func() error) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

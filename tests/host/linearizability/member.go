@@ -15,7 +15,7 @@ import (
 	"github.com/raftcore/raftcore/tests/support/go/processes"
 )
 
-// member is a host. While it is switched on, its process is restarted after each kill.
+// member is one host process. While the test has it switched on, it is restarted after each kill.
 type member struct {
 	processes.Process
 	number  int
@@ -105,7 +105,7 @@ func (m *member) kill() {
 	m.Kill()
 }
 
-// ensure starts the process if it is switched on and does not run.
+// ensure starts the member's process if the member is switched on and is not running.
 func (m *member) ensure() error {
 	m.power.Lock()
 	defer m.power.Unlock()
@@ -139,7 +139,7 @@ func (m *member) folder() string { return filepath.Join(m.disk, "data") }
 
 func (m *member) ballast() string { return filepath.Join(m.disk, "ballast") }
 
-// fill fills the member's disk.
+// fill uses up all free space on the member's disk.
 func (m *member) fill() {
 	m.mu.Lock()
 	m.isFull = true

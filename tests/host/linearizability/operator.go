@@ -29,7 +29,8 @@ var actions = map[string]func(*operator) error{
 	"wiped":    (*operator).wipe,
 }
 
-// A round begins and ends with three voters. It wipes no disk while there are only two.
+// The possible orders of the operator's actions in one round. Each begins and ends with three
+// voters, and wipes no disk while there are only two.
 var rounds = [][]string{
 	{"wiped", "added", "replaced", "removed"},
 	{"added", "wiped", "removed", "replaced"},
@@ -44,7 +45,8 @@ type shown struct {
 	role   string
 }
 
-// operate runs count rounds of all actions, and more rounds until length has passed.
+// operate runs count rounds, each with all of the operator's actions, and further rounds until the
+// duration length has passed.
 func operate(c *cluster, seed uint64, count int, length time.Duration) error {
 	o := &operator{cluster: c, lastMember: founders,
 		random: rand.New(rand.NewPCG(seed, clients+1)),
@@ -99,7 +101,7 @@ func (o *operator) replace() error {
 		return err
 	}
 	leaver := pick(o.random, o.currentVoters())
-	// Do not send the call to the leaving member: after its removal it could not retry.
+	// Do not ask the leaving member to remove itself: after its removal it could not retry.
 	o.setVoters(without(o.currentVoters(), leaver))
 	call := fmt.Sprint("replace ", leaver.number, " ", joiner.number, " ", joiner.address)
 	if err := o.repeat(call, joiner); err != nil {
@@ -155,13 +157,13 @@ func (o *operator) admit(joiner *member) error {
 	return o.verify(joiner)
 }
 
-// retire switches a host off at once.
+// retire switches a host off at once, so that it is not restarted.
 func (o *operator) retire(m *member) {
 	o.setVoters(without(o.currentVoters(), m))
 	m.switchOff()
 }
 
-// repeat sends a call that concerns a joiner to any voter, until it succeeds.
+// repeat sends a command about a joining host to any voter, until the command succeeds.
 func (o *operator) repeat(call string, joiner *member) error {
 	return o.await(call, func() bool {
 		restartIfRemoved(joiner)
@@ -169,7 +171,8 @@ func (o *operator) repeat(call string, joiner *member) error {
 	})
 }
 
-// restartIfRemoved restarts a host that has learned of its earlier removal, as its error asks.
+// restartIfRemoved restarts a host that has learned of its earlier removal, as the host's error
+// message instructs.
 func restartIfRemoved(m *member) {
 	if strings.Contains(m.ask("stopped"), "restart it") {
 		m.kill()
@@ -178,8 +181,9 @@ func restartIfRemoved(m *member) {
 	}
 }
 
-// verify waits until the voters and the joiner, if there is one, show each other as the only
-// members, all as voters, and the joiner under a new number. It makes no call that changes them.
+// verify waits until the voters and the joining host, if there is one, show each other as the only
+// members, all as voters, and the joining host under a new member number. It does not change the
+// membership.
 func (o *operator) verify(joiner *member) error {
 	voters := o.currentVoters()
 	if joiner != nil {

@@ -1,4 +1,4 @@
-"""Hosts of `ledger.rs` with TLS, their clients, and the check of every acknowledged write."""
+"""A TLS cluster of the test service `ledger.rs`, its clients, and checks for lost writes."""
 
 import itertools
 import shutil
@@ -65,7 +65,7 @@ class Ledger(Case):
         return self.folder / f"data-{host}"
 
     def plan(self, *hosts: int, network: str = "127.0.1") -> None:
-        """Makes these hosts the founders, with addresses and certificates."""
+        """Makes these hosts the initial members, with addresses and certificates."""
         self.founders = hosts
         self.addresses |= {host: f"{network}.{host}:7100" for host in hosts}
         verb = "add" if self.certificates.exists() else "init"
@@ -109,7 +109,7 @@ class Ledger(Case):
             self.tool("ready", self.data(host), "--wait")
 
     def roll(self, *hosts: int, program: str) -> None:
-        """Restarts one host after the other."""
+        """Restarts these hosts one after the other, each with the given version of the program."""
         for host in hosts:
             self.tool("wait-safe-to-stop", self.data(host))
             self.cluster.stop(host)
@@ -138,7 +138,7 @@ class Ledger(Case):
         return wait_until(text, lambda: [it for it in hosts if text in self.cluster.log(it)])[0]
 
     def fail_a_command(self) -> int:
-        """Sends the command that fails. Returns a host that has stopped at it."""
+        """Sends the command that makes `apply` fail. Returns a host that has stopped at it."""
 
         def attempt() -> list[int]:
             failed = [it for it in self.running if "planted bug" in self.cluster.log(it)]
@@ -149,7 +149,7 @@ class Ledger(Case):
         return wait_until("the command to fail", attempt)[0]
 
     def skip(self, host: int) -> None:
-        """Inspects the command at which a host has stopped, and skips it."""
+        """Uses the tool to inspect and skip the failing command at which a host has stopped."""
         index = self.json("log", "show", self.data(host))["index"]
         self.assertEqual(self.tool("log", "show", self.data(host), "--raw"), "fail")
         self.tool("log", "skip", self.data(host), index, "--yes")
@@ -168,7 +168,7 @@ class Ledger(Case):
         return answer
 
     def write(self, count: int) -> list[Write]:
-        """Writes until `count` writes are acknowledged. Returns them, and the load's writes."""
+        """Gets `count` writes acknowledged. Returns them, with any concurrent background writes."""
         before = len(self.acknowledged)
         for _ in range(count):
             wait_until("a write", lambda: self.write_once()[0] == "ok")
@@ -176,7 +176,7 @@ class Ledger(Case):
 
     @contextmanager
     def load(self) -> Iterator[None]:
-        """Clients write to all running hosts. At the end no write is in flight."""
+        """Background clients write to all running hosts. After the block, no write is in flight."""
         ends = threading.Event()
 
         def keep_writing() -> None:
@@ -215,7 +215,7 @@ class Ledger(Case):
             self.assertEqual(state[: len(states[0])], states[0], "the members differ")
 
     def accept_loss(self, host: int, was_announced: Callable[[Write], bool]) -> list[Write]:
-        """Forgets and returns the lost writes. The tool must have announced their loss."""
+        """Stops expecting the lost writes, and returns them. The tool must have announced each."""
         state = set(self.state(host))
         lost = [write for write in self.acknowledged if write.result not in state]
         self.assertEqual([it for it in lost if not was_announced(it)], [], "lost without notice")

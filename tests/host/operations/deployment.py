@@ -1,6 +1,6 @@
-"""Tests examples/deploy: runs its files' linters, and their commands on the real example.
+"""Tests examples/deploy: lints its files, and runs their commands on the real example service.
 
-Neither systemd nor Kubernetes runs here. The tests read the files, and simulate both.
+Neither systemd nor Kubernetes runs here. The tests read the deployment files and simulate both.
 """
 
 import re
@@ -48,7 +48,7 @@ class Systemd(Case):
         unit = self.folder / "store.service"
         unit.write_text(self.unit.replace("/usr/local/bin", str(ROOT / "target/debug")))
         done = self.execute("systemd-analyze", "verify", "--man=no", unit)
-        # An unknown key is only a warning. Warnings about the machine's own units do not count.
+        # systemd only warns of an unknown key. Ignore warnings about the machine's own units.
         self.assertEqual(done.returncode, 0)
         self.assertNotIn(unit.name, done.stdout + done.stderr)
 
@@ -63,7 +63,7 @@ class Systemd(Case):
         lines = re.findall(r"(?m)^\w+=.*", (DEPLOY / "store.env").read_text()) + fixed.split()
         return dict(it.split("=", 1) for it in lines) | {"STORE_ID": str(host)}
 
-    def test_the_commands_of_the_unit_restart_a_member(self) -> None:
+    def test_the_commands_of_the_systemd_unit_restart_a_member(self) -> None:
         network = Network(self)
         network.names.records = {f"db{host}.example.com": f"10.77.0.1{host}" for host in HOSTS}
         machines = {host: network.add_pod(f"10.77.0.1{host}") for host in HOSTS}
@@ -97,7 +97,7 @@ class Kubernetes(Case):
         [self.container] = self.set["template"]["spec"]["containers"]
         self.pods: dict[int, list[str]] = {}
 
-    def test_the_manifest_follows_the_schemas(self) -> None:
+    def test_the_manifest_follows_the_kubernetes_schemas(self) -> None:
         for version in ("1.32", "1.37"):
             done = self.execute(
                 "kubernetes-validate", "--strict", "-k", version, DEPLOY / "kubernetes.yml"
@@ -184,7 +184,7 @@ class Kubernetes(Case):
         self.wait_for_probe("readinessProbe")
         self.assertEqual(fetch(f"{addresses[1]}:8100", "GET", "/keys/a"), "after")
 
-    def test_the_tool_pod_follows_the_schemas_and_matches_the_set(self) -> None:
+    def test_the_tool_pod_follows_the_schemas_and_matches_the_stateful_set(self) -> None:
         for version in ("1.32", "1.37"):
             done = self.execute(
                 "kubernetes-validate", "--strict", "-k", version, DEPLOY / "tool-pod.yml"
@@ -212,7 +212,7 @@ class Kubernetes(Case):
         fetch("10.77.0.11:8100", "PUT", "/keys/a", "before")
 
     def follow(self, heading: str) -> None:
-        """Plays the commands under a heading of the guide's page."""
+        """Runs the commands under a heading of the guide's deployment page."""
         page = (ROOT / "docs/src/deployment.md").read_text().replace("\\\n", "")
         section = page.split(f"\n### {heading}\n")[1].split("\n#")[0]
         for block in re.findall(r"(?s)```sh\n(.*?)```", section):
@@ -242,7 +242,7 @@ class Kubernetes(Case):
                     probe = self.container["readinessProbe"]
                     wait_until("readiness", lambda: self.probe(host, probe) == 0)
                     command = self.pods[host] + command
-                # On a terminal, the operator confirms.
+                # On a terminal the operator would confirm the prompt, so pass --yes instead.
                 self.shell(" ".join(command + ["--yes"] * ("-it" in flags)))
             case ["raftcore", *_]:
                 self.shell(line)
@@ -256,7 +256,7 @@ class Kubernetes(Case):
         self.wait_for_probe("readinessProbe")
         for host in HOSTS:
             self.assertEqual(fetch(f"10.77.0.1{host}:8100", "GET", "/keys/a"), value)
-        # Two members commit without the third only if both vote.
+        # Check that all are voters: only then can any two members commit without the third.
         for host in HOSTS:
             self.stop_when_safe(host)
             fetch(f"10.77.0.1{host % 3 + 1}:8100", "PUT", "/keys/b", str(host))

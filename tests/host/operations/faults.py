@@ -1,7 +1,7 @@
 """A test for each row of the guide's troubleshooting page: it causes the fault, and fixes it.
 
-A test has the name of its row. It fails unless the tool or a host has printed its `MESSAGES`, and
-each command of the row was run.
+Each test is named after its row of the page. It fails unless the tool or a host has printed the
+test's `MESSAGES`, and each command of the row was run.
 """
 
 import re
@@ -35,7 +35,7 @@ MESSAGES = {
 
 
 def rows() -> dict[str, str]:
-    """The rows of the page, by the names of their tests."""
+    """The rows of the troubleshooting page, by the names of their tests."""
     lines = [line for line in PAGE.read_text().splitlines() if line.startswith("| ")]
     cells = [line.removeprefix("| ").partition(" | ") for line in lines]
     return {
@@ -84,7 +84,7 @@ class Faults(Ledger):
         wait_until(f"{text} in the status", lambda: text in self.tool("status", self.data(host)))
 
     def cured(self) -> None:
-        """Checks that the cluster works and lost nothing, and that the test followed its row."""
+        """Checks that the cluster works and lost nothing, and that the documented fix was used."""
         self.check()
         self.assertTrue(self.has_seen)
         patterns = re.findall(r"`(raftcore [^`]+)`", self.row())
@@ -129,7 +129,7 @@ class Faults(Ledger):
     def test_expired_certificate(self) -> None:
         self.found(1, 2, 3)
         self.cluster.stop(3)
-        # The tool cannot create a certificate that expires immediately.
+        # Create the certificate here: the tool cannot create one that expires immediately.
         host, authority = self.certificates / "host-3", self.certificates / "authority"
         request = self.must("openssl", "req", "-new", "-key", f"{host}.key", "-subj", "/CN=3")
         (self.folder / "names").write_text("subjectAltName=IP:127.0.1.3")
@@ -201,7 +201,8 @@ class Faults(Ledger):
         self.cured()
 
     def test_lost_quorum(self) -> None:
-        # Handshakes are slow in a debug build. On a busy machine, too many at once all time out.
+        # TLS handshakes are slow in a debug build. On a busy machine, too many at once all time
+        # out.
         self.plan(1, 2, 3, 4)
         self.start(1, 2, 3, first_start="found")
         wait_until("three hosts", lambda: all(self.waits_for(host) == [4] for host in (1, 2, 3)))
@@ -268,7 +269,7 @@ class Faults(Ledger):
         self.found(1, 2, 3, program="tolerant")
         wait_until("the command", lambda: ask(1, "fail")[0] == "ok")
         self.check()
-        # Host 3 has applied the command, and its snapshot keeps that.
+        # Host 3 has applied the command `fail`. A snapshot preserves that across its restart.
         self.tool("snapshot", self.data(3))
         self.cluster.stop(1, 2, 3)
         self.start(1, 2)

@@ -19,7 +19,7 @@ use raftcore_host::{ApplyError, At, FirstStart, Group, Host, Options, StateMachi
 enum Program {
     /// Supports only version 1.
     Old,
-    /// In version 2 it writes keys in capitals, and snapshots with a header.
+    /// Also supports version 2, in which it writes keys in capitals and snapshots with a header.
     New,
     /// Like `Old`, but the command `fail` succeeds.
     Tolerant,
@@ -32,7 +32,7 @@ const HEADER: &str = "version 2\n";
 struct Ledger {
     program: Program,
     version: u32,
-    /// `INDEX:KEY` and a space for each command.
+    /// The applied commands, each as `INDEX:KEY` followed by a space.
     entries: String,
 }
 

@@ -36,7 +36,7 @@ class Lifetime(Ledger):
         self.roll(1, 2, program="new")
         self.tool("upgrade", self.data(1), "--yes", code=REFUSED)
         self.roll(3, program="new")
-        # The old program must read what the new one has saved.
+        # The old program must be able to read a snapshot that the new program has saved.
         self.tool("snapshot", self.data(1))
         self.roll(1, program="old")
         self.check()
@@ -44,7 +44,7 @@ class Lifetime(Ledger):
         self.assertTrue(all(write.result.islower() for write in self.write(5)))
         self.tool("upgrade", self.data(2), "--yes")
         self.write(5)
-        # Version 2 writes capitals, from one log index on.
+        # Version 2 of the state machine writes keys in capitals, from one log index on.
         is_new = [entry.isupper() for entry in self.state(3)]
         self.assertEqual((is_new[0], is_new[-1], is_new), (False, True, sorted(is_new)))
 
@@ -82,7 +82,7 @@ class Lifetime(Ledger):
             ("authority", "finish", self.certificates, "--yes"),
         ):
             self.must("raftcore", "certs", *step)
-            # The restart makes new connections while only one host has the new files.
+            # The restart makes new connections while only one host has the new certificates.
             self.copy_certificates(1)
             self.roll(1, program="new")
             self.copy_certificates(2, 3)
@@ -99,7 +99,7 @@ class Lifetime(Ledger):
         with self.load():
             self.check()
             self.cluster.stop(3)
-            # The survivor misses these writes.
+            # The host that will survive the loss of the quorum does not get these writes.
             self.write(10)
             self.destroy(1, 2)
         self.tool("recover", "inspect", self.data(3))
@@ -120,7 +120,7 @@ class Lifetime(Ledger):
         with self.load():
             before = list(self.acknowledged)
             self.tool("backup", self.data(2), "--to", backup)
-            # The backup misses these writes.
+            # These writes come after the backup, so it does not contain them.
             self.write(10)
             self.destroy(*HOSTS)
         self.plan(4, 5, 6, network="127.0.3")
@@ -134,7 +134,7 @@ class Lifetime(Ledger):
         self.assertGreaterEqual(len(lost), 10)
         with self.load():
             self.ready(4, 5, 6)
-            # The restored host can stop, so the others have become voters by themselves.
+            # Restarting the restored host works only if the others became voters automatically.
             self.roll(4, program="new")
             self.assertTrue(all(write.result.isupper() for write in self.write(5)))
             self.verify(5)

@@ -1,6 +1,7 @@
 """Runs each test in its own network and mount namespaces, several at a time: they mostly wait.
 
-So a test may use any address and port, and reaches nothing but what it has started.
+With its own namespaces, a test may use any address and port, and reaches nothing but what it has
+started.
 """
 
 import os

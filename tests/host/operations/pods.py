@@ -51,7 +51,7 @@ class NameServer:
 
 
 class Network:
-    """A bridge in the test's namespace. The test's processes use no other name server."""
+    """A network bridge for the pods. The test's processes use only the simulated name server."""
 
     def __init__(self, case: Case) -> None:
         self.case = case

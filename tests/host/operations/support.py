@@ -11,13 +11,13 @@ from processes import ClusterTest, wait_until
 ROOT = Path(__file__).resolve().parents[3]
 # The exit codes of the tool.
 REFUSED, NOT_RUNNING, UNKNOWN, NOT_CONFIRMED = 1, 3, 4, 5
-# These commands may succeed until a fault is visible. Any other command that is expected to fail
-# must never succeed.
+# A test may retry these tool commands until they fail, because they succeed until a fault is
+# visible. Any other command that is expected to fail must never succeed.
 PROBES = ("ready", "alive", "verify")
 
 
 class Case(ClusterTest):
-    """A test that prints its commands. `main.py` shows them if it has failed."""
+    """A test that prints the commands it runs. `main.py` shows them if the test has failed."""
 
     def setUp(self) -> None:
         self.folder = self.cluster.folder

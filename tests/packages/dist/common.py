@@ -19,8 +19,8 @@ ROOT = Path(__file__).resolve().parents[3]
 # different folder each time, so cargo rebuilds them.
 CARGO = {"CARGO_TARGET_DIR": str(ROOT / "target/dist-crates"),
          "CARGO_BUILD_BUILD_DIR": str(ROOT / "target"), "CARGO_PROFILE_DEV_DEBUG": "none"}
-# The same settings for pip, without optimisation. A rustc wrapper makes cargo keep these builds
-# separate; otherwise it would confuse a copy of this workspace with the original.
+# The settings of `CARGO` for builds by pip, without optimisation. A rustc wrapper makes cargo keep
+# these builds separate; otherwise it would confuse a copy of this workspace with the original.
 PIP = {**CARGO, "MATURIN_PEP517_ARGS": "--profile=dev", "RUSTC_WORKSPACE_WRAPPER": "env",
        "CARGO_TARGET_DIR": str(ROOT / "target/sdist")}
 
@@ -99,7 +99,7 @@ def try_job_queue(program: Path) -> None:
 
 
 def copy_script(name: str, python: Path, folder: Path) -> Path:
-    """Copies a program of examples/host into a folder. This interpreter runs the copy."""
+    """Copies a script of examples/host into a folder, with `python` as its interpreter."""
     copy = folder / name
     copy.write_text(f"#!{python}\n{(ROOT / 'examples/host' / name).read_text()}")
     copy.chmod(0o755)

@@ -50,7 +50,7 @@ type cluster struct {
 	// mu guards members and written. Only the test's goroutine changes members.
 	mu      sync.Mutex
 	members []*member
-	// The keys whose writes were acknowledged. Each is its own value.
+	// The keys whose writes were acknowledged. The value of each key equals the key.
 	written []string
 }
 
@@ -247,7 +247,7 @@ func (c *cluster) addLearner(binary string) *member {
 		expect(c.t, "it is a learner", true, found.IsLearner)
 		return nil
 	})
-	// A new member asks one of the others for the list, so all must have applied the change.
+	// A new member asks any other member for the member list, so all must have applied the change.
 	for _, other := range c.members[:len(c.members)-1] {
 		c.await("a read on "+other.name, func() error {
 			return other.post("kv/range", object{"key": []byte("k")}, nil)

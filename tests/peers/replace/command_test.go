@@ -37,10 +37,10 @@ import "example.com/library"
 func main() { println(library.Elect()) }
 `
 
-// The oldest version of Go that each version of upstream allows.
+// The oldest version of Go that each version of etcd's raft allows.
 var oldestGo = map[string]string{"v3.6.0": "1.23", "v3.7.0": "1.26"}
 
-// newProgram makes a program that uses a version of upstream through another module.
+// newProgram makes a program that uses a version of etcd's raft through another module.
 func newProgram(t *testing.T, version string) project {
 	return emptyProject(t, "program "+version).writeProgram(version)
 }
@@ -94,7 +94,7 @@ func (p project) expectRefusal(sentence, command string, args ...string) {
 	p.expectFiles(before)
 }
 
-func TestReplaceRepeatAndUndo(t *testing.T) {
+func TestTheReplacementCanBeAppliedRepeatedAndUndone(t *testing.T) {
 	eachVersion(t, func(t *testing.T, p project) {
 		original := p.digests()
 		p.run(script(root))
@@ -128,7 +128,7 @@ func TestVendoringWorksBeforeAndAfterTheReplacement(t *testing.T) {
 		p.run("go", "mod", "vendor")
 		original := p.digests()
 		p.replace()
-		// The vendor folder alone is enough.
+		// The build must need only the vendor folder, so move the generated module away.
 		check(t, os.Rename(p.path(replacement), p.path("aside")))
 		p.with("GOPROXY=off").expectToRunOn("raftcore", "-mod=vendor")
 		check(t, os.Rename(p.path("aside"), p.path(replacement)))
@@ -141,7 +141,8 @@ func TestInAWorkspaceOnlyGoWorkChanges(t *testing.T) {
 	eachVersion(t, func(t *testing.T, p project) {
 		p = p.with("GOWORK=")
 		p.run("go", "work", "init", ".", "library")
-		// go.work has the module's version of Go, which for 3.6 is older than the replacement's.
+		// Give go.work the program's Go version, which for raft 3.6 is older than the generated
+		// module's.
 		p.run("go", "work", "edit", "-go="+strings.TrimSpace(p.run("go", "list", "-m", "-f",
 			"{{.GoVersion}}", "example.com/program")))
 		p.run("go", "work", "vendor")
@@ -181,14 +182,14 @@ func TestAnUpgradeOfUpstreamIsFollowed(t *testing.T) {
 	p.expectToRunOn("raftcore")
 }
 
-// useFork makes the program use a copy of upstream with an extra file.
+// useFork makes the program use a copy of etcd's raft with an extra file.
 func (p project) useFork(file, text string) {
 	p.in("fork").copyFrom(strings.TrimSpace(p.run("go", "list", "-m", "-f", "{{.Dir}}", upstream)))
 	p.write("fork/"+file, text)
 	p.run("go", "mod", "edit", "-replace", upstream+"@v3.7.0=./fork")
 }
 
-func TestTheUsersOwnReplacementIsTheSourceAndIsRestored(t *testing.T) {
+func TestTheUsersForkOfRaftIsCopiedAndUndoRestoresIt(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.useFork("quorum/forked.go", "package quorum\n\nconst Forked = true\n")
 	expectText(t, "overrides your own replacement", p.replace())

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// The program in testdata/trace prints the same with upstream and with the replacement.
+// The program in testdata/trace prints the same with etcd's raft and with raftcore in its place.
 func TestSeededCallsHaveUpstreamsResults(t *testing.T) {
 	first := must(strconv.Atoi(cmp.Or(os.Getenv("FIRST_SEED"), "1")))
 	seeds := must(strconv.Atoi(cmp.Or(os.Getenv("SEEDS"), "60")))
@@ -30,8 +30,8 @@ func TestSeededCallsHaveUpstreamsResults(t *testing.T) {
 	}
 }
 
-// buildTraces builds the program as "upstream" and as "raftcore". It also lints the code that
-// compiles only here: the program, and the adapter for 3.6.
+// buildTraces builds the program in testdata/trace twice, as "upstream" and as "raftcore". It also
+// lints the code that compiles only here: that program, and the adapter for 3.6.
 func buildTraces(t *testing.T, version string) project {
 	p := emptyProject(t, "program "+version)
 	p.copyFrom("testdata/trace")

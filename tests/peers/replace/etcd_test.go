@@ -22,7 +22,8 @@ func TestEtcd(t *testing.T) {
 	}
 }
 
-// buildEtcd builds a member with upstream, runs the command, and builds it and the guide's program.
+// buildEtcd builds an etcd server with etcd's raft, runs raftcore-replace, and then builds the
+// server again, and also the guide's program.
 func buildEtcd(t *testing.T, version string) project {
 	p := emptyProject(t, "etcd-"+version)
 	p.copyFrom(filepath.Join(root, "examples/core/etcd"))
@@ -41,7 +42,8 @@ func buildEtcd(t *testing.T, version string) project {
 	return p
 }
 
-// firstProgram has etcd's fixed ports, so it runs in a network of its own.
+// firstProgram runs the guide's program in its own network namespace, because it uses etcd's fixed
+// ports.
 func firstProgram(t *testing.T, binary string) {
 	const script = `ip link set lo up || exit 1
 		"$0" 2>log & trap "kill $!" EXIT
@@ -103,7 +105,7 @@ func slowMember(c *cluster) {
 	})
 }
 
-// handover switches each data directory from upstream to raftcore and back, while clients write.
+// handover switches each data directory from etcd's raft to raftcore and back, while clients write.
 func handover(t *testing.T, theirs, ours string) {
 	c := startCluster(t, theirs)
 	for _, binary := range []string{ours, theirs} {

@@ -1,6 +1,6 @@
 package replace
 
-// The command keeps the user's files, and those of other projects.
+// Tests that raftcore-replace keeps the user's files, and those of other projects.
 
 import (
 	"os"
@@ -39,7 +39,7 @@ func TestAnotherPathToTheSameFolderDoesNotDeleteIt(t *testing.T) {
 	expect(t, "the replacement is there", true, p.has("link/raft/go.mod"))
 }
 
-func TestAFolderBelongsToOneProject(t *testing.T) {
+func TestAReplacementFolderBelongsToOneProject(t *testing.T) {
 	first := newProgram(t, "v3.7.0").withoutCompiling()
 	second := first.in("library")
 	first.replace()
@@ -62,7 +62,7 @@ func TestUndoInAWorkspaceNamesAModuleThatIsStillReplaced(t *testing.T) {
 	p.expectRefusal(refusal, replacer)
 }
 
-// Go ignores a module's vendor folder in a workspace, and a workspace's outside it.
+// Inside a workspace, Go ignores a module's vendor folder. Outside one, it ignores the workspace's.
 func TestAVendorFolderThatGoIgnoresStays(t *testing.T) {
 	modes := map[string]string{"mod": "GOWORK=off", "work": "GOWORK="}
 	for kind, other := range map[string]string{"mod": "work", "work": "mod"} {
@@ -75,7 +75,7 @@ func TestAVendorFolderThatGoIgnoresStays(t *testing.T) {
 	}
 }
 
-// signalled runs the command, and sends it a signal when it compiles.
+// signalled runs raftcore-replace, and sends it a signal during its compile step.
 func (p project) signalled(signal string) {
 	cmd := p.insteadOfCompiling("kill -" + signal + " $PPID $$").command(replacer)
 	expect(p.t, "it fails", true, cmd.Run() != nil)
@@ -124,8 +124,8 @@ func TestUndoReportsVersionsThatItCannotLower(t *testing.T) {
 	}
 }
 
-// Many repositories have ignore patterns that match the replacement's files.
-func TestACommittedFolderHasAllItsFiles(t *testing.T) {
+// Many repositories have .gitignore patterns that match files of the generated module.
+func TestGitIgnoresNoFileOfTheReplacementFolder(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.write(".gitignore", "*.a\nlib/\n*.pb.go\n*.json\n")
 	p.replace()
@@ -142,7 +142,7 @@ func TestAVendoredProjectRefusesAFolderWithASpace(t *testing.T) {
 	p.expectRefusal("has a space", replacer, "-o", "third party/raft")
 }
 
-func TestAProjectThatDoesNotBuildAfterwardsStaysAsItWas(t *testing.T) {
+func TestAProjectThatFailsToBuildWithRaftcoreStaysUnchanged(t *testing.T) {
 	for _, isVendored := range []bool{false, true} {
 		p := newProgram(t, "v3.7.0")
 		p.write("broken/broken.go", "package broken\n\nvar _ = missing\n")

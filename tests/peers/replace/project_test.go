@@ -17,15 +17,16 @@ import (
 
 const (
 	upstream = "go.etcd.io/raft/v3"
-	// The folder that the command writes.
+	// The folder into which raftcore-replace writes the module that replaces etcd's raft.
 	replacement = "raftcore-etcd-raft"
 )
 
 var (
 	root = must(filepath.Abs("../../.."))
-	// The versions of upstream that the command replaces.
+	// The versions of etcd's raft that raftcore-replace supports.
 	versions = []string{"v3.7.0", "v3.6.0"}
-	// The command's binary. TestMain builds it once, whereas the script builds it at each call.
+	// The binary of raftcore-replace. TestMain builds it once, whereas the wrapper script builds it
+	// at each call.
 	replacer = filepath.Join(root, "target", "replace", "raftcore-replace")
 )
 
@@ -107,7 +108,7 @@ func (p project) run(name string, args ...string) string {
 	return string(out)
 }
 
-// script returns the documented command of a clone.
+// script returns the path of the raftcore-replace script in a clone of this repository.
 func script(clone string) string { return filepath.Join(clone, "bindings/go/replace") }
 
 func (p project) replace(args ...string) string {
@@ -115,7 +116,7 @@ func (p project) replace(args ...string) string {
 	return p.run(replacer, args...)
 }
 
-// insteadOfCompiling makes the replacer run a shell command where it would run `go build`.
+// insteadOfCompiling makes raftcore-replace run a shell command where it would run `go build`.
 func (p project) insteadOfCompiling(command string) project {
 	folder := p.t.TempDir()
 	text := fmt.Sprintf("#!/bin/sh\nif [ \"$1\" = build ]; then %s; else exec '%s' \"$@\"; fi\n",
@@ -160,7 +161,7 @@ func implementations(binary string) string {
 	if bytes.Contains(data, []byte("raftcore_node_step")) {
 		found = append(found, "raftcore")
 	}
-	// Any copy of upstream's root package has this function if it can elect a leader.
+	// Any copy of the root package of etcd's raft has this function if it can elect a leader.
 	if bytes.Contains(data, []byte(".(*raft).becomeLeader")) {
 		found = append(found, "upstream")
 	}

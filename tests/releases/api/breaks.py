@@ -16,7 +16,7 @@ SEMVER_CHECKS_VERSION = "0.51.0"
 
 WORK = ROOT / "target/api"
 PLANTED = "planted"
-"""The name of the function that only the copies of the releases have."""
+"""A function that the test adds to its copy of each release, so that one break is reported."""
 GO_MODULE = "github.com/raftcore/raftcore/bindings/go"
 CRATES = {
     "raftcore-blocks": "raft-blocks",
@@ -116,7 +116,8 @@ def in_rust(release: str) -> list[str]:
 def tree_with_visible_engine() -> Path:
     """A copy of this tree that does not hide `raftcore_host::engine`.
 
-    The module was released, and cargo-semver-checks reports hidden items instead of comparing them.
+    The module `engine` was released, and cargo-semver-checks reports hidden items instead of
+    comparing them.
     """
     copy = WORK / "rust-current"
     shutil.rmtree(copy, ignore_errors=True)
@@ -130,7 +131,8 @@ def tree_with_visible_engine() -> Path:
 
 
 def in_crate(crate: str, released: Path) -> list[str]:
-    # Before 1.0 the tool would allow a minor version to break programs; "minor" forbids that.
+    # Before 1.0, cargo-semver-checks would allow a minor version to break programs; the release
+    # type "minor" forbids that.
     options = ["--package", crate, "--baseline-root", str(released), "--release-type", "minor"]
     command = [semver_checks(), "semver-checks", "--color", "never", *options]
     tree = tree_with_visible_engine()

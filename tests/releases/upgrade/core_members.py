@@ -1,4 +1,4 @@
-"""Members on the core and the durable log, for core_upgrade.py, which is their network and clock.
+"""Runs members on the core and the durable log. core_upgrade.py is their network and clock.
 
 The process runs on a released package or on this tree's, so it uses only their common API. It
 prints the folder of its package. Then each input line is a command in JSON: the id of a member, a

@@ -2,8 +2,8 @@
 
 usage: core_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE [OPTION OF UNITTEST...]
 
-The founders take their members from the storage, so no entry of the release names them. Messages
-and ticks come in a fixed order, and nothing waits for a clock.
+The initial members take their membership from the storage, so no log entry of the release names
+them. Messages and ticks come in a fixed order, and nothing waits for a clock.
 """
 
 import itertools
@@ -27,12 +27,13 @@ SAFE_WAYS = ("list given", "founders added again")
 # More ticks than any election timeout.
 TIMEOUT_TICKS = 20
 CURE = "propose an update of any member"
-# The release's entry that adds member 4, and the key of the protobuf field 15.
+# In hex: a release's encoding of the change that adds member 4, and the protobuf key of field 15,
+# which records the prior membership.
 ADD_4, FIELD_15 = "1804", "7a"
 
 
 class Group:
-    """The network and the clock of members that run in the process of either version."""
+    """The network and clock for members that run on either the release or this tree."""
 
     def __init__(self, folder: str, *, keeps_state: bool) -> None:
         self.folder, self.keeps_state = folder, keeps_state
@@ -118,7 +119,7 @@ class Group:
         self.tick(2)
 
     def remove_founders(self) -> None:
-        """Removes the founders while one of them leads, and stops the last one as it is removed."""
+        """Removes the initial members while one leads, and stops the last as it is removed."""
         self.lead(FOUNDERS[-1])
         for id in FOUNDERS:
             self.order(FOUNDERS[-1], "change", "REMOVE", id)
@@ -154,7 +155,7 @@ class Upgrade(unittest.TestCase):
                 group.stop(id)
 
     def grow_safely(self, group: Group, way: str) -> None:
-        """Adds released joiners in one of the two ways that are safe on the release."""
+        """Adds new members that run the release, in one of the two ways that are safe on it."""
         if way == "founders added again":
             for id in FOUNDERS:
                 group.change("ADD_VOTER", id)
@@ -166,8 +167,8 @@ class Upgrade(unittest.TestCase):
         group.restart_all(self.today)
         group.leader()
         if way == "founders added again":
-            # Until a founder contacts it, a joiner cannot tell whether its log is safe, and logs an
-            # error.
+            # Until an initial member contacts it, a new member cannot tell whether its log names
+            # all members, and logs an error.
             group.errors = [it for it in group.errors if it[0] in FOUNDERS or CURE not in it[1]]
 
     def assert_works(self, group: Group, voters: list[int]) -> None:
@@ -180,7 +181,7 @@ class Upgrade(unittest.TestCase):
         states = {id: (it["voters"], it["items"]) for id, it in group.reports.items()}
         self.assertEqual(states, dict.fromkeys(voters, (voters, group.written)))
 
-    def test_safe_joiners_lead_while_founders_remain_and_after_they_left(self) -> None:
+    def test_correctly_added_members_can_lead_before_and_after_the_founders_leave(self) -> None:
         for way, keeps_state in itertools.product(SAFE_WAYS, (False, True)):
             with self.founded(way=way, keeps_state=keeps_state) as group:
                 self.grow_safely(group, way)
@@ -192,7 +193,7 @@ class Upgrade(unittest.TestCase):
                 self.assert_works(group, JOINERS)
                 self.assertEqual(group.errors, [])
 
-    def test_safe_joiners_whose_founders_left_before_the_upgrade_elect_a_leader(self) -> None:
+    def test_added_members_elect_a_leader_if_the_founders_left_before_the_upgrade(self) -> None:
         for way, keeps_state in itertools.product(SAFE_WAYS, (False, True)):
             with self.founded(way=way, keeps_state=keeps_state) as group:
                 self.grow_safely(group, way)
@@ -203,7 +204,7 @@ class Upgrade(unittest.TestCase):
                 self.assert_works(group, [*JOINERS, 7])
                 self.assertEqual(group.errors, [])
 
-    def test_safe_joiners_upgraded_one_by_one_elect_a_leader_when_the_founder_dies(self) -> None:
+    def test_added_members_upgraded_one_by_one_elect_a_leader_when_the_founder_dies(self) -> None:
         for way in SAFE_WAYS:
             with self.founded(way=way) as group:
                 group.lead(1)
@@ -223,7 +224,7 @@ class Upgrade(unittest.TestCase):
     def test_leaders_that_compacted_differently_give_joiners_the_same_members(self) -> None:
         for way in SAFE_WAYS:
             with self.founded(way=way) as group:
-                # Founder 1 keeps its whole log, 2 keeps all changes, and 3 keeps none.
+                # Member 1 keeps its whole log, 2 keeps all membership changes, and 3 keeps none.
                 group.order(2, "compact")
                 group.lead(1)
                 self.grow_safely(group, way)
@@ -239,7 +240,7 @@ class Upgrade(unittest.TestCase):
                 self.assert_works(group, [*JOINERS, 7, 8, 9])
                 self.assertEqual(group.errors, [])
 
-    def test_empty_joiner_does_not_lead_alone_and_an_update_cures_it(self) -> None:
+    def test_joiner_without_a_member_list_does_not_lead_until_a_change_supplies_it(self) -> None:
         for updated in (*FOUNDERS, 4):
             with self.founded(updated=updated) as group:
                 group.add(4, self.released)
@@ -265,7 +266,7 @@ class Upgrade(unittest.TestCase):
                 group.restart_all(self.today)
                 self.assert_works(group, [*FOUNDERS, 4])
 
-    def test_two_empty_joiners_do_not_form_a_second_group(self) -> None:
+    def test_two_joiners_without_a_member_list_do_not_form_a_second_group(self) -> None:
         with self.founded() as group:
             for id in (4, 5):
                 group.add(id, self.released)
@@ -278,7 +279,7 @@ class Upgrade(unittest.TestCase):
             group.change("UPDATE", 1)
             self.assert_works(group, [*FOUNDERS, 4, 5])
 
-    def test_released_members_carry_and_ignore_the_prior_membership(self) -> None:
+    def test_old_releases_replicate_and_ignore_the_prior_membership_field(self) -> None:
         with self.founded() as group:
             group.restart(1, self.today)
             group.write()
@@ -287,7 +288,8 @@ class Upgrade(unittest.TestCase):
             (change,) = group.reports[1]["changes"]
             self.assertRegex(change, f"^{ADD_4}{FIELD_15}")
 
-            # The joiner can learn the founders only from what the release has stored and sent.
+            # The new member can learn the initial members only from what the release has stored and
+            # sent.
             group.stop(1)
             group.start(4, self.today)
             group.restart(2, self.released)

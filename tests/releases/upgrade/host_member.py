@@ -1,4 +1,4 @@
-"""The state machine of the host's checks, and a member of the group that host_upgrade.py replaces.
+"""The state machine of the host's upgrade tests, and a member process for host_upgrade.py.
 
 usage: host_member.py FOLDER ID ADDRESS...
 

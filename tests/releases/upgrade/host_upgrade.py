@@ -1,4 +1,4 @@
-"""Replaces three hosts of a release by today's, one by one, under writes.
+"""Upgrades three hosts from a release to this tree, one by one, while clients write.
 
 usage: host_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE
 
@@ -16,7 +16,8 @@ import host_member
 from processes import Cluster, free_addresses
 
 IDS = (1, 2, 3)
-# A member makes a snapshot after ten entries, so one that misses these writes falls behind it.
+# A member makes a snapshot after ten entries, so a member that misses this many writes needs a
+# snapshot to catch up.
 WRITES_WHILE_AWAY = 30
 
 

@@ -18,7 +18,7 @@ HERE = Path(__file__).resolve().parent
 WORK = ROOT / "target/compat"
 PYTHON = str(ROOT / "target/python-env/bin/python")
 LIBRARY = [str(ROOT / "target/release/libraftcore.a"), "-lpthread", "-ldl", "-lm"]
-# The other parts of the tests have compiled the dependencies there.
+# Reuse the dependencies that the other test suites have compiled in target/.
 SHARED_BUILD = {"CARGO_BUILD_BUILD_DIR": str(ROOT / "target")}
 
 SOURCES = {".c", ".cpp", ".go", ".h", ".html", ".py", ".rs"}
@@ -57,7 +57,7 @@ def run(*command: str | Path, folder: Path = ROOT, **environment: str) -> None:
 
 
 def find(tree: Path, path: str) -> Path:
-    """A program in a tree. Before 0.1.2, those in examples/core were in examples."""
+    """Returns a program's path in a source tree. Before 0.1.2, examples/core was examples."""
     has_core = (tree / "examples/core").exists()
     return tree / (path if has_core else path.replace("examples/core/", "examples/"))
 
@@ -84,7 +84,7 @@ def is_new_in(release: str, path: str) -> bool:
 
 
 def other_part(release: str, path: str) -> str | None:
-    """The test part that already runs this program, if the program is unchanged in this tree."""
+    """The test suite that already runs this program, if the program is unchanged in this tree."""
     return IN_OTHER_PARTS.get(path) if code(sources(release), path) == code(ROOT, path) else None
 
 
@@ -273,4 +273,4 @@ IN_OTHER_PARTS = {
     "examples/host/store-axum/src/main.rs": "tests/host/examples",
     "examples/host/store-go/main.go": "tests/host/examples",
 }
-"""The programs of this tree that a part in tools/parts.py builds and runs."""
+"""The programs of this tree that a test suite in tools/parts.py builds and runs."""

@@ -1,4 +1,5 @@
-/* Shows on which threads a host runs a program, with the header of any release that has a host.
+/* Checks on which threads a host calls the state machine. It compiles with the header of any
+ * release that has a host.
  *
  *     threads FOLDER one     all functions run on one thread
  *     threads FOLDER pool    the state machines of two groups run at the same time
@@ -27,7 +28,7 @@ static void check_thread(void *user_data)
     CHECK(pthread_equal(first, pthread_self()));
 }
 
-/* With a pool, the command "w" waits for the command "r" of another group. */
+/* With a thread pool, applying the command "w" waits until another group applies "r". */
 static raftcore_status apply(void *user_data, const raftcore_command *command, raftcore_output *out)
 {
     (void)out;

@@ -43,7 +43,7 @@ type node struct {
 	diskFile string // what the shim reads its orders from
 }
 
-// cluster is a fixed number of slots, each with its current node.
+// cluster is a fixed number of slots. Each holds one node, which can be replaced by a new one.
 type cluster struct {
 	directory string
 	commands  [][]string
@@ -82,8 +82,8 @@ func newCluster(directory string, commands [][]string, shim string, size int) (*
 	return c, nil
 }
 
-// identify finds the caller in the first request of a connection. On a stream, the caller is the
-// receiver of messages.
+// identify reads the first request of a connection, and returns the node that opened it. If the
+// request is GET /stream, that node receives Raft messages instead of sending them.
 func identify(connection io.Reader) (caller uint64, receives bool, err error) {
 	first, err := http.ReadRequest(bufio.NewReader(connection))
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/raftcore/raftcore/tests/support/go/register"
 )
 
-// plan is the command line.
+// plan holds the command-line options.
 type plan struct {
 	commands  [][]string
 	shim      string
@@ -73,7 +73,7 @@ func (p *plan) isOver(rounds int, elapsed time.Duration) bool {
 	return rounds >= p.rounds
 }
 
-// result is the outcome of a round.
+// result is the outcome of one test round.
 type result struct {
 	tally  tally
 	played map[string]int

@@ -32,8 +32,8 @@ import (
 //	transfer  it is asked to lead
 //	swap      it is removed, and a new node takes its place
 //
-// A node is a slot number from 0 up, or the current leader. Data that cut, split or isolate holds
-// back is delivered late ("hold") or dropped ("lose").
+// A target node is a slot number from 0 up, or the current leader. The mode says whether the data
+// that the faults cut, split and isolate hold back is delivered late ("hold") or dropped ("lose").
 type fault struct {
 	at     int
 	kind   string
@@ -48,7 +48,7 @@ func (f fault) String() string {
 	return fmt.Sprintf(lineForm, f.at, f.kind, f.target, f.detail, f.lasts)
 }
 
-// schedule describes a round so that it can be replayed.
+// schedule lists the faults of a test round, so that the round can be replayed.
 type schedule struct {
 	seed   uint64
 	size   int
@@ -158,7 +158,7 @@ type nemesis struct {
 	played map[string]int
 }
 
-// play returns when all faults are over.
+// play injects the faults of a schedule, and returns when all are over.
 func (n *nemesis) play(s *schedule) {
 	started := time.Now()
 	n.busy = make([]sync.Mutex, s.size)

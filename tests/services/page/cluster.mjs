@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 
-/** The timeout that ends a hanging test. */
+/** The timeout after which a test counts as hanging, and fails. */
 export const PATIENCE_MS = 300_000;
 
 export const pause = ms => new Promise(resolve => setTimeout(resolve, ms));

@@ -44,7 +44,7 @@ class ClusterCase(ServiceTest):
     @classmethod
     def setUpClass(cls):
         cls.shared = cls.enterClassContext(Cluster())
-        # These tests need no second election, so its timeout is five seconds.
+        # These tests need no second election, so the election timeout is five seconds.
         cls.service = Service(cls.shared, [COMMAND], 3, ["--tick-ms", "500", *cls.arguments()])
         cls.leader = cls.service.start_all()
         cls.follower = next(n for n in cls.service.nodes.values() if n is not cls.leader)
@@ -127,7 +127,7 @@ INVALID_REQUESTS = (
 
 
 class Clients(ClusterCase):
-    """The clients' API."""
+    """Tests of the HTTP API for clients."""
 
     def test_put_get_and_delete_work_on_leader_and_follower(self):
         for node in (self.leader, self.follower):
@@ -165,7 +165,7 @@ class Clients(ClusterCase):
         self.expect(self.leader, 413, "PUT", "/" + "k" * 65, b"v", reason="key is longer than 64")
         self.expect(self.leader, 413, "GET", "/" + "k" * 65)
         self.expect(self.leader, 413, "PUT", "/k", b"v" * 1001, reason="value is longer than 1000")
-        # The HTTP library may refuse this one, with a text of its own.
+        # The HTTP library may refuse this large body itself, with its own error text.
         self.assertEqual(self.leader.ask("PUT", "/k", b"v" * 5_000_000).status, 413)
 
     def test_invalid_requests_get_their_status_and_reason(self):
@@ -217,7 +217,7 @@ class Clients(ClusterCase):
 
 
 class Peers(ClusterCase):
-    """POST /raft."""
+    """Tests of the HTTP API between nodes: POST /raft."""
 
     def post(self, body, port=None, method="POST", path="/raft", **headers):
         own = {
@@ -241,7 +241,8 @@ class Peers(ClusterCase):
         if status != 413:  # that one may be the HTTP library's
             self.expect_listed(answer)
 
-    # A heartbeat response of term 0: type 9, to, from. A heartbeat is type 8, a proposal type 2.
+    # Encodes a message of term 0 with only type, to and from. Type 9 is a heartbeat response, 8 a
+    # heartbeat, and 2 a proposal.
     def message(self, kind, sender=None):
         return bytes([0x08, kind, 0x10, self.leader.id, 0x18, sender or self.follower.id])
 
@@ -320,7 +321,7 @@ class Peers(ClusterCase):
         self.refused(405, b"", path="/stream")
 
     def test_a_new_stream_request_replaces_the_old_stream(self):
-        """The latest request gets the stream. The real member then requests it again."""
+        """The test's request takes over a member's stream. That member then requests it again."""
         head = (
             f"GET /stream HTTP/1.1\r\nHost: x\r\nRaft-Cluster: kv\r\n"
             f"Raft-From: {self.follower.id}\r\nRaft-To: {self.leader.id}\r\n"
@@ -408,7 +409,8 @@ class Recovery(ServiceTest):
         again = one.ask("PUT", "/29", b"29", {"Request-Id": "id-29"})
         self.assertEqual(again.headers["Raft-Index"], answer.headers["Raft-Index"])
 
-        # Repeating the option changes nothing. The lost nodes are refused. A new node can be added.
+        # Repeating --force-new-cluster changes nothing. The lost nodes are refused. A new node can
+        # be added.
         one.stop(PATIENCE_SECONDS)
         service.start(one, "--force-new-cluster")
         wait_until("a leader", lambda: role(one) == "leader")
@@ -430,7 +432,7 @@ class Recovery(ServiceTest):
         self.assertIn("nothing is stored", one.log_tail())
 
     def test_without_a_leader_a_write_does_not_wait_for_one(self):
-        """The client would give up long before this timeout."""
+        """The write must fail at once: the client would give up long before --timeout-ms."""
         leader = self.start(3, "--timeout-ms", "600000")
         for node in self.service.nodes.values():
             if node is not leader:
@@ -441,7 +443,7 @@ class Recovery(ServiceTest):
 
 
 class Overload(ServiceTest):
-    """More requests than can be applied."""
+    """Tests in which clients send more requests than the cluster can apply."""
 
     def refusal(self, *arguments):
         """Returns the first 503 that one of many writers gets."""
@@ -486,7 +488,8 @@ class Failures(ServiceTest):
         self.assertEqual(self.leader.ask("PUT", "/key", b"old").status, 204)
         for node in self.others:
             node.kill(signal.SIGSTOP)
-        # A client that disconnects while it waits, one that does not, a stale read.
+        # Try a client that disconnects while it waits, then one that keeps waiting, then a stale
+        # read.
         raw(
             self.leader.client_port, b"PUT /key HTTP/1.1\r\nContent-Length: 1\r\n\r\nx", seconds=0.1
         )
@@ -524,8 +527,8 @@ class Failures(ServiceTest):
         self.assertEqual(answer.body, b"while it was frozen")
         self.assertGreaterEqual(self.leader.status()["term"], status["term"])
 
-    def test_a_write_is_repeated_under_another_leader_from_a_snapshot(self):
-        """A node that got a snapshot instead of the entry knows the request id."""
+    def test_a_leader_restored_from_a_snapshot_recognises_a_repeated_write(self):
+        """A node that got a snapshot instead of a write's entry still knows its request id."""
         headers = {"Request-Id": "the-one"}
         first = self.leader.ask("PUT", "/key", b"first", headers)
         self.assertEqual(first.status, 204)
@@ -549,7 +552,7 @@ class Failures(ServiceTest):
         self.assertEqual(new.ask("GET", "/key").body, b"49")
 
     def test_a_read_index_response_from_before_a_restart_confirms_no_read(self):
-        """The response may arrive after a restart. The test impersonates the leader meanwhile."""
+        """The test acts as the leader, and sends a read index response after the node restarts."""
         self.assertEqual(self.leader.ask("PUT", "/key", b"x").status, 204)
         node = self.others[0]
         wait_until("the write to arrive", lambda: (node.status() or {}).get("applied", 0) >= 4)
@@ -604,7 +607,7 @@ class Failures(ServiceTest):
         self.service.start(self.leader)
         self.assertIn(exit_code(self.leader), (0, 3))
 
-    def test_a_member_that_was_removed_while_it_was_away_is_told(self):
+    def test_a_member_that_was_removed_while_it_was_down_learns_of_its_removal(self):
         away = self.others[0]
         away.kill()
         answer = self.leader.ask("DELETE", f"/{away.id}")
@@ -614,7 +617,7 @@ class Failures(ServiceTest):
         self.assertIn("removed from the cluster", away.log_tail())
 
     def test_a_new_member_of_a_quiet_cluster_is_caught_up_by_a_snapshot(self):
-        """With a compacted log and no later writes, it needs a new snapshot that includes it."""
+        """With a compacted log and no later writes, a new member needs a fresh snapshot."""
         for i in range(30):
             self.assertEqual(self.leader.ask("PUT", f"/{i}", b"x").status, 204)
         new = self.service.new_node(4)

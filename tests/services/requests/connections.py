@@ -1,4 +1,4 @@
-"""Connections that carry many requests, and what requests leave behind. A part of bad_input.py."""
+"""Tests of connection reuse and of memory that requests leak. A part of bad_input.py."""
 
 import socket
 
@@ -52,7 +52,7 @@ class Connections(ServiceTest):
         self.assertLess(after - before, 3000, "KiB more after 6,000 requests")
 
     def test_a_value_that_no_service_can_store_is_refused(self):
-        """This limit holds whatever --max-value says."""
+        """The hard limit on the size of a value holds whatever --max-value says."""
         one = self.start(1, "--max-value", str(1 << 30), "--max-peer-body", str((1 << 31) - 1))
         if one.status()["language"] != "c":
             self.skipTest("its HTTP library keeps a gigabyte in memory before the service sees it")

@@ -87,7 +87,7 @@ class Disks(ServiceTest):
         self.assertEqual(other.ask("PUT", "/meanwhile", b"z").status, 204)
         acknowledged["meanwhile"] = b"z"
 
-        # With space again, it continues, without a restart if it still runs.
+        # Once the disk has space again, the node continues, without a restart if it still runs.
         if leader.running:
             limit(leader, None)
         else:
@@ -224,7 +224,7 @@ class Disks(ServiceTest):
                 refused += 1
                 self.assertIn(one.process.returncode, (1, 3), path)
                 self.assertIn(one.data, one.log_tail(3), path)
-        # Some files of kv-go have been replaced by newer ones.
+        # Not every damaged file is noticed: kv-go has replaced some files by newer ones.
         self.assertGreater(refused, 2)
 
     def test_a_flipped_bit_in_the_last_writes_loses_nothing(self):
@@ -257,7 +257,7 @@ class Disks(ServiceTest):
 
     @staticmethod
     def may_be(i, status):
-        """A node that replays its log has the last keys a little later."""
+        """The allowed answers for key `i`. A node that still replays its log may lack the key."""
         there = (200, b"x" * 200)
         return (there,) if status["applied"] > i + 10 else (there, (404, b"no such key\n"))
 
@@ -287,7 +287,7 @@ class Disks(ServiceTest):
         self.assertEqual(leader.ask("GET", "/long").status, 404)
 
     def test_a_new_directory_survives_a_power_loss(self):
-        """The directory's entry is in its parent, which has to be synced."""
+        """A new data directory is durable only once its parent directory is synced."""
         with tempfile.TemporaryDirectory() as directory:
             shim, synced = os.path.join(directory, "shim.so"), os.path.join(directory, "synced")
             sources = glob.glob(os.path.join(SHIM, "*.c"))
@@ -369,7 +369,7 @@ def written(directory):
 
 
 def mark_of(node, mark=None):
-    """Returns a node's sync mark. With `mark`, resets it to that earlier value."""
+    """Returns a node's record of its last sync. With `mark`, resets it to that old value."""
     path = os.path.join(node.data, "lock")
     if mark is not None:
         with open(path, "wb") as file:
@@ -381,7 +381,7 @@ def mark_of(node, mark=None):
 
 
 def lose_power(wal, before):
-    """Undoes a part of what was written to SQLite's write-ahead log since it was `before`.
+    """Undoes some of the writes to SQLite's write-ahead log since it had the content `before`.
 
     Each write of a key is two transactions: a synced one with the entry, and an unsynced one that
     applies it. The power fails during the second sync. Of the transactions since the first sync,

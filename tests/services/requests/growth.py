@@ -54,7 +54,7 @@ class Growth(ServiceTest):
         self.assertLess(ratio, most, what)
 
     def test_cost_scales_to_ten_times_the_keys(self):
-        """Writes (with snapshots), reads and the status cost nearly the same."""
+        """Writes (with snapshots), reads and the status cost nearly the same at both sizes."""
         one = self.start(1, "--snapshot-entries", "50", "--catch-up-entries", "10")
 
         def costs(keys):
@@ -123,8 +123,8 @@ class Growth(ServiceTest):
         small, large = restart(1000), restart(10_000)
         self.expect_ratio("a restart", small, large, 15)
 
-    def test_the_disk_holds_a_small_multiple_of_the_store(self):
-        """This holds however often the keys are overwritten."""
+    def test_disk_usage_is_a_small_multiple_of_the_stored_data(self):
+        """Disk usage stays proportional to the data, however often the keys are overwritten."""
         one = self.start(1, "--snapshot-entries", "50", "--catch-up-entries", "10")
         self.send(one, [("PUT", f"/{i % 10}", b"x" * 100_000) for i in range(1000)], 4)
         size = sum(

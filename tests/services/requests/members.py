@@ -34,7 +34,7 @@ class Members(ServiceTest):
         self.expect(one, 204, "DELETE", "/2")
         self.assertEqual([m["id"] for m in one.status()["members"]], [1])
 
-    def test_a_new_member_votes_when_it_has_caught_up(self):
+    def test_a_new_member_becomes_a_voter_when_it_has_caught_up(self):
         one = self.start(1, *STEADY)
         two = self.service.new_node(2)
         self.expect(one, 204, "POST", "/2", two.peer_url.encode())

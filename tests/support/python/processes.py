@@ -32,7 +32,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 PATIENCE_SECONDS = 300
-"""The timeout that ends a hanging test. No test asserts that something is faster."""
+"""The timeout after which a test counts as hanging. No test asserts a shorter time limit."""
 OWN_NETWORK = ["unshare", "--map-root-user", "--net", "--mount"]
 OWN_NETWORK += ["sh", "-c", 'ip link set lo up && exec "$@"', "-"]
 RETRYABLE = re.compile("not accepted|the outcome is unknown")
@@ -41,7 +41,8 @@ RETRYABLE = re.compile("not accepted|the outcome is unknown")
 T = TypeVar("T")
 Name = int | str
 
-# A child process that starts meanwhile would inherit the sockets with which `free_port` probes.
+# Held while `free_port` probes ports: a child process that started meanwhile would inherit the
+# probing sockets.
 _probing = threading.Lock()
 
 

@@ -1,4 +1,4 @@
-"""The key-value services: the demo's nodes, with the folder and the logs of a `Cluster`."""
+"""Runs the key-value services with the demo's node classes, in a test `Cluster`'s folder."""
 
 # The demo has no annotations.
 # mypy: allow-untyped-calls
@@ -19,7 +19,7 @@ STEADY = ("--tick-ms", "200")
 
 
 class Service(demo.Cluster):
-    """Nodes that are assigned the commands in turn. They are killed when `cluster` ends."""
+    """Nodes that run the given commands round-robin. They are killed when `cluster` ends."""
 
     def __init__(
         self, cluster: Cluster, commands: list[list[str]], size: int, arguments: Sequence[str] = ()

@@ -67,7 +67,7 @@ func waitFor(t *testing.T, what string, isSo func() bool) {
 	}
 }
 
-// startThree starts a founder and two members that join it, and waits until all vote.
+// startThree starts a first member and two members that join it, and waits until all are voters.
 func startThree(t *testing.T) (members []*member) {
 	folder := t.TempDir()
 	build := exec.Command("go", "build", "-C", "../../../../examples/host/store-go",

@@ -1,4 +1,5 @@
-/* The script driver for C: see ../README.md. Its call styles are blocking and callback. */
+/* The program that runs the test scripts through the C API: see ../README.md. It makes blocking
+ * calls, or calls with a callback. */
 #include "show.h"
 
 #include <pthread.h>
@@ -257,7 +258,8 @@ static raftcore_status open_many(struct slot *slot, char **words)
 
 /* ---- Work that only the leader does */
 
-/* The thread of the `lead` step. It owns its handle of the group. */
+/* The thread that a script's `lead` step starts to watch for leadership. It owns the group handle
+ * that it is given. */
 static void *watch(void *group)
 {
     raftcore_group_state *state;
@@ -290,7 +292,7 @@ static raftcore_status lead(const raftcore_group *group)
 static sem_t has_answer;
 static raftcore_status last_status;
 static char last_message[sizeof error.message];
-/* The results of the last call, in either call style. */
+/* The results of the last API call, whether it blocked or used a callback. */
 static uint64_t number;
 static raftcore_buffer buffer = RAFTCORE_BUFFER_INIT;
 
@@ -336,7 +338,8 @@ static raftcore_status await(raftcore_status started)
     return last_status;
 }
 
-/* Make a call in this driver's style: CALL has no result, and GET has one. */
+/* These macros make a blocking or a callback API call, as the driver was told at its start. CALL is
+ * for functions without a result, and GET for those with one. */
 #define CALL(function, ...) \
     (waits ? function(__VA_ARGS__, &error) \
            : await(function##_async(__VA_ARGS__, on_answer, slot, &error)))
@@ -344,7 +347,7 @@ static raftcore_status await(raftcore_status started)
     (waits ? function(__VA_ARGS__, result, &error) \
            : await(function##_async(__VA_ARGS__, callback, slot, &error)))
 
-/* Makes a call whose result is a number. */
+/* Makes an API call whose result is a number, and puts that number into the response. */
 #define COUNT(function, ...) show_number(GET(function, &number, on_number, __VA_ARGS__))
 
 static raftcore_status show_number(raftcore_status status)

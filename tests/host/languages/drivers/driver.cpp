@@ -1,4 +1,5 @@
-// The script driver for C++: see ../README.md. Its call styles are blocking and future.
+// The program that runs the test scripts through the C++ API: see ../README.md. It makes blocking
+// calls, or calls that return a future.
 #include "show.h"
 
 #include <raftcore_host.hpp>
@@ -12,7 +13,7 @@
 using raftcore::applied;
 using words = std::vector<std::string>;
 
-/// The state machine. It takes its commands in batches only.
+/// The state machine: one value. It implements only the method that applies a batch of commands.
 struct value_register : raftcore::state_machine {
     std::string value;
     uint32_t supported = 1, version = 1;
@@ -125,7 +126,8 @@ static void recover_survivor(const words &given)
 
 static bool waits;
 
-/// Makes a call in this driver's style, and returns its result.
+/// Calls the blocking or the future form of an API function, as the driver was told at its start,
+/// and returns the result.
 #define CALL(function, ...) \
     (waits ? function(__VA_ARGS__) : function##_async(__VA_ARGS__).get()).value()
 

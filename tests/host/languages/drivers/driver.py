@@ -1,4 +1,4 @@
-"""The script driver for Python: see ../README.md. Its call styles are blocking and asyncio."""
+"""Runs the test scripts through Python's blocking or asyncio API: see ../README.md."""
 
 import asyncio
 import inspect
@@ -102,7 +102,7 @@ def fields(value: Any) -> str:
 
 
 async def done(result: Any) -> Any:
-    """Returns the result of a call, and awaits it in the asyncio style."""
+    """Returns the result of an API call, and awaits it first if the call is asynchronous."""
     return await result if inspect.isawaitable(result) else result
 
 
@@ -127,7 +127,7 @@ class Slot:
     groups: dict[int, Any]
     leading: object
     session: Any
-    # Python shows the number of a session's command only after an error.
+    # Counts the session's commands: the Python API shows a command's number only after an error.
     commands = 0
 
     async def open(self, path: str, options: dict[str, Any]) -> None:

@@ -1,4 +1,5 @@
-//! The script driver for Rust: see ../README.md. Its call styles are blocking and future.
+//! The program that runs the test scripts through the Rust API: see ../README.md. It makes blocking
+//! calls, or calls that return a future.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -13,7 +14,7 @@ use raftcore_host::{
     inspect_survivor, recover_lost_quorum, recover_survivor, restore_backup,
 };
 
-/// The state machine. A read function gets a clone of it.
+/// The state machine: one value. Read closures get a clone of this struct.
 #[derive(Clone, Default)]
 struct Register {
     value: Arc<Mutex<String>>,
@@ -185,7 +186,7 @@ fn show_recovered(recovered: &[Recovered]) -> String {
     lines.collect::<Vec<_>>().join(" ")
 }
 
-/// Makes a call that needs no host.
+/// Makes an API call that acts on a folder and needs no running host.
 fn run_on_folder(call: &str, words: &[&str]) -> Answer<String> {
     let paths: Vec<&Path> = words.iter().map(Path::new).collect();
     match call {

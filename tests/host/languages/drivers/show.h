@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The response to the current line, without its first word. */
+/* The response to the current script line, without the response's first word. */
 static char shown[1 << 16];
 
 static void show(const char *format, ...)
@@ -73,7 +73,7 @@ static void show_recovered(const raftcore_recovered *it, const char *folder)
     show(" folder=%s", folder);
 }
 
-/* Logs the start or the stop of the `lead` task to standard error. */
+/* Logs to standard error that the leader-only task of the `lead` step has started or stopped. */
 static void tell_task(uint64_t host, const char *verb, uint64_t term)
 {
     fprintf(stderr, "host %lld %s its task in term %lld\n", (long long)host, verb, (long long)term);

@@ -1,6 +1,8 @@
-// Package binding runs the cases with raftcore's Go module and upstream in one process.
+// Package binding runs the interoperability tests with raftcore's Go module and etcd's raft in one
+// process.
 //
-// `run` writes the folder `ours`: the files of go37 with another import.
+// The script `run` generates the package `ours`: a copy of ../go37 that imports raftcore's Go
+// module instead of go.etcd.io/raft/v3.
 package binding
 
 import (
@@ -11,11 +13,11 @@ import (
 	interop "github.com/raftcore/raftcore/tests/peers/etcd/shared"
 )
 
-// Ours makes members of raftcore's Go module.
+// Ours creates Raft nodes that run on raftcore's Go module.
 type Ours struct{ ours.Upstream }
 
 // Name implements [interop.Kind].
 func (Ours) Name() string { return "ours" }
 
-// TestInterop runs every case with nodes of both libraries in this process.
+// TestInterop runs every interoperability test with nodes of both libraries in this process.
 func TestInterop(t *testing.T) { interop.RunInProcess(t, upstream.Upstream{}, Ours{}) }

@@ -16,7 +16,8 @@ type (
 	snapshot = pb.Snapshot
 )
 
-// storage is a memory storage that can report the membership of a later applied index.
+// storage is a MemoryStorage whose InitialState can return a newer membership than that of its
+// snapshot.
 type storage struct {
 	*raft.MemoryStorage
 	conf *pb.ConfState
@@ -47,7 +48,7 @@ func (s *storage) fill(hardState []byte, stored []interop.Entry) {
 	must(s.Append(entries))
 }
 
-// setHardState stores the hard state in a message to the append thread.
+// setHardState saves the hard state that a MsgStorageAppend carries.
 func (s *storage) setHardState(m message) {
 	hard := pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}
 	if !raft.IsEmptyHardState(hard) {
@@ -82,7 +83,7 @@ func toPackets(messages []message, but uint64) (packets []interop.Packet) {
 	return packets
 }
 
-// readyMessage returns a Ready's write in the form of a message to the append thread.
+// readyMessage wraps what a Ready must persist in a MsgStorageAppend.
 func readyMessage(rd raft.Ready) message {
 	return message{
 		Entries: rd.Entries, Snapshot: &rd.Snapshot,
@@ -90,7 +91,7 @@ func readyMessage(rd raft.Ready) message {
 	}
 }
 
-// messageWrite returns the write in a message to the append thread.
+// messageWrite extracts the data to persist from a MsgStorageAppend.
 func messageWrite(m message) (w interop.Write) {
 	hard := pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}
 	if !raft.IsEmptyHardState(hard) {

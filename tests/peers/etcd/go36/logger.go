@@ -2,7 +2,7 @@ package upstream
 
 import "fmt"
 
-// logger prints nothing, but panics where upstream's logger would.
+// logger prints nothing, but panics where the default logger of etcd's raft would.
 type logger struct{}
 
 func (logger) Debug(...any)            {}

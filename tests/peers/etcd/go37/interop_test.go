@@ -6,5 +6,5 @@ import (
 	interop "github.com/raftcore/raftcore/tests/peers/etcd/shared"
 )
 
-// TestInterop runs every case with clusters of raftcore and of this version of upstream.
+// TestInterop runs every interoperability test on clusters that mix raftcore and etcd's raft 3.7.
 func TestInterop(t *testing.T) { interop.Run(t, Upstream{}) }

@@ -1,7 +1,7 @@
 // Package upstream runs the interoperability cases with go.etcd.io/raft/v3.
 //
-// Both versions of upstream use this file; in go36 it is a link. The types of raftpb differ between
-// them: see convert.go.
+// The tests of both versions of etcd's raft use this file; in go36 it is a symlink. The types of
+// raftpb differ between the versions: see convert.go.
 package upstream
 
 import (
@@ -63,10 +63,10 @@ type member struct {
 	node    *raft.RawNode
 	storage *storage
 	conf    interop.ConfState
-	// The Ready to advance.
+	// The Ready that was handed out and is not advanced yet.
 	outstanding raft.Ready
 	readies     uint64
-	// Pending work of the storage threads, by the number of its Ready.
+	// Pending work of the append and apply threads, keyed by the sequence number of its Ready.
 	appends, applies map[uint64]message
 	memberErrors     []*interop.MemberError
 }
@@ -84,7 +84,8 @@ func (m *member) fill(d *interop.Disk) {
 	m.storage.fill(d.HardState, d.Entries)
 }
 
-// try records an error of the node. Upstream reports some errors with a panic, which ends the test.
+// try records an error of the node. etcd's raft reports some errors with a panic, which ends the
+// test.
 func (m *member) try(call string, err error) error {
 	reason := interop.Broken
 	switch {
@@ -141,8 +142,8 @@ func (m *member) ReportSnapshot(id uint64, arrived bool) {
 
 func (m *member) HasReady() bool { return m.node.HasReady() }
 
-// Ready marks all packets to be sent after the write, as upstream requires. With asynchronous
-// storage writes, only the packets inside the message to the append thread must wait.
+// Ready marks all packets to be sent after the disk write, as etcd's raft requires. With
+// asynchronous storage writes, only the packets inside the MsgStorageAppend must wait.
 func (m *member) Ready() *interop.Ready {
 	rd := m.node.Ready()
 	m.outstanding = rd

@@ -10,31 +10,31 @@ import (
 	"testing"
 )
 
-// Case is a test for clusters that mix both implementations. It runs once for each of its lineups
-// and seeds.
+// Case is a test for clusters that mix raftcore and etcd's raft. It runs once for each of its seeds
+// and each of its lineups (assignments of libraries to members).
 type Case struct {
 	Name    string
 	Lineups []Lineup
 	Seeds   uint64
-	// Config changes the configuration. Nil: the defaults.
+	// Config changes the nodes' configuration. If it is nil, they use the defaults.
 	Config func(*Config)
-	// Faults is the network's quality from the start.
+	// Faults is the packet loss, duplication and delay with which the network starts.
 	Faults Faults
 	Run    func(*Cluster)
 }
 
-// Each implementation is the first member, which leads first, in one lineup, and the last in
-// another.
+// The lineups say which library each member runs: 'o' is raftcore, 'u' etcd's raft. Each library is
+// the first member, which leads first, in one lineup, and the last in another.
 var (
 	three = []Lineup{"ouu", "uoo"}
 	both  = []Lineup{"ouu", "uoo", "oou", "uuo"}
 	five  = []Lineup{"oouuu", "uuooo"}
-	// Lineups that include upstream's previous version, if there is a host program for it.
+	// Lineups that include the previous version of etcd's raft ('v'), if a program for it is given.
 	mixed = []Lineup{"ouv", "vou", "uvo", "vovuo"}
 	all   = slices.Concat(both, five, mixed)
 )
 
-// Cases returns all cases in order.
+// Cases returns all interoperability tests in order.
 func Cases() (cases []Case) {
 	for _, chapter := range [][]Case{
 		elections(), replication(), snapshots(), membership(), transfers(), reads(),
@@ -45,7 +45,7 @@ func Cases() (cases []Case) {
 	return cases
 }
 
-// Run runs all cases with this version of upstream.
+// Run runs all interoperability tests with the given version of etcd's raft.
 func Run(t *testing.T, up Upstream) {
 	if os.Getenv(hostVariable) == "" {
 		t.Fatalf("%s does not name the host program: use tests/peers/etcd/run", hostVariable)
@@ -54,8 +54,8 @@ func Run(t *testing.T, up Upstream) {
 	runAll(t, up, nil, Cases())
 }
 
-// RunInProcess runs the cases with members of raftcore in this process. It leaves out the wire
-// cases, which need the host program.
+// RunInProcess runs the tests with raftcore's nodes in this process. It leaves out the tests of the
+// wire format, which need raftcore in a child process.
 func RunInProcess(t *testing.T, up Upstream, ours Kind) {
 	runAll(t, up, ours, slices.DeleteFunc(Cases(), func(s Case) bool {
 		return slices.ContainsFunc(wire(), func(w Case) bool { return w.Name == s.Name })
@@ -126,7 +126,7 @@ func runCase(
 		if t.Failed() {
 			t.Logf("the last that happened:\n%s", c.trace.String())
 			t.Logf("you can reproduce this failure with: tests/peers/etcd/run '^%s$'", t.Name())
-			// The host program may have crashed.
+			// A child process that runs nodes may have crashed, so stop them all.
 			closeHosts()
 		}
 	}()
@@ -137,10 +137,11 @@ func runCase(
 	return c.trace.String()
 }
 
-// The running host programs, by their environment variable.
+// The running child processes, keyed by the environment variable that names their program.
 var running = map[string]*Host{}
 
-// host returns a host program without members, and starts it if necessary.
+// host returns a child process for running nodes, reset to have none. It starts the process if
+// necessary.
 func host(t *testing.T, variable string, seed uint64) *Host {
 	h := running[variable]
 	if h == nil {
@@ -150,7 +151,8 @@ func host(t *testing.T, variable string, seed uint64) *Host {
 		}
 		running[variable] = h
 	}
-	// Use a different seed than this program, or both sets of members would draw the same timeouts.
+	// Give the child process a different seed, or its nodes would draw the same election timeouts
+	// as the nodes in this process.
 	h.Reset(seed ^ 0x686f_7374)
 	return h
 }

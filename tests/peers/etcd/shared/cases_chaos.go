@@ -1,6 +1,6 @@
 package interop
 
-// Random operations in an order that the seed determines.
+// Test cases that run random operations, in an order that the seed determines.
 func chaos() []Case {
 	async := func(c *Config) { c.Async = true }
 	plain := func(c *Config) { c.PreVote, c.CheckQuorum = false, false }

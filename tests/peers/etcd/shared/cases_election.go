@@ -2,7 +2,7 @@ package interop
 
 import "fmt"
 
-// Elections in both directions: each candidate needs votes from the other implementation.
+// Test cases for elections: each candidate needs votes from nodes of the other library.
 func elections() (cases []Case) {
 	for _, preVote := range []bool{false, true} {
 		for _, checkQuorum := range []bool{false, true} {
@@ -35,7 +35,8 @@ func electionWon(c *Cluster) {
 	for _, n := range c.Nodes() {
 		if old := c.Leader(); old != nil {
 			c.Crash(old.ID)
-			// The lease of the old leader must end first. Another node may campaign earlier.
+			// The followers' lease on the old leader must expire first. Another node may campaign
+			// earlier.
 			c.Within(30, c.nobodyFollows)
 			c.Restart(old.ID)
 		}
@@ -171,8 +172,8 @@ func leaseDeniesVotes(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// One member has no pre-vote yet, a higher term and a shorter log. The member that can win must
-// learn that term from its answer, or the group would wait forever.
+// One member has pre-vote still off, a higher term and a shorter log. The member that can win must
+// learn that term from the first member's answer, or the group would wait forever.
 func preVoteSwitchedOn(c *Cluster) {
 	c.Found(c.lineup)
 	for i, high := range []uint64{3, 2} {
@@ -197,7 +198,7 @@ func preVoteSwitchedOn(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// Followers that forget their leader vote at once.
+// After ForgetLeader, followers grant votes without waiting for the election timeout.
 func forgottenLeader(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)

@@ -1,6 +1,7 @@
 package interop
 
-// Simple and joint changes, proposed by either kind, at the leader or at a follower.
+// Test cases for simple and joint membership changes, proposed by either library, at the leader or
+// at a follower.
 func membership() []Case {
 	return []Case{
 		{"learner_joins_and_is_promoted", all, 2, nil, Clean, learnerIsPromoted},
@@ -70,7 +71,7 @@ func learnerIsPromoted(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// One member replaces another in one change.
+// One member replaces another in one joint change, which the group leaves automatically.
 func jointAuto(c *Cluster) {
 	c.Found(c.lineup)
 	voters := c.founders()
@@ -115,7 +116,7 @@ func jointExplicit(c *Cluster) {
 			LearnersNext: []uint64{2},
 		})
 		c.Replicate(1, 2)
-		// A member of both halves can also propose the change that leaves it.
+		// A voter in both the old and the new set can also propose to leave the joint membership.
 		c.MakeLeader(3)
 		c.Change(3, ConfChange{Context: []byte("leave")}, ConfState{
 			Voters: with(without(voters, 2), next), Learners: []uint64{2},
@@ -129,7 +130,7 @@ func jointExplicit(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A follower can propose a change like the leader.
+// A follower can propose a membership change, just as the leader can.
 func changesThroughFollowers(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -177,7 +178,8 @@ func leaderIsRemoved(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// removeLeader lets the leader propose its own removal, and stops it when the others know.
+// removeLeader lets the leader propose its own removal, and stops that node once the others know of
+// the removal.
 func (c *Cluster) removeLeader(change ConfChange, id uint64, want ConfState) {
 	c.Helper()
 	c.retry("the leader is removed", 30, 15, func() func() bool {
@@ -247,7 +249,8 @@ func autoLeaveByNextLeader(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A change that is not possible now becomes an empty entry, with leaders of both implementations.
+// A membership change that is not allowed now becomes an empty entry, with leaders of both
+// libraries.
 func refusedChanges(c *Cluster) {
 	c.Found(c.lineup)
 	for _, leader := range []uint64{1, 3} {
@@ -255,7 +258,8 @@ func refusedChanges(c *Cluster) {
 		voters := ConfState{Voters: []uint64{1, 2, 3}}
 		c.Replicate(leader, 1)
 		m := c.Node(leader).member
-		// Leaving a membership that is not joint; a second change before the first is applied.
+		// Two invalid proposals: leaving a membership that is not joint, and a second change before
+		// the first is applied.
 		_ = m.ProposeConfChange(ConfChange{})
 		c.Ticks(5)
 		_ = m.ProposeConfChange(ConfChange{
@@ -266,7 +270,7 @@ func refusedChanges(c *Cluster) {
 			Voters: []uint64{1, 3}, VotersOutgoing: []uint64{1, 2, 3}, LearnersNext: []uint64{2},
 		}
 		c.Until("the first change is applied", 20, func() bool { return c.hasMembership(joint) })
-		// A change in a joint membership that does not leave it.
+		// Invalid too: in a joint membership, any change other than leaving it.
 		_ = m.ProposeConfChange(single(Remove, 2))
 		c.Ticks(5)
 		if !c.hasMembership(joint) {

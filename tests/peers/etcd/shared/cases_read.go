@@ -1,6 +1,6 @@
 package interop
 
-// Linearizable reads at the leader and at followers, in both directions.
+// Test cases for linearizable reads at the leader and at followers, with either library leading.
 func reads() []Case {
 	lease := func(c *Config) { c.LeaseBasedReads = true }
 	verified := func(c *Config) { c.VerifiedLeases = true }
@@ -60,7 +60,7 @@ func readsUnderFaults(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A new leader does not know the previous leader's commit index.
+// A new leader must delay reads: it does not know the previous leader's commit index yet.
 func readBeforeCommit(c *Cluster) {
 	c.Found(c.lineup)
 	for _, leader := range []uint64{1, 3} {
@@ -100,7 +100,8 @@ func readAtDeposedLeader(c *Cluster) {
 	c.Replicate(1, 1)
 	c.Net.Partition([]uint64{1})
 	c.Node(1).member.ReportUnreachable(2)
-	// The others do not wait for the old leader's lease; its own check of the quorum ends it.
+	// Make the others vote without waiting for the old leader's lease. The old leader steps down
+	// only at its own quorum check.
 	c.Node(2).member.ForgetLeader()
 	c.Node(3).member.ForgetLeader()
 	c.Node(3).member.Campaign()
@@ -135,7 +136,7 @@ func readWhileJoint(c *Cluster) {
 	for _, n := range c.Nodes() {
 		c.ReadUntilAnswered(n.ID)
 	}
-	// One majority is not enough.
+	// A majority of only one of the two voter sets is not enough.
 	before := c.Checker.answered[1]
 	c.Net.Partition([]uint64{2, 3})
 	_ = c.Read(1)

@@ -2,7 +2,7 @@ package interop
 
 import "errors"
 
-// Replication and forwarded proposals in both directions.
+// Test cases for replication and forwarded proposals, with either library leading.
 func replication() []Case {
 	tiny := func(c *Config) {
 		c.MaxMessageBytes, c.MaxCommittedBytes, c.MaxInflightMessages = 0, 40, 2
@@ -108,7 +108,8 @@ func (c *Cluster) other(id uint64) uint64 {
 	}
 }
 
-// Without pending proposals, one of any size is accepted. Otherwise the limit counts payload bytes.
+// A leader without uncommitted proposals accepts one of any size. Otherwise the limit on
+// uncommitted entries counts their payload bytes.
 func uncommittedLimit(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)

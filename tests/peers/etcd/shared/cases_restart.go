@@ -15,8 +15,8 @@ func restarts() []Case {
 		{"crashes_under_harsh_faults", both, 6, nil, Harsh, crashesUnderLoad},
 		{"all_restart_at_once", all, 3, nil, Mild, restartAtOnce},
 		{"candidate_dies_before_its_write", both, 1, plain, Clean, candidateDies},
-		// Upstream's candidate fails this case with asynchronous storage writes, so the candidate
-		// is raftcore's.
+		// A candidate of etcd's raft fails this test with asynchronous storage writes, so the
+		// candidate here runs raftcore.
 		{"candidate_dies_async", []Lineup{"uoo", "uuo"}, 1, plainAsync, Clean, candidateDies},
 		{"async_writes", all, 3, async, Clean, asyncWrites},
 		{"async_writes_under_faults", all, 4, async, Harsh, replicationUnderFaults},
@@ -98,7 +98,7 @@ func restartAtOnce(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// The append threads of both kinds are slow, and no message is sent before they have finished.
+// The append threads of both libraries are slow, and no message is sent before they have finished.
 func asyncWrites(c *Cluster) {
 	c.Found(c.lineup)
 	for _, leader := range []uint64{1, 3} {

@@ -1,7 +1,7 @@
 package interop
 
-// Snapshots in both directions: a member that is behind the beginning of the leader's log is
-// restored from the leader's snapshot.
+// Test cases for snapshots, sent by either library: a member that is behind the beginning of the
+// leader's log is restored from the leader's snapshot.
 func snapshots() []Case {
 	return []Case{
 		{"lagging_follower_gets_a_snapshot", all, 3, nil, Clean, laggingFollower},
@@ -39,7 +39,7 @@ func laggingFollower(c *Cluster) {
 		}
 		c.MakeLeader(1)
 	}
-	// A restored member can lead.
+	// A member that was restored from a snapshot can become the leader.
 	c.MakeLeader(3)
 	c.Replicate(3, 2)
 	c.Checker.Settle()
@@ -89,7 +89,7 @@ func newMemberBySnapshot(c *Cluster) {
 			_ = leader.member.ProposeConfChange(single(AddVoter, id))
 			return func() bool { return leader.member.ConfState().voter(id) }
 		})
-		// A member ignores a snapshot that does not contain it.
+		// A member ignores a snapshot whose membership does not include that member.
 		leader.compact(0)
 		c.Until("the new member is restored", 200, func() bool { return c.hasMembership(want) })
 		if c.Node(id).Disk.Snapshot == nil {

@@ -1,6 +1,6 @@
 package interop
 
-// Leadership transfers in both directions.
+// Test cases for leadership transfers from raftcore to etcd's raft, and back.
 func transfers() []Case {
 	plain := func(c *Config) { c.PreVote, c.CheckQuorum = false, false }
 	return []Case{
@@ -14,7 +14,7 @@ func transfers() []Case {
 	}
 }
 
-// Every node transfers leadership to every other node, during its lease.
+// Every node transfers leadership to every other node, before its leader lease has expired.
 func transferAround(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -66,7 +66,7 @@ func transferAskedAtFollower(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// The target first receives the missing entries.
+// A transfer target that lags first receives the entries that it lacks.
 func transferToLagging(c *Cluster) {
 	c.Found(c.lineup)
 	for _, to := range []uint64{3, 2} {
@@ -88,7 +88,7 @@ func transferToLagging(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// The target does not answer: the leader continues after an election timeout.
+// The transfer target does not answer: the leader resumes its work after an election timeout.
 func transferToDead(c *Cluster) {
 	c.Found(c.lineup)
 	for _, to := range []uint64{3, 2} {
@@ -118,7 +118,7 @@ func transferToLearner(c *Cluster) {
 	c.Change(1, ConfChange{Changes: []Change{{AddLearner, 4}, {AddLearner, 5}}},
 		ConfState{Voters: c.founders(), Learners: []uint64{4, 5}})
 	for _, to := range []uint64{4, 5} {
-		// A follower forwards the request, and the leader of either kind ignores it.
+		// A follower forwards a transfer to a learner, and a leader of either library ignores it.
 		for _, asked := range []uint64{2, 3} {
 			_ = c.Node(asked).member.Transfer(to)
 			c.Replicate(1, 1)

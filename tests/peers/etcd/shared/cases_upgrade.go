@@ -14,8 +14,8 @@ func upgrades() []Case {
 	}
 }
 
-// swap replaces a node by one of the other kind. It starts from the log alone, from a snapshot with
-// a part of the log, or with the application's stored state.
+// swap replaces a node by one of the other library. The new node starts from the log alone, from a
+// snapshot with a part of the log, or with the application's stored state.
 func (c *Cluster) swap(id uint64) {
 	n := c.Node(id)
 	if n.Up() {

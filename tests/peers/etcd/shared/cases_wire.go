@@ -2,7 +2,7 @@ package interop
 
 import "bytes"
 
-// Encodings: each side can read what the other writes, and write it again.
+// Test cases for encodings: each library can decode what the other writes, and encode it again.
 func wire() []Case {
 	return []Case{
 		{"bytes_mean_the_same", both, 1, nil, Mild, bytesMeanTheSame},
@@ -16,7 +16,7 @@ var peerKinds = []int{
 	MsgTransfer, MsgTimeoutNow, MsgReadIndex, MsgReadIndexResp, MsgPreVote, MsgPreVoteResp,
 }
 
-// recorder stores the messages of both kinds of member.
+// recorder stores the messages that members of both libraries send.
 type recorder struct {
 	c    *Cluster
 	seen map[string]map[int]int
@@ -35,7 +35,7 @@ func (c *Cluster) record() *recorder {
 	return r
 }
 
-// checkBytes compares how raftcore and upstream decode and encode the same bytes.
+// checkBytes compares how raftcore and etcd's raft decode and encode the same bytes.
 func (c *Cluster) checkBytes(form Form, encoded []byte, writer string) {
 	c.Helper()
 	want, err := c.upstream.Fields(form, encoded)
@@ -82,7 +82,7 @@ func bytesMeanTheSame(c *Cluster) {
 	c.checkDisks()
 }
 
-// campaigns crashes a leader twice, so that the others request pre-votes in both directions.
+// campaigns crashes a leader twice, so that each library requests pre-votes from the other.
 func (c *Cluster) campaigns(leader *Node) {
 	for i := range 2 {
 		c.MakeLeader(leader.ID)

@@ -6,7 +6,7 @@ import (
 	"sort"
 )
 
-// Checker checks the rules of Raft while a case runs, and compares all nodes at its end.
+// Checker checks the rules of Raft while a test runs, and compares all nodes when the test ends.
 type Checker struct {
 	c *Cluster
 	// The leader of each term.
@@ -34,7 +34,7 @@ func newChecker(c *Cluster) *Checker {
 	}
 }
 
-// observe checks a Ready.
+// observe checks a node's Ready against the rules of Raft.
 func (j *Checker) observe(n *Node, r *Ready) {
 	s := r.State
 	if s.Term < j.terms[n.ID] {
@@ -191,7 +191,7 @@ func (j *Checker) compare() {
 }
 
 // compareLogs compares a node's log with the leader's and with the applied entries, and its disk
-// with both. Upstream's decoder reads the disk.
+// with both. The disk is read with the decoder of etcd's raft.
 func (j *Checker) compareLogs(n *Node, reference map[uint64]string) {
 	c := j.c
 	last := uint64(0)

@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// phasesPerTick is the number of deliveries between two ticks.
+// phasesPerTick is the number of rounds of packet delivery between two ticks.
 const phasesPerTick = 3
 
-// Cluster runs nodes of both kinds on a simulated network, in virtual time, in one thread. The seed
-// determines everything.
+// Cluster runs nodes of both libraries on a simulated network, in virtual time, in one thread. The
+// seed determines everything.
 type Cluster struct {
 	*testing.T
 	Net     *Network
@@ -25,7 +25,7 @@ type Cluster struct {
 	nodes    []*Node
 	defaults Config
 	lineup   Lineup
-	// Slow is the fraction of the phases in which a node does not handle its Ready.
+	// Slow is the fraction of the delivery rounds in which a node does not handle its Ready.
 	Slow  float64
 	trace trace
 	// If silent is set, delivered snapshots are not reported to their sender.
@@ -36,13 +36,13 @@ type Cluster struct {
 	props     uint64
 }
 
-// Lineup has a letter for each founding member: 'o' for raftcore, 'u' for upstream, 'v' for
-// upstream's previous version.
+// Lineup has a letter for the library of each founding member: 'o' for raftcore, 'u' for etcd's
+// raft, 'v' for the previous version of etcd's raft.
 type Lineup string
 
-// NewCluster makes a cluster without nodes. With `ours`, members of raftcore run in this process.
-// Otherwise the first host is that of raftcore. The last host can be that of upstream's previous
-// version.
+// NewCluster makes a cluster without nodes. With `ours`, raftcore's nodes run in this process.
+// Otherwise they run in the first child process of hosts. The last child process can run the
+// previous version of etcd's raft.
 func NewCluster(
 	t *testing.T, up Upstream, ours Kind, hosts []*Host, seed uint64, defaults Config,
 ) *Cluster {
@@ -85,7 +85,8 @@ func (c *Cluster) Found(lineup Lineup) {
 	}
 }
 
-// FoundGiven makes the founding members of a group whose membership is stored, without entries.
+// FoundGiven makes the founding members of a group whose initial membership is in the storage, and
+// not in log entries.
 func (c *Cluster) FoundGiven(lineup Lineup) {
 	var conf ConfState
 	for i := range lineup {
@@ -143,12 +144,13 @@ func (c *Cluster) Nodes() []*Node {
 	return up
 }
 
-// Phase runs a part of a tick: clocks, packets and the work of all nodes.
+// Phase runs one of the rounds that make up a tick: it ticks the nodes if that is due, delivers
+// packets, and lets all nodes handle their Readies.
 func (c *Cluster) Phase() {
 	c.now++
 	if c.now%phasesPerTick == 0 {
 		for _, n := range c.Nodes() {
-			// Under faults, clocks differ.
+			// On a faulty network, nodes miss some ticks, so that their clocks drift apart.
 			if c.Net.Faults == Clean || c.rng.Float64() < 0.95 {
 				n.member.Tick()
 			}
@@ -164,7 +166,7 @@ func (c *Cluster) Phase() {
 		}
 	}
 	for _, n := range c.Nodes() {
-		// A Ready can lead to the next one, but not endlessly in one phase.
+		// Handling a Ready can produce another one, so limit their number in one round.
 		for i := 0; i < 20 && n.Up() && !c.slow() && c.work(n); i++ {
 		}
 	}
@@ -175,7 +177,7 @@ func (c *Cluster) Phase() {
 
 func (c *Cluster) slow() bool { return c.Slow > 0 && c.rng.Float64() < c.Slow }
 
-// Ticks runs this many ticks.
+// Ticks runs the cluster for n ticks.
 func (c *Cluster) Ticks(n int) {
 	for range n * phasesPerTick {
 		c.Phase()
@@ -312,7 +314,8 @@ func (c *Cluster) appendThread(n *Node) {
 func (c *Cluster) applyThread(n *Node) {
 	r := n.applies[0]
 	n.applies = n.applies[1:]
-	// The append thread may have restored a snapshot since, which contains some of these entries.
+	// The append thread may have restored a snapshot since this Ready was taken. Skip the committed
+	// entries that the snapshot covers.
 	for len(r.Committed) > 0 && r.Committed[0].Index <= n.machine.Index {
 		r.Committed = r.Committed[1:]
 	}
@@ -344,7 +347,7 @@ func (c *Cluster) Crash(id uint64) {
 	n := c.Node(id)
 	c.trace.note(c.now, "node %d crashes", id)
 	c.Checker.checkErrors(n, n.member.Errors())
-	// A term that was not written is lost.
+	// The crash loses a term that was not written to disk, so the node's term may go back.
 	delete(c.Checker.terms, id)
 	n.crash()
 }
@@ -364,7 +367,7 @@ func (c *Cluster) Restart(id uint64) {
 	c.trace.note(c.now, "node %d starts as %s", id, n.Kind.Name())
 }
 
-// Replace starts a node of another kind on the same disk.
+// Replace starts a node of another library on the same disk.
 func (c *Cluster) Replace(id uint64, kind rune) {
 	n := c.Node(id)
 	if n.Up() {
@@ -410,7 +413,7 @@ func contains(ids []uint64, id uint64) bool {
 	return false
 }
 
-// fields returns a message as text, decoded by upstream.
+// fields returns a message as text, decoded by etcd's raft.
 func (c *Cluster) fields(encoded []byte) string {
 	text, err := c.upstream.Fields(FormMessage, encoded)
 	if err != nil {

@@ -1,7 +1,7 @@
 package interop
 
 // Disk is what survives a crash of a member. Each member writes its own encoding, and members of
-// both kinds can start from it.
+// both libraries can start from it.
 type Disk struct {
 	HardState []byte
 	Snapshot  *Snapshot

@@ -9,7 +9,8 @@ import (
 	"os/exec"
 )
 
-// Host is a running host program. The README describes its protocol. It is not for concurrent use.
+// Host is a child process that runs Raft nodes on command. The README describes its protocol. It is
+// not for concurrent use.
 type Host struct {
 	cmd     *exec.Cmd
 	in      io.WriteCloser
@@ -19,24 +20,25 @@ type Host struct {
 	handles uint64
 }
 
-// An answer is the result of a command.
+// An answer is the child process's response to a command.
 type answer struct {
 	code     byte
 	hasReady bool
 	body     []byte
 }
 
-// The host answers in order. Its answers must fit into a pipe until they are read.
+// The limit on commands whose answers are not read yet. The child process answers in order, and its
+// unread answers must fit into a pipe.
 const maxPending = 256
 
-// The environment variables with the paths of the host programs: for raftcore, and for upstream's
-// previous version, if it takes part.
+// The environment variables with the paths of the programs that run nodes in a child process: one
+// for raftcore, and an optional one for the previous version of etcd's raft.
 const (
 	hostVariable       = "INTEROP_HOST"
 	hostBeforeVariable = "INTEROP_HOST_BEFORE"
 )
 
-// StartHost starts a host program.
+// StartHost starts a child process that runs Raft nodes.
 func StartHost(path string) (*Host, error) {
 	cmd := exec.Command(path)
 	cmd.Stderr = os.Stderr
@@ -54,13 +56,13 @@ func StartHost(path string) (*Host, error) {
 	return &Host{cmd: cmd, in: in, out: bufio.NewReaderSize(out, 1<<16)}, nil
 }
 
-// Close stops the host program. Its exit code does not matter.
+// Close stops the child process, and ignores its exit code.
 func (h *Host) Close() {
 	_ = h.in.Close()
 	_ = h.cmd.Wait()
 }
 
-// Reset removes all members. A case then begins as with a new host program.
+// Reset removes all nodes from the child process, so that the next test begins as with a new one.
 func (h *Host) Reset(seed uint64) { h.call(opReset, 0, appendU64(nil, seed)) }
 
 // queue sends a command without waiting for its answer.
@@ -82,8 +84,8 @@ func (h *Host) call(op byte, handle uint64, args []byte) (a answer) {
 	return a
 }
 
-// flush waits for the answers to all commands. If the host stops, the test fails; the host has
-// printed the reason.
+// flush waits for the answers to all commands. If the child process stops, the test fails; that
+// process has printed the reason.
 func (h *Host) flush() {
 	if len(h.pending) == 0 {
 		return
@@ -150,7 +152,8 @@ func appendConfState(b []byte, s ConfState) []byte {
 	return appendBool(b, s.AutoLeave)
 }
 
-// A reader decodes an answer. It panics on an answer that is too short, which is a bug of the host.
+// A reader decodes an answer of the child process. It panics on an answer that is too short, which
+// is a bug of that process.
 type reader struct{ b []byte }
 
 func (r *reader) u8() byte {

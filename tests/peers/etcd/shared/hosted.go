@@ -1,6 +1,6 @@
 package interop
 
-// The numbers of the host's commands.
+// The opcodes of the commands that the child process accepts.
 const (
 	opCreate = iota + 1
 	opDrop
@@ -28,7 +28,8 @@ const (
 	opLog
 )
 
-// Hosted makes members in a host program. It sends membership changes in upstream's encoding.
+// Hosted creates members that run in a child process. It sends membership changes in the encoding
+// of etcd's raft.
 type Hosted struct {
 	Label    string
 	Host     *Host
@@ -97,8 +98,8 @@ func createArgs(c Config, d *Disk, peers []uint64) []byte {
 	return b
 }
 
-// PeerContext is the context of the entry that adds a founding member. It must be the same
-// everywhere.
+// PeerContext is the context of the entry that adds a founding member. It must be the same on all
+// nodes.
 func PeerContext(id uint64) []byte { return []byte{'@', byte('0' + id)} }
 
 type hosted struct {
@@ -120,8 +121,8 @@ func (m *hosted) later(op byte, call string, args []byte) {
 	})
 }
 
-// now sends a command and waits. It returns a member's error, and also records it if callers do not
-// expect it.
+// now sends a command and waits for its answer. It returns the member's error, and also records an
+// error that a correct group never causes.
 func (m *hosted) now(op byte, call string, args []byte) (reader, error) {
 	a := m.host.call(op, m.handle, args)
 	m.hasReady = a.hasReady
@@ -169,7 +170,7 @@ func (m *hosted) ProposeConfChange(c ConfChange) error {
 
 func (m *hosted) Campaign() { m.later(opCampaign, "campaign", nil) }
 
-// Transfer ignores the error for a target that is not a voter, as upstream does.
+// Transfer ignores the error for a target that is not a voter, as etcd's raft does.
 func (m *hosted) Transfer(to uint64) error {
 	a := m.host.call(opTransfer, m.handle, appendU64(nil, to))
 	m.hasReady = a.hasReady

@@ -14,7 +14,7 @@ type Machine struct {
 	Chain uint64
 }
 
-// Apply takes a committed entry.
+// Apply adds a committed entry to the state.
 func (m *Machine) Apply(e Entry) {
 	m.Index = e.Index
 	if e.Type != EntryNormal || len(e.Data) == 0 {

@@ -8,7 +8,7 @@ package interop
 
 import "fmt"
 
-// The kinds of message that the cases use, by their number on the wire.
+// The message types that the tests use, by their number on the wire.
 const (
 	MsgProp          = 2
 	MsgApp           = 3
@@ -38,7 +38,7 @@ var kindNames = map[int]string{
 // Role is the role of a member.
 type Role int
 
-// The roles, with upstream's numbers.
+// The Raft roles, numbered as in etcd's raft.
 const (
 	Follower Role = iota
 	Candidate
@@ -46,14 +46,15 @@ const (
 	PreCandidate
 )
 
-// Config is the configuration of a member. The options that only raftcore has are set to match
-// upstream's behaviour.
+// Config is the configuration of a member. The options that only raftcore has are set to match the
+// behaviour of etcd's raft.
 type Config struct {
 	ID   uint64
 	Seed uint64
 
 	PreVote, CheckQuorum, LeaseBasedReads, NoForwarding, StepDownOnRemoval, Async bool
-	// VerifiedLeases applies to members of raftcore. Upstream's use quorum reads instead.
+	// VerifiedLeases makes raftcore's nodes read under a leader lease. Nodes of etcd's raft use
+	// quorum reads instead.
 	VerifiedLeases bool
 
 	MaxMessageBytes, MaxCommittedBytes, MaxUncommittedBytes uint64
@@ -67,7 +68,7 @@ const (
 	HeartbeatTicks = 1
 )
 
-// Entry is a log entry, decoded and as its node's disk stores it.
+// Entry is a log entry in two forms: decoded, and encoded as on its node's disk.
 type Entry struct {
 	Term, Index uint64
 	Type        int
@@ -82,7 +83,7 @@ const (
 	EntryConfChangeV2 = 2
 )
 
-// Snapshot is a snapshot, decoded and as its node's disk stores it.
+// Snapshot is a snapshot in two forms: decoded, and encoded as on its node's disk.
 type Snapshot struct {
 	Term, Index uint64
 	Data        []byte
@@ -110,7 +111,7 @@ type Change struct {
 	Node uint64
 }
 
-// The transitions of a [ConfChange].
+// The ways in which a [ConfChange] enters and leaves a joint membership.
 const (
 	Auto          = 0
 	JointImplicit = 1
@@ -147,7 +148,7 @@ type State struct {
 	Leader             uint64
 }
 
-// ReadState is the answer to a read.
+// ReadState is the answer to a read index request.
 type ReadState struct {
 	Index   uint64
 	Context []byte
@@ -184,7 +185,7 @@ const (
 	UnknownPeer Reason = iota + 1
 	// Dropped: a proposal was dropped.
 	Dropped
-	// Refused: an invalid message. Upstream panics where it detects one.
+	// Refused: an invalid message. etcd's raft panics where it detects one.
 	Refused
 	// Broken: any other error.
 	Broken
@@ -236,23 +237,25 @@ type Kind interface {
 	New(c Config, d *Disk, peers []uint64) Member
 }
 
-// Upstream is upstream's implementation. It also decides whether an encoding is correct.
+// Upstream is one version of etcd's raft. It is also the reference that decides whether an encoding
+// is correct.
 type Upstream interface {
 	Kind
 	EncodeConfChange(c ConfChange) (entryType int, data []byte)
 	DecodeConfChange(entryType int, data []byte) (ConfChange, error)
 	DecodeEntry(encoded []byte) (Entry, error)
 	DecodeSnapshot(encoded []byte) (*Snapshot, error)
-	// Fields decodes bytes and lists their fields, with or without explicit zeros.
+	// Fields decodes bytes and lists their fields. The list is the same whether or not zero fields
+	// were encoded.
 	Fields(form Form, encoded []byte) (string, error)
 	// Reencode decodes bytes and encodes them again.
 	Reencode(form Form, encoded []byte) ([]byte, error)
 }
 
-// Form is the type of an encoded value, by the host's numbers.
+// Form is the type of an encoded value, numbered as in the protocol of the child process.
 type Form byte
 
-// The forms of bytes.
+// The types of encoded value.
 const (
 	FormMessage Form = iota
 	FormEntry

@@ -6,15 +6,15 @@ import (
 	"sort"
 )
 
-// Faults is the quality of a network.
+// Faults describes how a network loses, duplicates and delays packets.
 type Faults struct {
 	// Loss and Dup are the fractions of the packets that are dropped and duplicated.
 	Loss, Dup float64
-	// A packet takes up to MaxDelay phases, so packets can overtake each other.
+	// A packet takes up to MaxDelay delivery rounds, so packets can overtake each other.
 	MaxDelay int
 }
 
-// The networks of the cases.
+// The three levels of network faults from which the tests choose.
 var (
 	Clean = Faults{MaxDelay: 1}
 	Mild  = Faults{Loss: 0.05, Dup: 0.05, MaxDelay: 4}
@@ -46,7 +46,7 @@ type flight struct {
 	packet     Packet
 }
 
-// NewNetwork makes a clean network.
+// NewNetwork makes a network without faults.
 func NewNetwork(rng *rand.Rand) *Network {
 	return &Network{
 		Faults: Clean, rng: rng, side: map[uint64]int{}, cut: map[[2]uint64]bool{},

@@ -1,6 +1,7 @@
 package interop
 
-// A Node is a disk, a state machine and, while it is up, a member of either kind that uses them.
+// A Node is a disk, a state machine and, while it is up, a Raft node of either library that uses
+// them.
 type Node struct {
 	ID     uint64
 	Kind   Kind
@@ -12,7 +13,8 @@ type Node struct {
 	state   State
 	// The pending work of the storage threads, with asynchronous storage writes.
 	appends, applies []*Ready
-	// The step of the next matching Ready at which the node crashes; zero for none.
+	// The step at which the node crashes while it handles the next Ready that crashIf accepts; zero
+	// for no crash.
 	crashAt int
 	crashIf func(*Ready) bool
 	lives   uint64

@@ -5,9 +5,9 @@ import (
 	mathrand "math/rand/v2"
 )
 
-// seedElectionTimeouts makes upstream's election timeouts depend on the seed. Upstream draws them
-// from crypto/rand, whose reader a program can replace. This affects the whole program, so
-// cases cannot run in parallel.
+// seedElectionTimeouts makes the election timeouts of etcd's raft depend on the seed. That library
+// draws them from crypto/rand, whose reader a program can replace. This affects the whole program,
+// so tests cannot run in parallel.
 func seedElectionTimeouts(seed uint64) {
 	var key [32]byte
 	for i := range 8 {

@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// Serve is a host program for members of upstream. A program can contain only one version of
-// upstream; this makes another one available to the tests.
+// Serve runs nodes of etcd's raft on commands from stdin, as a child process of the tests. A
+// program can contain only one version of etcd's raft; this makes a second version available.
 func Serve(up Upstream, stdin io.Reader, stdout io.Writer) error {
 	in, out := bufio.NewReaderSize(stdin, 1<<16), bufio.NewWriterSize(stdout, 1<<16)
 	s := server{upstream: up, members: map[uint64]Member{}, readies: map[uint64]map[uint64]*Ready{}}

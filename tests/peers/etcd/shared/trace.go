@@ -2,7 +2,7 @@ package interop
 
 import "fmt"
 
-// A trace keeps the last events, for a test that fails.
+// A trace keeps the last events, which are printed if the test fails.
 type trace struct {
 	lines [traceLength]func() string
 	count int

@@ -1,4 +1,4 @@
-//! A group of nodes of one library in one thread. This is the code that both libraries share.
+//! A group of nodes of one library in one thread. The same code drives raftcore and raft-rs.
 //! Messages are delivered in the order in which they were sent.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -45,7 +45,7 @@ pub struct Members {
 /// because the libraries may encode it differently.
 pub type Seen = (u64, u8, Vec<u8>);
 
-/// The state of a node that is compared.
+/// The part of a node's state that is compared between the two libraries.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Look {
     pub term: u64,
@@ -56,7 +56,7 @@ pub struct Look {
     pub applied: u64,
     pub members: Members,
     pub last: u64,
-    /// By index, for the entries that are not compacted.
+    /// The entries that are not compacted, by index.
     pub log: BTreeMap<u64, Seen>,
 }
 
@@ -64,7 +64,7 @@ pub struct Look {
 pub trait Member {
     type Message;
 
-    /// A node of a group that began with these voters.
+    /// Creates a node of a group whose initial voters are `founders`.
     fn new(id: u64, founders: &[u64], setup: &Setup) -> Self;
     fn tick(&mut self);
     fn campaign(&mut self);
@@ -95,7 +95,7 @@ pub enum Op {
     /// Delivers the messages that are on their way, but not the responses to them: the libraries
     /// send different numbers of messages.
     Deliver,
-    /// Delivers all messages.
+    /// Delivers messages, and the responses to them, until none is left.
     Settle,
 }
 

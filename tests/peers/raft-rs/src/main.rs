@@ -16,7 +16,7 @@ use group::{Group, Look, Op};
 use ours::Ours;
 use theirs::Theirs;
 
-/// The number of steps of a seed. Some have several operations.
+/// The number of steps that are run for each seed. Some steps have several operations.
 const STEPS: usize = 60;
 /// The number of seeds in a run without arguments.
 const SEEDS: u64 = 1000;
@@ -53,7 +53,7 @@ fn main() -> ExitCode {
     if held { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Runs seeds for this time. Without `from`, the clock chooses the first one.
+/// Runs one seed after another for `time`. Without `from`, the first seed comes from the clock.
 fn play_for(time: Duration, from: Option<u64>, count: &mut Count) -> bool {
     let began = Instant::now();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs());

@@ -1,4 +1,4 @@
-//! A member of raftcore.
+//! A group member that runs on raftcore.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,11 +16,11 @@ pub struct Ours {
 }
 
 impl Ours {
-    /// Makes a snapshot of the present state when one is to be sent, as the storage of the other
-    /// library does.
+    /// Makes a snapshot of the present state when one is to be sent, as the storage of raft-rs
+    /// does.
     fn refresh_snapshot(&mut self) {
         let (applied, conf_state) = (self.applied, self.conf_state.clone());
-        // There may be a snapshot already.
+        // Ignore the error: there may be a snapshot at this index already.
         let _ = self.node.storage_mut().create_snapshot(applied, Some(conf_state), "");
     }
 }
@@ -48,7 +48,7 @@ impl Member for Ours {
     }
 
     fn propose(&mut self, data: &[u8]) {
-        // A dropped proposal needs no check here: the logs show it.
+        // A dropped proposal needs no check here: the comparison of the logs would show it.
         let _ = self.node.propose(data.to_vec());
     }
 

@@ -21,8 +21,8 @@ pub fn setup(random: &mut Rng) -> (Vec<u64>, Setup) {
     (founders, setup)
 }
 
-/// The nodes that are no longer members, and stop. Whether they still receive their removal is
-/// random.
+/// The nodes that the leader no longer counts as members. They are stopped, because it is a matter
+/// of chance whether they still receive the entry that removes them.
 pub fn removed(looks: &BTreeMap<u64, Look>) -> Vec<u64> {
     let newest = looks.values().filter(|look| look.leads).max_by_key(|look| look.term);
     let Some(leader) = newest else { return Vec::new() };
@@ -34,7 +34,7 @@ pub fn has_leader(looks: &BTreeMap<u64, Look>) -> bool {
     looks.values().any(|look| look.leads)
 }
 
-/// The next operations for a group in this state, without messages on their way.
+/// Chooses the next operations for a group in this state. No messages may be in transit.
 pub fn next(random: &mut Rng, setup: &Setup, looks: &BTreeMap<u64, Look>) -> Vec<Op> {
     let Some((leader, look)) = looks.iter().filter(|(_, look)| look.leads).max_by_key(|l| l.1.term)
     else {
@@ -53,19 +53,20 @@ pub fn next(random: &mut Rng, setup: &Setup, looks: &BTreeMap<u64, Look>) -> Vec
     let voters: Vec<u64> = members.voters.clone();
     let all: Vec<u64> = looks.keys().copied().filter(|id| is_member(*id, look)).collect();
     if !voters.contains(leader) {
-        // This leader was elected by the outgoing voters.
+        // This leader is only an outgoing voter of a joint membership, so it hands over.
         return vec![Op::Transfer(*leader, pick(random, &voters)), Op::Settle];
     }
     match random.u64(..12) {
         0 => vec![Op::Campaign(pick(random, &voters)), Op::Settle],
-        // A member whose term is ignored would campaign again after its library's own random
-        // timeout.
+        // Skip this if the others would ignore the candidate's higher term: it would campaign again
+        // after a random timeout, which differs between the libraries.
         1 if setup.pre_vote || !setup.check_quorum => {
             vec![Op::Timeout(pick(random, &all)), Op::Settle]
         }
         2 => vec![Op::TickAll(random.u64(1..=3) as u32)],
         3 => vec![Op::Transfer(pick(random, &all), pick(random, &voters)), Op::Settle],
-        // One entry stays: with an empty log, the storage of raft-rs forgets where the log ends.
+        // Keep at least one entry: with an empty log, the storage of raft-rs forgets where the log
+        // ends.
         4 => vec![Op::Compact(pick(random, &all), pick(random, &[1, 1, 2, 5]))],
         5 | 6 => change(random, *leader, look, looks),
         _ => proposals(random, &all),

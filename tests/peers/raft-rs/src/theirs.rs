@@ -1,4 +1,4 @@
-//! A member of raft-rs.
+//! A group member that runs on raft-rs.
 
 use std::collections::VecDeque;
 

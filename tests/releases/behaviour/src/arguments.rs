@@ -14,7 +14,7 @@ use crate::versions::Version;
 
 pub const IDS: [u64; 4] = [1, 2, 3, 4];
 
-/// The context of a membership change that every program vetoes.
+/// The context that marks a membership change which every simulated application refuses to apply.
 pub const VETO: &[u8] = b"veto";
 
 /// Random valid options for a group.
@@ -54,7 +54,7 @@ pub fn options(random: &mut Rng, release: Version) -> Vec<Setting> {
     choices
 }
 
-/// An option at a limit, where a node may refuse to start.
+/// A random option with an extreme value, with which a node may refuse to start.
 pub fn extreme_option(random: &mut Rng) -> Setting {
     use Setting::*;
     let ticks = random.pick(&[0, 1, 2, u32::MAX]);
@@ -100,7 +100,7 @@ pub fn change(random: &mut Rng) -> Entry {
     Entry { kind, data, ..Entry::default() }
 }
 
-/// The message with one numeric field replaced, or cut short.
+/// Returns the message with one numeric field replaced, or truncated.
 pub fn damaged(random: &mut Rng, message: &Encoded, marks: &[u64]) -> Encoded {
     if random.one_in(10) {
         return Encoded(message.0.slice(..random.u64(..message.0.len() as u64) as usize));

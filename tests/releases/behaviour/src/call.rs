@@ -6,7 +6,7 @@ use bytes::Bytes;
 use raftcore::wire::schema;
 use raftcore::{ConfState, Entry, HardState, Snapshot};
 
-/// The result of a call that needs a pending Ready or response when there is none.
+/// The result of a call that needs a pending Ready or storage response when there is none.
 pub const NOTHING_TO_DO: &str = "nothing to do";
 
 /// One node and its storage, of one version of the library.
@@ -42,7 +42,7 @@ pub enum NodeCall {
     ProposeMany(Vec<Bytes>),
     /// Proposes the change that is encoded in the entry.
     ProposeChange(Entry),
-    /// Proposes the entry's bytes as they are.
+    /// Proposes a membership change from the entry's bytes, without decoding them.
     ProposeEncodedChange(Entry),
     ApplyChange(Entry),
     ApplyChangeEntry(Entry),
@@ -68,7 +68,7 @@ pub enum NodeCall {
     Later(LaterCall),
 }
 
-/// The calls that 0.1.0 lacks.
+/// The calls that were added after release 0.1.0.
 #[derive(Clone, Debug)]
 pub enum LaterCall {
     RecoverLostQuorum,
@@ -81,7 +81,7 @@ pub enum StorageCall {
     Append(Vec<Entry>),
     ApplySnapshot(Snapshot),
     SetHardState(HardState),
-    /// Stores a membership. Only the durable log uses the index.
+    /// Stores a membership with its log index. Only the on-disk storage uses the index.
     SetConfState {
         index: u64,
         members: ConfState,
@@ -137,7 +137,7 @@ pub struct Answer {
     pub ready: Option<Ready>,
     /// The outgoing messages that the call has returned.
     pub sent: Vec<Sent>,
-    /// The membership that an applied change has returned.
+    /// The membership that the call has returned, if it applied a membership change.
     pub members: Option<ConfState>,
     /// The node's status, or `None` while no node runs.
     pub status: Option<Status>,
@@ -178,7 +178,7 @@ pub struct Status {
     pub progress: BTreeMap<u64, String>,
     pub pending_reads: usize,
     pub uncommitted_bytes: u64,
-    /// Campaigns, leaderships, proposals and committed entries.
+    /// The node's counters of campaigns, elections won, proposals and committed entries.
     pub metrics: [u64; 4],
 }
 
@@ -188,7 +188,7 @@ pub struct Stored {
     pub members: ConfState,
     pub first_index: u64,
     pub last_index: u64,
-    /// The term of the entry before the first.
+    /// The term of the entry just before the first stored entry.
     pub base_term: Option<u64>,
     pub entries: Vec<Entry>,
     pub snapshot: Snapshot,

@@ -1,4 +1,4 @@
-//! Makes the same seeded calls on each released core and on today's, and compares the answers.
+//! Makes the same seeded calls on each released core and on this tree's, and compares the results.
 //!
 //! `plan` and `program` choose the calls, `versions` executes them, `pair` compares the results,
 //! and `known` lists the intended differences. The script `run` starts the test.

@@ -18,7 +18,7 @@ pub struct Comparison {
     pub storage: StorageKind,
 }
 
-/// Why a seed ends early.
+/// Why the run of a seed ends early.
 pub enum End {
     /// A known difference has left the storages in different states.
     Known,
@@ -27,7 +27,8 @@ pub enum End {
 
 pub struct Difference {
     pub node: u64,
-    /// Every call on that node since its storage was new. The last one shows the difference.
+    /// Every call on the differing node since its storage was new. The last one shows the
+    /// difference.
     pub calls: Vec<Call>,
     /// The names of the parts of the answers that differ.
     pub parts: Vec<&'static str>,
@@ -40,7 +41,7 @@ pub type Counts = BTreeMap<&'static str, u64>;
 
 pub const CALLS: &str = "calls";
 
-/// The nodes of one seed, each in both versions.
+/// The nodes of one seed's run. Each exists twice: on the release and on this tree.
 pub struct Pair<'a> {
     pub comparison: Comparison,
     pub counts: &'a mut Counts,
@@ -56,7 +57,7 @@ pub enum Founding {
     /// The seed tests a single storage, without a group.
     None,
     Bootstrap(Vec<u64>),
-    /// The founders have this list in their storages.
+    /// The initial members have this member list in their storages.
     Stored(Vec<u64>),
 }
 
@@ -82,7 +83,8 @@ impl<'a> Pair<'a> {
         *self.counts.entry(what).or_default() += 1;
     }
 
-    /// Returns the old version's answer, so that the next calls do not depend on this tree.
+    /// Makes the call on both versions. Returns the old version's result, so that the next calls do
+    /// not depend on this tree.
     pub fn call(&mut self, node: u64, call: Call) -> Result<Answer, End> {
         self.count(CALLS);
         let Comparison { old, new, storage } = self.comparison;

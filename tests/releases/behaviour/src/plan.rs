@@ -26,8 +26,8 @@ pub const REACHED: [&str; 7] = [
 pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
     let mut random = Rng::with_seed(seed);
     let options = arguments::options(&mut random, pair.comparison.old);
-    // Releases before 0.1.2 cannot propose the bytes that this tree produces for a change that is
-    // not encoded.
+    // Releases before 0.1.2 cannot propose the bytes that this tree produces when it encodes a
+    // membership change itself. So for them, changes are always proposed already encoded.
     let encodes_changes = pair.comparison.old != Version::V0_1_2 || seed.is_multiple_of(5);
     let mut world = World { pair, random, options, encodes_changes, network: VecDeque::new() };
     if seed.is_multiple_of(3) {
@@ -74,7 +74,8 @@ struct Group<'a> {
 }
 
 impl<'a> Group<'a> {
-    /// `is_mixed`: two founders have a stored list, and the third is bootstrapped by mistake.
+    /// Creates the group. With `is_mixed`, two initial members have a stored member list, and the
+    /// third is bootstrapped by mistake.
     fn found(mut world: World<'a>, is_mixed: bool) -> Result<Self, End> {
         let founders = &IDS[..if is_mixed { 3 } else { world.random.pick(&[1, 2, 3, 3, 3]) }];
         let bootstraps = !is_mixed && world.random.one_in(2);

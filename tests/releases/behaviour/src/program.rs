@@ -1,6 +1,8 @@
-//! A program around one node: it handles Readies, keeps a checkpoint, makes snapshots and restarts.
+//! A simulated application around one node: it handles Readies, keeps a checkpoint, makes snapshots
+//! and restarts.
 //!
-//! It follows the documented order. `plan` decides when it acts, and adds calls out of order.
+//! The application handles each Ready in the documented order. `plan` decides when it acts, and
+//! adds calls out of order.
 
 use std::collections::VecDeque;
 
@@ -15,12 +17,13 @@ use crate::pair::{End, Pair};
 use crate::random::Choices;
 use crate::versions::Version;
 
-/// The state that all programs of a seed share.
+/// The state that all simulated applications in one seed's run share.
 pub struct World<'a> {
     pub pair: Pair<'a>,
     pub random: Rng,
     pub options: Vec<Setting>,
-    /// Whether changes are proposed in encoded form, so that their entries name no membership.
+    /// Whether membership changes are proposed already encoded, so that their entries do not record
+    /// the prior membership.
     pub encodes_changes: bool,
     /// Messages on their way, with the id of the sender.
     pub network: VecDeque<(u64, Encoded)>,
@@ -56,7 +59,7 @@ pub struct Program {
     applied: (u64, ConfState),
     /// The applied index that survives a restart.
     checkpoint: u64,
-    /// The index with which the membership was stored last.
+    /// The log index that was stored with the membership most recently.
     members_index: Option<u64>,
     stage: Stage,
     unwritten: usize,

@@ -1,4 +1,4 @@
-//! The kinds of random choice that plans make.
+//! The kinds of random choice that the test plans make.
 
 use fastrand::Rng;
 
@@ -7,7 +7,8 @@ pub trait Choices {
 
     fn pick<T: Clone>(&mut self, choices: &[T]) -> T;
 
-    /// A random value at or next to one of the marks, or occasionally a limit of the type.
+    /// A random value at or next to one of the boundary values in `marks`, or occasionally a limit
+    /// of `u64`.
     fn near(&mut self, marks: &[u64]) -> u64;
 }
 

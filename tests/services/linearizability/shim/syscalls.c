@@ -61,7 +61,7 @@ static void note_synced(int pid, int fd)
 	fclose(file);
 }
 
-/* Handles notifications until the program exits, which ends this process too. */
+/* Handles seccomp notifications until the supervised program exits, which ends this process too. */
 static void answer(int asks)
 {
 	for (;;) {

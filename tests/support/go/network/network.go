@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Direction is a direction on the connections of a link.
+// Direction is one of the two directions in which data flows on a link's connections.
 type Direction int
 
 const (
@@ -44,7 +44,7 @@ func (p *pair) close() {
 	})
 }
 
-// Network has all the links.
+// Network holds the links between all pairs of members.
 type Network struct {
 	// Identify reads the start of a connection and returns the member that has opened it. If that
 	// member receives messages on it, the connection belongs to the link in the other direction.

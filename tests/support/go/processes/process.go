@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// Patience is the timeout of every wait. Only a hanging test reaches it, even under load.
+// Patience is the timeout of every wait. It is so long that only a hanging test reaches it, even on
+// a busy machine.
 const Patience = 3 * time.Minute
 
 // Await waits until a condition holds. It returns false after the timeout Patience.

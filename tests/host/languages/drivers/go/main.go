@@ -1,6 +1,7 @@
-// The script driver for Go: see ../../README.md. Its call styles are blocking and async.
+// This program runs the test scripts through the Go API: see ../../README.md. It makes blocking or
+// asynchronous calls.
 //
-// It finds options, fields and the methods of a group by name, with reflection.
+// The program uses reflection to find options, fields and the methods of a group by name.
 package main
 
 import (
@@ -20,7 +21,8 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host"
 )
 
-// register is the state machine. It takes its commands in batches only.
+// register is the state machine: one value. It implements only the method that applies a batch of
+// commands.
 type register struct {
 	value              []byte
 	supported, version uint32
@@ -91,7 +93,7 @@ func number(word string) uint64 {
 	return n
 }
 
-// convert returns a word as a value of this type.
+// convert parses a word of the script as a value of the given type.
 func convert(word string, to reflect.Type) reflect.Value {
 	var value any = word
 	switch reflect.Zero(to).Interface().(type) {
@@ -161,7 +163,8 @@ func fields(of any) (text string) {
 	return text
 }
 
-// call calls a method in this driver's style, and returns its results.
+// call calls the blocking or the asynchronous form of a method, as the driver was told at its
+// start, and returns its results.
 func call(ctx context.Context, on any, name string, words []string) (results []any, err error) {
 	waits, method := os.Args[1] == "blocking", ""
 	for part := range strings.SplitSeq(name, "_") {
@@ -192,7 +195,7 @@ type replica struct {
 	register *register
 }
 
-// read makes the call read or read_fn.
+// read runs the script step "read" or "read_fn".
 func (r replica) read(ctx context.Context, name string) (string, error) {
 	read := func() (string, error) { return string(r.register.value), nil }
 	switch {
@@ -275,7 +278,7 @@ func backup(ctx context.Context, group *host.Group, path string) (string, error)
 	return fmt.Sprint(index), err
 }
 
-// withoutHost makes the calls that act on a folder.
+// withoutHost makes the API calls that act on a folder and need no running host.
 func withoutHost(ctx context.Context, name string, words []string) (text string, err error) {
 	var list []host.Recovered
 	switch name {

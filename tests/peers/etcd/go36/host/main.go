@@ -1,4 +1,5 @@
-// The host program of upstream 3.6, for the clusters with 3.7, 3.6 and raftcore.
+// This program runs nodes of etcd's raft 3.6 in a child process, for test clusters that mix 3.6,
+// 3.7 and raftcore.
 package main
 
 import (

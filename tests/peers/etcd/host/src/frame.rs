@@ -10,13 +10,13 @@ use raftcore::{ConfState, DecodeError, Entry, Error, Refusal, StorageError, wire
 pub(crate) enum Failure {
     /// An error of the node.
     Node(Error),
-    /// The command is too short.
+    /// The command's frame ends before all of its arguments were read.
     Truncated,
-    /// No such command.
+    /// The command's opcode is unknown.
     NoSuchCommand(u8),
     /// No node has this handle.
     NoSuchNode(u64),
-    /// The command is not possible now.
+    /// The command is not possible in the node's current state.
     Impossible(&'static str),
 }
 
@@ -93,7 +93,7 @@ impl Input {
         Ok(self.0.split_to(length))
     }
 
-    /// A list: its length, then its elements.
+    /// Reads a list: its length, then its elements.
     pub(crate) fn list<T>(
         &mut self,
         element: impl Fn(&mut Self) -> Result<T, Failure>,
@@ -139,7 +139,7 @@ impl Output {
         self.0.extend(text.bytes());
     }
 
-    /// A value that may be absent.
+    /// Writes an optional value.
     pub(crate) fn option<T>(&mut self, value: Option<T>, element: impl FnOnce(&mut Self, T)) {
         self.u8(value.is_some().into());
         if let Some(value) = value {
@@ -147,7 +147,7 @@ impl Output {
         }
     }
 
-    /// A list: its length, then its elements.
+    /// Writes a list: its length, then its elements.
     pub(crate) fn list<T>(
         &mut self,
         elements: impl IntoIterator<Item = T>,

@@ -2,8 +2,8 @@
 //! stdin and writes one answer for each to stdout, in order.
 //!
 //! `tests/peers/etcd/README.md` describes the frames. The other program simulates the network, the
-//! clock, the disk and the state machine. The host only stores what a node reads back of its own
-//! log ([`member`]), and applies membership changes.
+//! clock, the disk and the state machine. This program only stores the part of its log that a node
+//! reads back ([`member`]), and applies membership changes.
 #![forbid(unsafe_code)]
 
 mod frame;
@@ -21,7 +21,7 @@ use crate::member::Member;
 /// The nodes by their handles, which the other program chooses.
 type Members = BTreeMap<u64, Member>;
 
-/// The numbers of the commands.
+/// The opcodes of the commands that the test driver sends.
 mod op {
     pub(crate) const CREATE: u8 = 1;
     pub(crate) const DROP: u8 = 2;
@@ -81,7 +81,7 @@ fn answer(members: &mut Members, input: Input) -> Vec<u8> {
     answer
 }
 
-/// Runs one command. Both results contain whether the node has a Ready.
+/// Runs one command. The `bool`, on success and on failure, is whether the node has a Ready.
 fn run(
     members: &mut Members,
     input: &mut Input,

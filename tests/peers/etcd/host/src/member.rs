@@ -11,7 +11,7 @@ use raftcore::{
 use crate::frame::{Failure, Input, Output};
 use crate::reencode::conf_change;
 
-/// The numbers of the commands for a node.
+/// The opcodes of the commands that address one node.
 mod op {
     pub(crate) const TICK: u8 = 10;
     pub(crate) const STEP: u8 = 11;
@@ -32,7 +32,7 @@ mod op {
     pub(crate) const LOG: u8 = 26;
 }
 
-/// The options of a new node.
+/// The bit flags that select the options of a new node.
 mod flag {
     pub(crate) const PRE_VOTE: u32 = 1;
     pub(crate) const CHECK_QUORUM: u32 = 2;
@@ -41,11 +41,11 @@ mod flag {
     pub(crate) const NO_VALIDATION: u32 = 16;
     pub(crate) const STEP_DOWN_ON_REMOVAL: u32 = 32;
     pub(crate) const ASYNC_STORAGE_WRITES: u32 = 64;
-    /// The verified lease, which upstream does not have.
+    /// Reads under a verified leader lease, an option that etcd's raft does not have.
     pub(crate) const VERIFIED_LEASES: u32 = 128;
 }
 
-/// A memory storage that can report the membership of a later applied index.
+/// A memory storage that can start a node with a newer membership than that of its snapshot.
 struct Disk {
     memory: MemoryStorage,
     /// The membership with which the node starts, if it is not that of the snapshot.
@@ -89,7 +89,7 @@ pub(crate) struct Member {
     /// The membership after the last applied entry.
     conf_state: ConfState,
     is_async: bool,
-    /// The Ready to advance.
+    /// The Ready that was handed out and is not advanced yet.
     outstanding: Option<Ready>,
     /// Pending work of the storage threads, which the other program simulates, by the number of its
     /// Ready.
@@ -134,7 +134,7 @@ impl Member {
         self.node.has_ready()
     }
 
-    /// Runs a command.
+    /// Runs one command of the test driver on this node.
     pub(crate) fn run(
         &mut self,
         code: u8,
@@ -173,7 +173,7 @@ impl Member {
         Ok(())
     }
 
-    /// The change is an entry's data in upstream's encoding.
+    /// Proposes a membership change, which is given as entry data in the encoding of etcd's raft.
     fn propose_conf_change(&mut self, input: &mut Input) -> Result<(), Failure> {
         let kind = match input.u8()? {
             1 => EntryKind::ConfChange,
@@ -185,7 +185,7 @@ impl Member {
         Ok(())
     }
 
-    /// The node's Ready, with some state that the other program needs.
+    /// Writes the node's Ready to the response, with some node state that the test driver needs.
     fn ready(&mut self, output: &mut Output) -> Result<(), Failure> {
         let Some(mut ready) = self.node.ready()? else {
             output.u8(0);
@@ -222,7 +222,8 @@ impl Member {
         Ok(())
     }
 
-    /// The append thread has written this Ready. The other program sends the responses for peers.
+    /// Tells the node that the append thread has written the Ready with this number. The test
+    /// driver sends the resulting responses to peers.
     fn append_done(&mut self, number: u64, output: &mut Output) -> Result<(), Failure> {
         let work = self.appends.remove(&number).ok_or(Failure::Impossible("no such append"))?;
         let memory = &mut self.node.storage_mut().memory;
@@ -243,7 +244,7 @@ impl Member {
         Ok(())
     }
 
-    /// The apply thread has applied the entries of this Ready.
+    /// Tells the node that the apply thread has applied the entries of the Ready with this number.
     fn apply_done(&mut self, number: u64, output: &mut Output) -> Result<(), Failure> {
         let work = self.applies.remove(&number).ok_or(Failure::Impossible("no such apply"))?;
         self.apply(&work.entries)?;
@@ -263,8 +264,8 @@ impl Member {
         Ok(())
     }
 
-    /// Stores a snapshot at an applied index and compacts the log, except for some entries before
-    /// it.
+    /// Stores a snapshot at an applied index and compacts the log, but keeps a given number of
+    /// entries before that index.
     fn snapshot(&mut self, input: &mut Input, output: &mut Output) -> Result<(), Failure> {
         let (index, data, kept) = (Index(input.u64()?), input.bytes()?, input.u64()?);
         let conf_state = self.conf_state.clone();
@@ -288,7 +289,7 @@ impl Member {
         output.u64(NodeId::or_zero(soft_state.leader));
     }
 
-    /// The stored log.
+    /// Writes the node's stored log to the response.
     fn log(&self, output: &mut Output) -> Result<(), Failure> {
         let memory = &self.node.storage().memory;
         let (first, last) = (memory.first_index()?, memory.last_index()?);
@@ -302,7 +303,7 @@ impl Member {
     }
 }
 
-/// A configuration. The options that upstream does not have keep their defaults.
+/// Decodes a node's configuration. The options that etcd's raft does not have keep their defaults.
 fn config(input: &mut Input) -> Result<Config, Failure> {
     let mut config = Config::new(input.u64()?, input.u64()?);
     config.election_timeout_ticks = input.u32()?;
@@ -372,7 +373,7 @@ fn write_ready(ready: &Ready, out: &mut Output) {
     out.list(ready.committed.iter(), Output::entry);
 }
 
-/// The work of the append thread, with its responses for peers.
+/// Encodes the work for the append thread, with the messages to send to peers afterwards.
 fn write_work(append: &StorageAppend, out: &mut Output) {
     write_hard_state(append.hard_state, out);
     out.option(append.snapshot.as_deref(), write_snapshot);

@@ -1,10 +1,11 @@
-//! Decodes and encodes the bytes of another implementation: the meaning must stay the same.
+//! Decodes bytes that another Raft library wrote, and encodes them again: the meaning must stay the
+//! same.
 
 use raftcore::{AnyConfChange, Entry, EntryKind, wire};
 
 use crate::frame::{Failure, Input, Output};
 
-/// The type of the encoded value, by number.
+/// The numeric codes for the types of value that can be re-encoded.
 mod form {
     pub(crate) const MESSAGE: u8 = 0;
     pub(crate) const ENTRY: u8 = 1;

@@ -58,8 +58,7 @@ func (rn rawNode) showProgress() {
 	show("BasicStatus", status)
 	rn.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
 		if status.RaftState != raft.StateLeader {
-			// Differs from upstream, which reports the progress as of the last change of term or
-			// role.
+			// Differs: etcd's raft reports the progress as of the last change of term or role.
 			p = tracker.Progress{State: p.State, IsLearner: p.IsLearner}
 		}
 		show(fmt.Sprint("WithProgress ", id), kind, p)

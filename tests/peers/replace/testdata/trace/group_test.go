@@ -75,8 +75,8 @@ func randomConfig(r *rand.Rand) raft.Config {
 	rarely := func() bool { return r.IntN(6) == 0 }
 	c := raft.Config{
 		ElectionTick: 10, HeartbeatTick: 1 + r.IntN(2), Logger: quiet,
-		// Differs: raftcore's entry size does not count zero fields. With these limits a list has
-		// one entry or all.
+		// Differs: raftcore's entry size does not count zero fields. With these size limits, a
+		// batch has one entry or all entries in both libraries.
 		MaxSizePerMsg:             pick[uint64](r, 0, math.MaxUint64),
 		MaxInflightMsgs:           pick(r, 1, 3, 256),
 		MaxUncommittedEntriesSize: pick[uint64](r, 0, 0, 0, 30),
@@ -151,7 +151,7 @@ func (g *group) work(m *member) {
 	m.settle()
 }
 
-// call makes one of the calls of an application, mostly on a leader.
+// call makes one random API call that an application would make, mostly on a leader.
 func (g *group) call(m *member) {
 	leader := slices.IndexFunc(g.members, (*member).leads)
 	if leader >= 0 && g.r.IntN(2) == 0 {
@@ -181,7 +181,8 @@ func (g *group) call(m *member) {
 	m.settle()
 }
 
-// tick lets time pass. Only a leader acts on it: upstream's election timeouts cannot be seeded.
+// tick lets time pass. Only a leader acts on it, because the election timeouts of etcd's raft
+// cannot be seeded.
 func (m *member) tick() {
 	m.show("Tick")
 	// Differs: raftcore's leader steps down if its append thread hangs.
@@ -196,12 +197,13 @@ func (m *member) tick() {
 	}
 }
 
-// Differs: upstream counts a membership change as pending although this limit has dropped it.
+// Differs: etcd's raft counts a membership change as pending although the limit on uncommitted
+// entries has dropped it.
 func (g *group) mayChange() bool { return g.config.MaxUncommittedEntriesSize == 0 }
 
 // randomChange never touches member 1.
 //
-// Differs: upstream logs a change that leaves no voter, and panics when it is applied.
+// Differs: etcd's raft appends a change that leaves no voter, and panics when it is applied.
 func (g *group) randomChange() pb.ConfChangeI {
 	kind := func() pb.ConfChangeType {
 		return pick(g.r, pb.ConfChangeAddNode, pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode,
@@ -255,7 +257,7 @@ func (g *group) read(m *member) {
 
 func (g *group) isLastRead(request []byte) bool { return string(request) == fmt.Sprint(g.reads) }
 
-// stepOwn steps a message that the application has made.
+// stepOwn steps a message that the application has built, and that came from no peer.
 func (g *group) stepOwn(m *member) {
 	from := pick(g.r, raft.None, m.id)
 	entries := []entry{

@@ -18,7 +18,8 @@ type member struct {
 	storage *raft.MemoryStorage
 	applied uint64
 	members *pb.ConfState
-	// The Ready that is stored, but not applied, advanced and sent.
+	// The Ready that is persisted, but is not yet applied or advanced, and whose messages are not
+	// sent.
 	outstanding *raft.Ready
 	// With asynchronous storage writes: the queues of the two storage threads.
 	appends, applies []message
@@ -100,7 +101,7 @@ func (m *member) showReady(rd raft.Ready) {
 	}
 }
 
-// withoutCommitHints returns a copy of a message as upstream would have made it.
+// withoutCommitHints returns a copy of a message as etcd's raft would have made it.
 //
 // Differs: raftcore's vote requests and responses have the sender's commit index in their context.
 func withoutCommitHints(m message) message {
@@ -117,7 +118,7 @@ func withoutCommitHints(m message) message {
 	return m
 }
 
-// shown returns the parts of a message that are compared.
+// shown returns the parts of a message that are compared between the two libraries.
 //
 // Differs: raftcore's heartbeat has the number of a read, as in 3.7, where 3.6 has the read's
 // context.
@@ -215,7 +216,8 @@ func (m *member) respond(work message) {
 			continue
 		}
 		err := m.Step(pick(m.group.r, response, overTheWire(response)))
-		// Differs: upstream has this error for the responses of a member that was removed.
+		// Differs: etcd's raft returns ErrStepPeerNotFound for the storage responses of a member
+		// that was removed.
 		m.show("Step of a response", err == nil || err == raft.ErrStepPeerNotFound)
 		m.settle()
 	}
@@ -247,7 +249,8 @@ func (m *member) isNewLeader() bool {
 // a single voter too.
 func (m *member) mayRead() bool { return !m.group.shrinks && !m.isNewLeader() }
 
-// mayPropose prepares the member for a proposal, and reports whether it can get one.
+// mayPropose prepares the member for a proposal, and reports whether both libraries would treat a
+// proposal alike now.
 func (m *member) mayPropose() bool {
 	// Differs: raftcore's Advance commits once, where upstream commits once for each proposal of
 	// the Ready. That shows only if the leader's own write completes the quorum.

@@ -1,6 +1,7 @@
 package trace
 
-// The stored membership is used as it is, even if the log has changes that it lacks.
+// Tests that a node uses its stored membership unchanged, even if the log has membership changes
+// that the stored one lacks.
 
 import (
 	"math/rand/v2"

@@ -55,7 +55,7 @@ func (unreadable) LastIndex() (uint64, error) { return 0, errors.New("the disk h
 
 func TestPanics(t *testing.T) {
 	trace(func(*rand.Rand) {
-		// This heartbeat shows that the member had acknowledged nine entries.
+		// This heartbeat commits index 9, so the member must once have acknowledged nine entries.
 		heartbeat := func() message { return newMessage(pb.MsgHeartbeat, 2, 1, 3, 9) }
 		show("a RawNode has lost its disk", callsPanicf(func(c *raft.Config) {
 			_ = must(raft.NewRawNode(c)).Step(heartbeat())

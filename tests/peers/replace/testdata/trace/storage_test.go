@@ -11,7 +11,7 @@ import (
 
 // storageCalls calls every method of a MemoryStorage.
 //
-// Differs: upstream panics at an index beyond the log, so no call uses such an index.
+// Differs: etcd's raft panics at an index beyond the log, so no call uses such an index.
 func storageCalls(r *rand.Rand) {
 	s := raft.NewMemoryStorage()
 	if r.IntN(2) == 0 {
@@ -20,7 +20,7 @@ func storageCalls(r *rand.Rand) {
 	term := uint64(1)
 	for range 200 {
 		first, last := must(s.FirstIndex()), must(s.LastIndex())
-		// An index up to the last one, perhaps compacted.
+		// Pick an index that is at most the last index, and may be compacted.
 		i := last - r.Uint64N(min(last, last-first+4)+1)
 		term += r.Uint64N(8) / 7
 		switch r.IntN(12) {

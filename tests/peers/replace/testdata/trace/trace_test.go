@@ -1,8 +1,9 @@
 // Package trace makes seeded calls on go.etcd.io/raft/v3 and prints every result. It is built once
-// with upstream and once with the replacement, and the outputs must be equal.
+// with etcd's raft and once with raftcore in its place, and the outputs must be equal.
 //
 // A comment that begins with "Differs" marks where the calls or the output avoid a known difference
-// from upstream. The guide's page "Coming from etcd's raft" explains these differences.
+// between raftcore and etcd's raft. The guide's page "Coming from etcd's raft" explains these
+// differences.
 package trace
 
 import (

@@ -1,4 +1,5 @@
-//! Two results that differ, and the helpers with which known differences inspect them.
+//! The differing results of one call on a release and on this tree, with helpers to check whether a
+//! known difference explains them.
 
 use raftcore::{Body, Entry, Message, MessageKind};
 
@@ -6,12 +7,13 @@ use super::Past;
 use crate::call::{Answer, Call, NodeCall, Ready, Sent, Setting, Status, StorageCall, Stored};
 
 pub struct Case<'a> {
-    /// All calls on the node so far. The two results belong to the last call.
+    /// All calls on the node so far. `old` and `new` are the results of the last one.
     pub calls: &'a [Call],
     /// The storage before the last call.
     pub stored: &'a Stored,
     pub past: &'a Past,
-    /// Whether some node was bootstrapped although the group was not, or with another list.
+    /// Whether some node was bootstrapped although its group was not, or with a different member
+    /// list.
     pub is_mixed: bool,
     pub old: Answer,
     pub new: Answer,
@@ -56,7 +58,7 @@ impl Case<'_> {
         matches!(self.call(), Call::Start { .. })
     }
 
-    /// The id and the options of the last start.
+    /// The id and the options with which the node was last started.
     pub(super) fn start(&self) -> (u64, &[Setting]) {
         let start = self.calls.iter().rev().find_map(|call| match call {
             Call::Start { id, options, .. } => Some((*id, &options[..])),
@@ -65,7 +67,7 @@ impl Case<'_> {
         start.unwrap_or_default()
     }
 
-    /// The applied index of the last start.
+    /// The applied index with which the node was last started.
     pub(super) fn applied(&self) -> u64 {
         let applied = self.start().1.iter().find_map(|setting| match setting {
             Setting::Applied(index @ 1..) => Some(*index),
@@ -88,7 +90,7 @@ impl Case<'_> {
             Call::Storage(StorageCall::Append(entries)) => {
                 entries.last().is_some_and(|last| last.index.0 < first)
             }
-            // The same Ready is persisted again after a compaction.
+            // Persisting a Ready again after a compaction also appends compacted entries.
             call => matches!(call, Call::Node(NodeCall::Persist)),
         }
     }
@@ -107,12 +109,13 @@ impl Case<'_> {
         !lists.iter().any(|list| list.contains(&to)) || self.matched(to) >= Some(snapshot.index().0)
     }
 
-    /// The match index of a member, if the release's node leads.
+    /// The match index of a member, if the node that runs the release is the leader.
     fn matched(&self, member: u64) -> Option<u64> {
         number_in(self.old.status.as_ref()?.progress.get(&member)?, "match=")
     }
 
-    /// Accepts the members that `create_snapshot` has chosen, if the log has a change.
+    /// Accepts the members that this tree's `create_snapshot` has chosen, if the log has a
+    /// membership change.
     pub(super) fn take_members_of_new_snapshot(&mut self) -> bool {
         let Call::Storage(StorageCall::CreateSnapshot { index, members: None }) = *self.call()
         else {
@@ -125,7 +128,7 @@ impl Case<'_> {
                 | adopt(&mut old.snapshot.conf_state, &new.snapshot.conf_state)
     }
 
-    /// Accepts the whole new result, for cases in which the two versions diverge.
+    /// Accepts this tree's whole result as correct, for calls after which the two versions diverge.
     pub(super) fn take_new_answer(&mut self) -> bool {
         adopt(&mut self.old, &self.new)
     }

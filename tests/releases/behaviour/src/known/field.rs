@@ -6,12 +6,14 @@ use bytes::Bytes;
 use raftcore::{ConfState, Entry, Position, Snapshot, wire};
 
 const KEY: u8 = 15 << 3 | 2;
-/// The field has the content of a snapshot's field 2.
+/// The protobuf key of a snapshot's field 2, which has the same content as field 15 of a change.
 const KEY_IN_SNAPSHOT: u8 = 2 << 3 | 2;
-/// The empty field, with which a follower asks the leader to fill it in.
+/// An empty prior-membership field. A follower adds it to a forwarded change to ask the leader to
+/// fill it in.
 pub const REQUEST: [u8; 2] = [KEY, 0];
 
-/// The data of a change with the membership field added, for the entry at this position.
+/// Returns the data of a membership change with the prior-membership field added, for the entry at
+/// this position.
 pub fn added(change: &[u8], position: Position, prior: &ConfState) -> Bytes {
     let snapshot = Snapshot { position, conf_state: prior.clone(), data: Bytes::new() };
     let encoded = wire::encode_snapshot(&snapshot);
@@ -19,7 +21,8 @@ pub fn added(change: &[u8], position: Position, prior: &ConfState) -> Bytes {
     [change, &[KEY], &encoded[1..]].concat().into()
 }
 
-/// The change without the field, and the membership in it, if the field names this entry.
+/// Splits a change entry into its data without the prior-membership field, and the membership in
+/// that field. `None` unless the field names this entry's position.
 pub fn split(entry: &Entry) -> Option<(Bytes, ConfState)> {
     let data = &entry.data;
     let position = Position { term: entry.term, index: entry.index };

@@ -1,5 +1,5 @@
-//! Known differences in storages, recoveries and restarts that the prior membership in change
-//! entries causes.
+//! Known differences from the releases in storages, recoveries and restarts. Their cause is that a
+//! membership change entry can now record the membership before the change.
 
 use super::Then::{EndSeed, StopNode};
 use super::case::{Case, receiver, stepped};
@@ -20,15 +20,16 @@ pub const KNOWN: &[Known] = &[
     rare("a bootstrap keeps a later term", &[(later_term, StopNode)]),
 ];
 
-/// Whether a stored entry in this range has the field in today's log.
+/// Whether a stored entry in this range has the prior-membership field in this tree's log.
 fn has_field(case: &Case<'_>, after: u64, last: u64) -> bool {
     case.stored.entries.iter().filter(|it| after < it.index.0 && it.index.0 <= last).any(|it| {
         field::split(it).is_some() || case.past.own_entries.contains(&(it.term.0, it.index.0))
     })
 }
 
-/// `create_snapshot` without a membership starts from the field of the last entry that has one. If
-/// the release's snapshot has the members of a node at that index, today's must have them too.
+/// `create_snapshot` without a membership starts from the last entry that records its prior
+/// membership. If the release's snapshot has the members of a node at that index, this tree's must
+/// have them too.
 fn snapshot_from_entry(case: &mut Case<'_>) -> bool {
     let Call::Storage(StorageCall::CreateSnapshot { index, .. }) = *case.call() else {
         return false;
@@ -40,9 +41,9 @@ fn snapshot_from_entry(case: &mut Case<'_>) -> bool {
     has_field(case, 0, index) && !was_right && case.take_members_of_new_snapshot()
 }
 
-/// `create_snapshot` uses the entry's membership even if the node has not adopted it, and has
-/// reported that the leader has other members. The release's snapshot had the node's members. Only
-/// a misuse causes this.
+/// `create_snapshot` uses the membership recorded in an entry even if the node has not adopted it,
+/// and has reported that the leader has other members. The release's snapshot had the node's
+/// members. Only a misuse causes this.
 fn snapshot_of_leader(case: &mut Case<'_>) -> bool {
     case.past.has_other_members
         && has_field(case, 0, u64::MAX)
@@ -61,7 +62,8 @@ fn has_recovered_with_more_entries(case: &mut Case<'_>) -> bool {
         && case.statuses().is_some_and(|(old, new)| new.last_index > old.last_index)
 }
 
-/// A recovery also removes the members in the fields of entries that are not applied yet.
+/// A recovery from a lost quorum also removes the members that unapplied entries record as their
+/// prior membership.
 fn longer_recovery(case: &mut Case<'_>) -> bool {
     let applied = case.old.status.as_ref().map_or(0, |status| status.applied);
     (has_field(case, applied, u64::MAX)
@@ -70,7 +72,8 @@ fn longer_recovery(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// A node without a stored membership appends at least one entry, which has the field.
+/// When a node without a stored membership recovers from a lost quorum, it appends at least one
+/// entry, which records the prior membership.
 fn recovery_of_joiner(case: &mut Case<'_>) -> bool {
     case.past.is_joiner && has_recovered_with_more_entries(case) && case.take_new_answer()
 }
@@ -87,7 +90,7 @@ fn falling_terms(case: &mut Case<'_>) -> bool {
 }
 
 /// A node without a stored membership takes its members from the changes up to `membership_index`.
-/// A release skipped those changes.
+/// The releases skipped those changes.
 fn members_up_to_index(case: &mut Case<'_>) -> bool {
     let is_named = |it: &Setting| matches!(it, Setting::MembershipIndex(1..));
     case.is_start()
@@ -99,8 +102,8 @@ fn members_up_to_index(case: &mut Case<'_>) -> bool {
         && super::v0_1_2::take_members(case)
 }
 
-/// A leader warns when a member's rejections lead back to entry 1 of a log that lacks the founders.
-/// The leader's next Ready has one more heartbeat.
+/// A leader warns when a member's rejections lead back to entry 1 of a log that does not name the
+/// initial members. The leader's next Ready has one more heartbeat.
 fn missing_founder(case: &mut Case<'_>) -> bool {
     let Some(rejection) = stepped(case.call()) else { return false };
     let count = case.new.events.len();
@@ -112,7 +115,8 @@ fn missing_founder(case: &mut Case<'_>) -> bool {
     has_warned
 }
 
-/// A node that has seen a later term keeps it, and its vote. A release went back to term 1.
+/// A node that is bootstrapped after it has seen a later term keeps that term and its vote. The
+/// releases went back to term 1.
 fn later_term(case: &mut Case<'_>) -> bool {
     let Some(before) = case.past.status.as_ref().map(|status| status.hard_state) else {
         return false;

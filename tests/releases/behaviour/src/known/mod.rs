@@ -1,8 +1,8 @@
 //! The intended differences from the releases. Any other difference fails the test.
 //!
-//! Each release's file lists the differences with their reasons. An entry removes from the two
-//! results only the part that it explains, and the rest must still be equal. Each entry must also
-//! occur, so that the test notices a lost fix.
+//! Each release's file lists the differences with their reasons. A listed difference removes from
+//! the two results only the part that it explains, and the rest must still be equal. Each listed
+//! difference must also occur, so that the test notices a lost fix.
 
 mod case;
 mod field;
@@ -24,26 +24,28 @@ use crate::versions::{StorageKind, Version};
 /// One intended difference between a release and this tree.
 pub struct Known {
     pub name: &'static str,
-    /// Empty if the release receives a different call instead: see `substitute`.
+    /// How the difference shows in the results. Empty if the release receives a different call
+    /// instead: see `substitute`.
     pub effects: &'static [Effect],
     /// Whether the difference is so rare that a run need not reach it.
     pub is_rare: bool,
 }
 
-/// The function removes a difference from the answers, and returns whether it was there.
+/// A function that removes a difference from the two results and returns whether it was there, and
+/// how the comparison continues afterwards.
 pub type Effect = (fn(&mut Case<'_>) -> bool, Then);
 
 /// How the comparison continues after a known difference.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Then {
-    /// Only the results differ, so the seed continues.
+    /// Only the results differ, and not the nodes' states, so the run continues.
     Continue,
     /// The two nodes are in different states now. Both restart from their storages.
     StopNode,
-    /// Like `StopNode`, for a node that has joined. Both storages also get the founders' list, so
-    /// that the node does not differ again after each restart.
+    /// Like `StopNode`, for a node that has joined. Both storages also get the list of initial
+    /// members, so that the node does not differ again after each restart.
     GiveFounders,
-    /// The two storages differ, so the seed ends.
+    /// The two storages differ, so the run of this seed ends.
     EndSeed,
 }
 

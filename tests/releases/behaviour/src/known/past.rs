@@ -1,4 +1,4 @@
-//! What the known differences need to know about the earlier calls on a node.
+//! The facts about earlier calls on a node that are needed to recognise known differences.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,19 +11,19 @@ use crate::call::{Answer, Call, LaterCall, NodeCall, Status, Stored};
 pub struct Past {
     /// The contents of the release's storage before the current call.
     pub stored: Stored,
-    /// The release's status before that call.
+    /// The status of the release's node before the current call.
     pub status: Option<Status>,
     /// The uncommitted bytes of this tree's node before the current call.
     pub uncommitted_bytes: u64,
-    /// Whether today's node has reported that the leader has other members.
+    /// Whether this tree's node has reported that the leader's membership differs from its own.
     pub has_other_members: bool,
     /// Whether the node started without a stored membership, and was since neither bootstrapped nor
     /// restored from a snapshot.
     pub is_joiner: bool,
-    /// The term and the index of each entry of a recovery, and of entry 1 of a bootstrap that
-    /// leaves out a stored member.
+    /// The term and the index of each entry that a recovery from a lost quorum appended, and of
+    /// entry 1 of a bootstrap that leaves out a stored member.
     pub own_entries: BTreeSet<(u64, u64)>,
-    /// How often each member has rejected its match index since it last accepted an append.
+    /// How often each member has rejected an append at its match index since it last accepted one.
     pub rejections_of_match: BTreeMap<u64, u32>,
 }
 
@@ -68,7 +68,8 @@ impl Past {
         self.rejections_of_match.retain(|id, _| is_led(id));
     }
 
-    /// Whether a member that this leader probes rejects its match index.
+    /// Whether the message is from a member that this leader probes, and rejects an append at that
+    /// member's match index.
     pub fn is_rejection_of_match(&self, message: &Message) -> bool {
         let (Some(status), Body::AppendResponse(answer)) = (&self.status, &message.body) else {
             return false;

@@ -86,7 +86,8 @@ fn commit_in_votes(case: &mut Case<'_>) -> bool {
 }
 
 /// A follower answers each heartbeat at once, as etcd's raft does. 0.1.0 answered only the last
-/// one of a Ready, behind its other messages, and none if the term had ended meanwhile.
+/// heartbeat of a Ready, after the Ready's other messages, and none if the term had ended
+/// meanwhile.
 fn heartbeat_answers(case: &mut Case<'_>) -> bool {
     let is_answer = |sent: &Sent| is_kind(sent, MessageKind::HeartbeatResponse);
     let answers = |all: &[Sent]| all.iter().filter(|sent| is_answer(sent)).cloned().collect();
@@ -117,8 +118,8 @@ fn order_of_votes(case: &mut Case<'_>) -> bool {
         && adopt(&mut case.old.sent, &case.new.sent)
 }
 
-/// Like `order_of_votes`, with storage threads: 0.1.0 attached those messages to the append
-/// thread's work.
+/// Like `order_of_votes`, with asynchronous storage writes: 0.1.0 attached the messages after a
+/// vote request to the append thread's work.
 fn order_of_async_votes(case: &mut Case<'_>) -> bool {
     let own = NodeId::new(case.start().0);
     let has_campaigned = case.old.ready.as_ref().is_some_and(|ready| {
@@ -133,7 +134,7 @@ fn order_of_async_votes(case: &mut Case<'_>) -> bool {
 /// member that cannot win keeps the others from campaigning.
 fn timeout_after_vote(case: &mut Case<'_>) -> bool {
     let is_tick = |call: &Call| matches!(call, Call::Node(NodeCall::Tick));
-    // The longest timeout of the plans is below 20 ticks.
+    // The longest election timeout in these tests is below 20 ticks.
     let mut ticks = 0;
     let mut recent = case.calls.iter().rev().take_while(|call| {
         ticks += u32::from(is_tick(call));
@@ -145,7 +146,7 @@ fn timeout_after_vote(case: &mut Case<'_>) -> bool {
     is_tick(case.call()) && got_request && times_out_earlier && case.take_new_answer()
 }
 
-/// The checks of a message run in a different order. If a message fails two of them, the versions
+/// The two versions validate a message in a different order. If a message fails two checks, they
 /// report different errors.
 fn first_flaw(case: &mut Case<'_>) -> bool {
     let pairs = [
@@ -291,8 +292,8 @@ fn change_before_start(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// A snapshot that does not name its receiver is sent, because etcd replaces its contents on the
-/// way. The program must still be asked for a newer one, as on 0.1.0.
+/// A snapshot whose membership lacks its receiver is sent, because etcd replaces its contents on
+/// the way. The program must still be asked for a newer one, as on 0.1.0.
 fn first_snapshot(case: &mut Case<'_>) -> bool {
     let asked = receivers(&case.old, "SnapshotMissing");
     let mut members = receivers(&case.new, "SnapshotSent");

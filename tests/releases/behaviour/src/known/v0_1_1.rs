@@ -28,7 +28,8 @@ pub const IN_MEMORY: &[Known] = &[
 
 pub const IN_LOG: &[Known] = &[known("the log refuses a huge index", &[(huge_index, EndSeed)])];
 
-/// The log does not record a veto, so a node warns when it takes changes from the log at startup.
+/// The log does not record that the application refused a membership change, so a node warns when
+/// it takes changes from the log at startup.
 pub(super) fn warning_at_start(case: &mut Case<'_>) -> bool {
     let is_warning = |event: &String| {
         event.starts_with("MembershipFromLog") || event.starts_with("MembershipAssumed")
@@ -137,8 +138,8 @@ fn compacted_append(case: &mut Case<'_>) -> bool {
         && adopt(&mut old.entries, &new.entries) | adopt(&mut old.last_index, &new.last_index)
 }
 
-/// The program is asked for a newer snapshot if the stored one does not name the member, or is no
-/// newer than the member's log. 0.1.1 sent it silently.
+/// The program is asked for a newer snapshot if the stored one lacks the receiver in its
+/// membership, or is no newer than the receiver's log. 0.1.1 sent it silently.
 fn snapshot_missing(case: &mut Case<'_>) -> bool {
     let mut members = receivers(&case.old, "SnapshotSent");
     members.retain(|&to| case.is_snapshot_unusable_for(to));
@@ -149,9 +150,9 @@ fn snapshot_missing(case: &mut Case<'_>) -> bool {
     case.new.events.len() < count
 }
 
-/// A member that has ignored a snapshot does not get it again soon. 0.1.1 repeated it after each
-/// answer, so the loop over Readies never ended. The answer also ends the wait for a report, so
-/// that a newer snapshot leaves at once.
+/// A member that has ignored a snapshot does not get it again soon. 0.1.1 resent it after each
+/// response of the member, so the loop over Readies never ended. The response also ends the wait
+/// for the snapshot's delivery report, so that a newer snapshot is sent at once.
 fn ignored_snapshot(case: &mut Case<'_>) -> bool {
     let Some((old, new)) = case.statuses() else { return false };
     let waits = |status: &Status, to: u64| {

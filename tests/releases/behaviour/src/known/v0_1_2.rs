@@ -31,12 +31,13 @@ pub const IN_ALL: &[Known] = &[
     rare(STALE_REJECTION, &[]),
 ];
 
-/// 0.1.0 has no recovery.
+/// The known differences in the recovery from a lost quorum, which 0.1.0 does not have.
 pub const OF_RECOVERY: &[Known] =
     &[known("a recovery names the prior membership", &[(field_of_recovery, Continue)])];
 
-/// Only 0.1.2 can be given the field: see `with_prior_membership`. Beside earlier releases,
-/// today's core gets each change in encoded form, and must keep its bytes.
+/// The known differences in proposed membership changes. Only 0.1.2 can be given the
+/// prior-membership field: see `with_prior_membership`. When compared with earlier releases, this
+/// tree's core gets each change in encoded form, and must keep its bytes.
 pub const OF_PROPOSALS: &[Known] = &[
     known(PRIOR_MEMBERSHIP, &[]),
     known("a forwarded change asks for the prior membership", &[(request, Continue)]),
@@ -54,17 +55,17 @@ pub fn substitute(call: &Call, past: &Past, today: &Answer) -> Option<(Call, &'s
     with_field.or_else(|| Some((stale_rejection(call, past)?, STALE_REJECTION)))
 }
 
-/// `step_down_on_removal` is on by default, because a removed leader blocked its group. A release
-/// gets it as an option, which those of the seed override.
+/// `step_down_on_removal` is now on by default, because a removed leader blocked its group. This
+/// turns it on for a release too, unless the seed's random options override it.
 pub(super) fn step_down_by_default(call: &mut Call) {
     if let Call::Start { options, .. } = call {
         options.insert(0, Setting::StepDownOnRemoval(true));
     }
 }
 
-/// A leader may add its membership to the entry of a change, for members that join. If this tree's
-/// leader has done so, the release proposes the resulting bytes. So the logs and all sizes stay
-/// equal, and the other nodes receive the field.
+/// A leader may record its membership in the entry of a change, for members that join. If this
+/// tree's leader has done so, the release proposes the resulting bytes. So the logs and all sizes
+/// stay equal, and the other nodes receive the recorded membership.
 fn with_prior_membership(call: &Call, past: &Past, today: &Answer) -> Option<Call> {
     let Call::Node(NodeCall::ProposeChange(change)) = call else { return None };
     let (before, after) = past.status.as_ref().zip(today.status.as_ref())?;
@@ -75,8 +76,8 @@ fn with_prior_membership(call: &Call, past: &Past, today: &Answer) -> Option<Cal
     has_field.then(|| Call::Node(NodeCall::ProposeEncodedChange(Entry { data, ..change.clone() })))
 }
 
-/// A follower adds the empty field to a change that it forwards. Both versions of the leader
-/// receive the release's message, which lacks it.
+/// A follower adds an empty prior-membership field to a change that it forwards. Both versions of
+/// the leader receive the release's message, which lacks the field.
 fn request(case: &mut Case<'_>) -> bool {
     let was_proposed = |entry: &Entry| {
         case.calls.iter().any(
@@ -112,17 +113,19 @@ fn edit_message(encoded: &mut Encoded, is_proposal: bool, edit: &mut impl FnMut(
     }
 }
 
-/// Entry 1 of a bootstrap has the field if the storage has members that the list lacks.
+/// Entry 1 of a bootstrap records the prior membership if the storage has members that the
+/// bootstrap's list lacks.
 fn field_of_bootstrap(case: &mut Case<'_>) -> bool {
     remove_own_fields(case, true)
 }
 
-/// The entries of a recovery have the field.
+/// The entries that a recovery from a lost quorum appends record the prior membership.
 fn field_of_recovery(case: &mut Case<'_>) -> bool {
     remove_own_fields(case, false)
 }
 
-/// No call makes a release write the field into these entries, so it is removed from the answers.
+/// No call makes a release record the prior membership in the entries of a bootstrap or a recovery,
+/// so that field is removed from the results.
 fn remove_own_fields(case: &mut Case<'_>, of_bootstrap: bool) -> bool {
     let is_bootstrapped =
         case.calls.iter().any(|call| matches!(call, Call::Node(NodeCall::Bootstrap(_))));
@@ -163,7 +166,7 @@ fn is_cut(past: &Past, old: &[Entry], new: &[Entry]) -> bool {
         && old[..=new.len()].iter().any(|entry| is_own(past, entry))
 }
 
-/// With the membership field, fewer entries fit into the size limit of a read.
+/// With the prior-membership field, fewer entries fit into the size limit of a storage read.
 fn shorter_read(case: &mut Case<'_>) -> bool {
     let Call::Storage(StorageCall::Entries { max_bytes, .. }) = *case.call() else { return false };
     max_bytes < u64::MAX
@@ -171,7 +174,7 @@ fn shorter_read(case: &mut Case<'_>) -> bool {
         && adopt(&mut case.old.read, &case.new.read)
 }
 
-/// With the membership field, fewer entries fit into a Ready or an append.
+/// With the prior-membership field, fewer entries fit into a Ready or an append.
 fn shorter_batch(case: &mut Case<'_>) -> bool {
     let has_limit = case.start().1.iter().any(|setting| {
         use Setting::{MaxCommittedBytesPerReady, MaxMessageBytes};
@@ -188,13 +191,14 @@ fn shorter_batch(case: &mut Case<'_>) -> bool {
     let mut pairs = batches(&case.old).into_iter().zip(batches(&case.new));
     let is_shorter =
         pairs.find(|(old, new)| old != new).is_some_and(|it| is_cut(case.past, &it.0, &it.1));
-    // The longer batch may reach a damaged entry.
+    // The release's longer batch of entries may reach a damaged entry.
     let ends_before_damage = case.old.result.contains("Inconsistent")
         && case.new.ready.iter().flat_map(|it| &it.committed).any(|it| is_own(case.past, it));
     has_limit && (is_shorter || ends_before_damage) && case.take_new_answer()
 }
 
-/// A new leader that inherits such entries counts more uncommitted bytes.
+/// A new leader that inherits entries with the prior-membership field counts more uncommitted
+/// bytes.
 fn more_bytes(case: &mut Case<'_>) -> bool {
     // An upper bound for the size of the membership field in the generated groups.
     let most = 40 * case.past.own_entries.len() as u64;
@@ -216,12 +220,12 @@ fn is_bootstrapped(case: &Case<'_>) -> bool {
     })
 }
 
-/// Whether the node has no stored membership and no bootstrap.
+/// Whether the node has no stored membership, and its log does not begin with a bootstrap.
 fn lacks_founders(case: &Case<'_>) -> bool {
     case.past.is_joiner && !is_bootstrapped(case)
 }
 
-/// Whether this tree's node has an empty membership because it lacks the founders.
+/// Whether this tree's node has an empty membership because it does not know the initial members.
 fn lacks_members(case: &Case<'_>) -> bool {
     lacks_founders(case)
         && case.new.status.as_ref().is_some_and(|new| new.members == ConfState::default())
@@ -244,14 +248,15 @@ pub(super) fn take_members(case: &mut Case<'_>) -> bool {
     has_differed
 }
 
-/// A node without a stored membership keeps an empty one while its log does not name the founders.
-/// A release took the members that were added since for the whole group, and could commit alone.
+/// A node without a stored membership keeps an empty one while its log does not name the initial
+/// members. The releases mistook the members that were added later for the whole group, and could
+/// commit alone.
 fn unknown_members(case: &mut Case<'_>) -> bool {
     lacks_members(case) && take_members(case)
 }
 
-/// A node that lacks the founders records the leader as its vote, so that it knows after a restart
-/// whether the log names that leader.
+/// A node that does not know the initial members records the leader as its vote, so that it knows
+/// after a restart whether the log names that leader.
 fn vote_for_leader(case: &mut Case<'_>) -> bool {
     if !lacks_founders(case) {
         return false;
@@ -269,7 +274,7 @@ fn vote_for_leader(case: &mut Case<'_>) -> bool {
     has_voted
 }
 
-/// A node that lacks the founders does not campaign.
+/// A node that does not know the group's initial members does not campaign.
 fn no_campaign(case: &mut Case<'_>) -> bool {
     let is_start =
         |event: &String| event.starts_with("BecamePre") || event.starts_with("BecameCand");
@@ -279,8 +284,8 @@ fn no_campaign(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// A node that lacks the founders logs how to fix that, also instead of the reason why it cannot
-/// campaign.
+/// A node that does not know the initial members logs how to fix that. This message also replaces
+/// the one that says why it cannot campaign.
 fn cure(case: &mut Case<'_>) -> bool {
     let count = case.new.events.len();
     if lacks_founders(case) {
@@ -304,15 +309,15 @@ fn no_verdict(case: &mut Case<'_>) -> bool {
     is_silent && adopt(&mut case.old.result, &case.new.result)
 }
 
-/// The membership before the change in an entry with the field, and that after it.
+/// The memberships before and after the change, for an entry that records its prior membership.
 fn around(entry: &Entry) -> Option<(Membership, ConfState)> {
     let prior = Membership::from_conf_state(&field::split(entry)?.1).ok()?;
     let after = prior.apply(&change_in(entry)?).unwrap_or_else(|_| prior.clone());
     Some((prior, after.to_conf_state()))
 }
 
-/// A node applies a change to the membership in its entry, if it has no stored one, or if it is no
-/// member there.
+/// A node applies a change to the prior membership that the entry records, if the node has no
+/// stored membership, or is not a member of the recorded one.
 fn members_from_entry(case: &mut Case<'_>) -> bool {
     let Some(new) = &case.new.status else { return false };
     let own = NodeId::new(case.start().0);
@@ -332,7 +337,8 @@ fn members_from_entry(case: &mut Case<'_>) -> bool {
     is_explained && take_members(case)
 }
 
-/// A node reports it if its membership after a change is not what the entry's field leads to.
+/// A node reports a mismatch if its membership after a change differs from the one that follows
+/// from the entry's prior-membership field.
 fn other_members(case: &mut Case<'_>) -> bool {
     let Call::Node(NodeCall::ApplyChangeEntry(entry)) = case.call() else { return false };
     let differs = around(entry).is_some_and(|(_, after)| Some(after) != case.new.members);
@@ -341,10 +347,11 @@ fn other_members(case: &mut Case<'_>) -> bool {
     case.new.events.len() < count
 }
 
-/// A bootstrapped node refuses a leader whose group was not bootstrapped, or with another list. A
-/// release took that leader's first entries for its own, and skipped committed writes.
+/// A bootstrapped node refuses a leader whose group was not bootstrapped, or with another member
+/// list. The releases mistook that leader's first entries for their own, and skipped committed
+/// writes.
 fn mixed_founding(case: &mut Case<'_>) -> bool {
-    // A misused storage can give such an entry to the leader of a bootstrapped group.
+    // A misused storage can give the leader of a bootstrapped group a normal entry of term 1.
     let is_foreign = |entry: &Entry| entry.term == Term(1) && !entry.is_conf_change();
     let has_foreign_entry = stepped(case.call()).is_some_and(|message| {
         matches!(message.body, Body::Append(append) if append.entries.iter().any(is_foreign))

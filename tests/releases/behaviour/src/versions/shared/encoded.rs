@@ -1,4 +1,4 @@
-//! The proposal of a change in encoded form, which came with 0.1.2.
+//! Proposes a membership change that is already encoded, which release 0.1.2 made possible.
 
 use super::library::{ConfChangeOutcome, Entry, Error, Node, Storage};
 

@@ -1,4 +1,5 @@
-//! The writes that both kinds of storage have, and their form for `MemoryStorage`.
+//! The write methods that the memory and the on-disk storage share, and their implementation for
+//! `MemoryStorage`.
 
 use std::sync::Arc;
 

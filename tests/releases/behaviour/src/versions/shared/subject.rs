@@ -15,7 +15,7 @@ use super::values::{self, common, node_id, own, text};
 use crate::call::{Answer, Call, NOTHING_TO_DO, NodeCall, Setting, Subject};
 
 pub struct Member<S: Store> {
-    /// The storage. While a node runs, the node's copy is the current one.
+    /// The disk and the storage. While a node runs, its clone of the storage is the up-to-date one.
     storage: Option<(S::Disk, S)>,
     running: Option<Running<S>>,
 }

@@ -1,4 +1,4 @@
-//! Converts values between the types of one version and today's, in which they are compared.
+//! Converts values between a release's types and this tree's types, in which results are compared.
 
 use std::fmt::Debug;
 
