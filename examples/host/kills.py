@@ -172,7 +172,8 @@ def main() -> int:
         if word == "--":
             commands.append([])
         else:
-            # Make paths absolute for the new folder. Keep symlinks, whose location may matter.
+            # Make paths absolute, because the members run in a new folder. Do not resolve symlinks,
+            # whose location may matter.
             commands[-1].append(str(Path(word).absolute()) if Path(word).exists() else word)
     folder = Path(tempfile.mkdtemp(prefix="queue-"))
     log = Log()
@@ -192,7 +193,7 @@ def main() -> int:
         pairs = (line.split(" ", 1) for line in answer or [] if line[:1].isdecimal())
         log.check({int(number): job for number, job in pairs})
         for member in members if tls else []:
-            # A member that has responded is listening.
+            # Wait for a response first: a member that has responded is also listening for TLS.
             member.ask("list")
             member.check_tls(*tls)
     finally:

@@ -33,7 +33,7 @@ impl StateMachine for Counter {
     }
 }
 
-/// What all calls of a measurement share.
+/// The state that all calls of one measurement share.
 struct Load {
     group: Group,
     /// The length of a command; `None` for reads.
@@ -82,7 +82,7 @@ fn finish(load: &Arc<Load>, began: Instant, has_failed: bool) {
     }
 }
 
-/// The latency, in microseconds, at this rank of the histogram.
+/// The latency, in microseconds, of the call at position `rank` when sorted by latency.
 fn rank(took: &[u32], rank: u64) -> usize {
     let mut sum = 0;
     let is_reached = |count: &u32| {

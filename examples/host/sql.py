@@ -116,7 +116,8 @@ class Database(raftcore.StateMachine):
         return row[0] if row else None
 
     def freeze(self) -> Callable[[BinaryIO], None]:
-        # persist has just committed. The reader keeps seeing that state during later commands.
+        # The host has just called persist, which committed. This second connection keeps seeing
+        # that state during later commands.
         reader = connect(self.path)
         reader.execute("BEGIN")
         reader.execute("SELECT count(*) FROM raft_mark").fetchall()
@@ -125,7 +126,8 @@ class Database(raftcore.StateMachine):
             with closing(reader), tempfile.TemporaryDirectory() as folder:
                 with closing(connect(path := Path(folder, "copy"))) as copy:
                     reader.backup(copy)
-                    # The mark records this member's progress, so it does not belong in a snapshot.
+                    # The table raft_mark records how far this member has applied, so it does not
+                    # belong in a snapshot.
                     copy.execute("DELETE FROM raft_mark")
                 with path.open("rb") as pages:
                     shutil.copyfileobj(pages, file)
@@ -136,7 +138,8 @@ class Database(raftcore.StateMachine):
         self.freeze()(file)
 
     def restore_from(self, file: BinaryIO) -> None:
-        # The copy has no mark. After a crash before the next persist, the host restores it again.
+        # The snapshot has no raft_mark row. So after a crash before the next persist, the host
+        # restores the snapshot again.
         with tempfile.TemporaryDirectory() as folder:
             with (path := Path(folder, "copy")).open("wb") as pages:
                 shutil.copyfileobj(file, pages)

@@ -109,7 +109,7 @@ class Writer(threading.Thread):
 
 
 class Stopped(Exception):
-    """Ends a writer after a failed check. Otherwise it retries its last write until success."""
+    """Ends a writer after a failed check. A normal stop lets it finish its last write."""
 
 
 class Load:
@@ -135,7 +135,7 @@ class Load:
             writer.start()
 
     def candidates(self):
-        """The nodes that responded lately, or all if there are none."""
+        """The nodes that have responded lately, or all nodes if none has."""
         now = time.monotonic()
         return [n for n in self.targets if self.avoided.get(n, 0) < now] or self.targets
 
@@ -147,7 +147,7 @@ class Load:
         return self.stopping.is_set() or bool(self.problems)
 
     def take_ticket(self):
-        """Claims the next key to write. Returns false if the writers are done."""
+        """Claims the next key to write. Returns false if no more keys are to be written."""
         with self.lock:
             if self.tickets is None:
                 return True

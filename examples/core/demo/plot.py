@@ -101,7 +101,7 @@ class Plot:
         self.parts.append(f"<defs>{''.join(clips)}</defs>")
 
     def faults(self, bottom):
-        """The faults: a line each, labelled above the chart."""
+        """Draws a vertical line for each fault, with its label above the chart."""
         ends = [-1e9, -1e9, -1e9]  # of the labels in each row
         for at, kind, node in self.events:
             if kind not in LABELS:
@@ -117,7 +117,7 @@ class Plot:
             )
 
     def lane(self, row, node):
-        """A node's lane: thin while it runs, thick while it leads."""
+        """Draws a node's row of the plot: a thin line while it runs, thick while it leads."""
         y = self.bottom + LANE * (row + 1)
         kind = f"n{(node.id - 1) % len(COLOURS)}"
         self.text(LEFT - 12, y + 5, f"{node.id} · {node.language}", anchor="end")

@@ -34,7 +34,7 @@ class Demo:
     # ---------------------------------------------------------------- helpers
 
     def wait(self, look, seconds, what):
-        """Waits for a condition. Raises at once if a writer has found a fault."""
+        """Waits for a condition. Raises at once if a writer has seen a wrong result."""
 
         def either():
             if self.load and self.load.problems:
@@ -49,7 +49,7 @@ class Demo:
         self.wait(lambda: self.load.count() >= goal, seconds, f"{count} more writes")
 
     def finish(self, load):
-        """Stops a load and records its acknowledged writes."""
+        """Stops a set of writers and records their acknowledged writes."""
         load.stop()
         if load.problems:
             raise Failure(load.problems[0])
@@ -114,7 +114,7 @@ class Demo:
         return self.wait(attempt, 20, f"{method} {path} to be answered")
 
     def transfer(self, node):
-        """Makes a node the leader."""
+        """Transfers the leadership to a node, and waits until it leads."""
         leader, _ = self.cluster.wait_for_leader()
         asked = at = time.monotonic()
         if leader is not node:
@@ -126,7 +126,8 @@ class Demo:
             found = self.cluster.find_leader()
             if found and found[0] is node:
                 return found
-            # A new leader may ignore the request, and so may a leader whose target lags.
+            # Ask again: a new leader may ignore the transfer, and so may a leader whose target
+            # lags.
             if time.monotonic() > asked + 2:
                 asked = time.monotonic()
                 self.ask_any("PUT", "/_/leader", str(node.id))
@@ -137,7 +138,7 @@ class Demo:
         self.line.say(f"leads, term {status['term']}{took}", "leader", node)
 
     def wait_for_successor(self, fallen, at):
-        """Waits for the next leader and records the time without one. Returns it and its status."""
+        """Waits for a new leader, records the leaderless time, and returns (leader, status)."""
         new, status = self.wait(
             lambda: (f := self.cluster.find_leader()) and f[0] is not fallen and f, 30, "a leader"
         )
@@ -221,7 +222,7 @@ class Demo:
         self.wait_for_snapshot(node, maker, at)
 
     def step_freeze(self):
-        """The leader is stopped for longer than an election, and continues as a follower."""
+        """The leader is suspended for longer than an election, and resumes as a follower."""
         leader, status = self.cluster.wait_for_leader()
         self.line.title("The leader is frozen, and wakes up when another leads")
         self.wait_for_writes(50)
@@ -273,12 +274,12 @@ class Demo:
         self.wait_for_writes(100)
 
     def step_remove(self):
-        """A removed member notices it and stops by itself."""
+        """A removed member learns of its removal and stops by itself."""
         self.line.title("A node is removed")
         leader, _ = self.cluster.wait_for_leader()
         node = next(n for n in self.cluster.running() if n is not leader)
         self.load.targets = [n for n in self.cluster.running() if n is not node]
-        # 404: the removal had an unknown outcome and was repeated.
+        # Accept 404: an earlier attempt with an unknown outcome may have removed the member.
         via = self.ask_any("DELETE", f"/{node.id}", None, accepted=(204, 404))
         self.line.note("remove", node)
         self.line.say(f"is removed: curl {via.url}/{node.id} -XDELETE", "bad", node)

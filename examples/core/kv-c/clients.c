@@ -14,7 +14,8 @@
 void reply(struct evhttp_request *http, int code)
 {
 	if (evhttp_request_get_command(http) == EVHTTP_REQ_HEAD) {
-		/* libevent would send a body, which the client would parse as the next response. */
+		/* Drop the body of a HEAD response: libevent would send it, and the client would parse it
+		 * as the next response. */
 		struct evbuffer *body = evhttp_request_get_output_buffer(http);
 		char length[24];
 		snprintf(length, sizeof length, "%zu", evbuffer_get_length(body));
@@ -171,7 +172,8 @@ static void on_read(struct kv *kv, struct parsed *a, struct view key)
 		requests_await_read(kv->requests, a->http, key);
 }
 
-/* In the short form DELETE removes a member, so only the long form deletes a key. */
+/* Handles a request for a key. `DELETE /ID` removes a member, so only the long form of the path,
+ * /_/kv/KEY, deletes a key. */
 static void on_key(struct kv *kv, struct parsed *a, struct view key, bool long_form)
 {
 	const struct evkeyval *parameter;
@@ -202,7 +204,7 @@ static void on_key(struct kv *kv, struct parsed *a, struct view key, bool long_f
 
 /* ---- members */
 
-/* The body without trailing white space, which files and here-documents end with. */
+/* Returns the request body without trailing white space, such as the line feed that ends a file. */
 static struct view body_text(struct evhttp_request *http)
 {
 	struct evbuffer *body = evhttp_request_get_input_buffer(http);

@@ -25,7 +25,7 @@ struct write {
 void write_encode(struct buffer *out, const struct write *w);
 bool write_decode(struct view bytes, struct write *w); /* the views point into `bytes` */
 
-/* The context of a membership change. */
+/* The data that this service attaches to a membership change as its context. */
 struct change {
 	uint64_t origin; /* 0: a bootstrap entry */
 	uint64_t serial;
@@ -35,7 +35,7 @@ struct change {
 void change_encode(struct buffer *out, const struct change *c);
 bool change_decode(struct view bytes, struct change *c);
 
-/* The parts of a snapshot's data, in this order. */
+/* A snapshot's data consists of records of the following structs, in this order. */
 struct member {
 	uint64_t id;
 	bool removed;

@@ -83,7 +83,8 @@ static bool admit(struct kv *kv, struct evhttp_request *http, struct sender *sen
 	return false;
 }
 
-/* A node that was down does not know the newest members, and one of them may be the leader. */
+/* A node that was down does not know the newest members, and one of them may be the leader. So a
+ * non-member may send the messages of leaders and candidates. */
 static bool is_from_leader_or_candidate(raftcore_message_kind kind)
 {
 	return kind == RAFTCORE_MESSAGE_APPEND || kind == RAFTCORE_MESSAGE_HEARTBEAT ||
@@ -91,7 +92,7 @@ static bool is_from_leader_or_candidate(raftcore_message_kind kind)
 		kind == RAFTCORE_MESSAGE_PRE_VOTE;
 }
 
-/* A snapshot that cannot be restored must not get into a Ready. */
+/* Validates a received snapshot: one that cannot be restored must not get into a Ready. */
 static bool snapshot_is_whole(struct view bytes)
 {
 	raftcore_message *message = NULL;
@@ -199,8 +200,8 @@ static void on_messages(struct kv *kv, struct evhttp_request *http)
 	}
 }
 
-/* A stream has no responses. Messages that cannot be accepted now are dropped, and Raft repeats
- * them. */
+/* A stream cannot carry an error back to the sender. Messages that cannot be accepted now are
+ * dropped, and Raft repeats them. */
 bool incoming_on_frames(struct kv *kv, uint64_t from, struct view bytes)
 {
 	const struct member_row *row = members_find(&kv->node->members, from);

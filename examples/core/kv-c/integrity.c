@@ -58,7 +58,7 @@ enum store_open_result mark_open(struct mark *m, const char *path, char *why, si
 			snprintf(why, why_size, "%s: %s", path, strerror(errno));
 		return in_use ? STORE_REFUSED : STORE_BROKEN;
 	}
-	/* A directory from an older release has no sync mark. */
+	/* A directory from an older release has no sync mark (the record of the last sync). */
 	if (pread(m->file, bytes, sizeof bytes, 0) == sizeof bytes) {
 		struct reader r = reader_of((struct view){ bytes, sizeof bytes });
 		uint64_t term = take_u64(&r), vote = take_u64(&r);

@@ -76,7 +76,8 @@ struct kv {
 
 /* ---- options.c, main.c */
 
-/* Returns false if the process must exit with *exit_code. The reason has been printed. */
+/* Parses the command line. Returns false, after printing the reason, if the process must exit with
+ * *exit_code. */
 bool options_parse(struct options *o, int argc, char **argv, int *exit_code);
 
 void options_free(struct options *o);
@@ -92,7 +93,7 @@ void kv_stop(struct kv *kv,
 
 void clients_on_request(struct evhttp_request *http, void *kv);
 
-/* Sends the headers and the body that were added to the request. */
+/* Sends the response, with the headers and the body that were added to `http`. */
 void reply(struct evhttp_request *http, int code);
 /* Responds with a one-line text. The connection stays open. */
 void reply_text(struct evhttp_request *http, int code, const char *format, ...)
@@ -107,8 +108,9 @@ void requests_free(struct requests *r); /* all requests must have been answered 
 bool requests_full(const struct requests *r);
 void requests_count(const struct requests *r, size_t *writes, size_t *reads);
 uint64_t requests_next_serial(struct requests *r);
-/* Holds an HTTP request until the log entry with this serial is applied here. `entry` is given if
- * it may be proposed again, which is safe only with a request id; otherwise it is empty. */
+/* Holds an HTTP request until the log entry with this serial number is applied on this node.
+ * `entry` is given if it may be proposed again, which is safe only with a request id; otherwise it
+ * is empty. */
 void requests_await_write(struct requests *r, struct evhttp_request *http, uint64_t serial,
 	struct view entry);
 /* Keeps an HTTP request until the read index is confirmed and applied. */
@@ -156,8 +158,8 @@ void peers_add_headers(const struct kv *kv, struct evhttp_request *request, uint
 uint64_t peers_snapshots_sent(const struct peers *p);
 /* Stops this node if the response says that it was removed. */
 void peers_check_removed(struct kv *kv, struct evhttp_request *answer, const char *url);
-/* Streams all further messages for this peer as the response to its request. Returns false if there
- * is no such peer. */
+/* Sends all further Raft messages for this peer in the endless response to its GET /stream. Returns
+ * false if there is no such peer. */
 bool peers_stream(struct peers *p, uint64_t to, struct evhttp_request *http);
 
 void incoming_on_request(struct evhttp_request *http, void *kv);

@@ -77,7 +77,8 @@ bool url_parse(const char *url, char **host, uint16_t *port)
 
 /* ---- changes of members */
 
-/* This node's table may be out of date. The leader and the log decide. */
+/* Checks a change against this node's member table, which may be out of date. The final decision is
+ * made by the leader and when the entry is applied. */
 int node_check_change(const struct node *n, uint64_t id, const char *url, char *why,
 	size_t why_size)
 {
@@ -180,8 +181,8 @@ static bool apply_change(struct node *n, const raftcore_entry *entry)
 		/* The library skips a change that cannot be decoded, on every node. */
 		status = raftcore_node_apply_conf_change_entry(n->raft, entry, &now, NULL);
 	} else {
-		/* A removed id stays removed. Every node has the same table here and rejects the same
-		 * steps. */
+		/* The id of a removed member cannot be added again. Every node has the same member table at
+		 * this entry, and so rejects the same steps. */
 		raftcore_conf_change_step *steps = xmalloc(change->step_count * sizeof *steps);
 		for (size_t i = 0; i < change->step_count; i++) {
 			steps[i] = change->steps[i];
@@ -273,7 +274,7 @@ void node_promote_learner(struct node *n)
 		return;
 	const struct member_row *learner = find_caught_up(n, &details->progress);
 	if (learner) {
-		/* A dropped proposal is repeated when promotion_index is set again. */
+		/* If this proposal is dropped, it is repeated after promotion_index is next updated. */
 		node_propose_step(n, learner->id, RAFTCORE_CONF_CHANGE_ADD_VOTER, learner->url,
 			requests_next_serial(n->kv->requests), NULL);
 		n->promotion_proposed = true;

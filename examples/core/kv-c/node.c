@@ -10,7 +10,7 @@ bool node_must(struct node *n, raftcore_status status, const char *what)
 {
 	if (status == RAFTCORE_OK)
 		return true;
-	/* There is only one thread, so the last error is that of this call. */
+	/* There is only one thread, so raftcore_last_error describes the call that just failed. */
 	kv_log(n->kv, "%s: %s (status %d): stopping", what, raftcore_last_error(), (int)status);
 	kv_stop(n->kv, EXIT_BROKEN);
 	return false;
@@ -231,7 +231,7 @@ void node_free(struct node *n)
 {
 	if (!n)
 		return;
-	/* The event is freed before the node, which closes the descriptor. */
+	/* Free the event before the node, because destroying the node closes the file descriptor. */
 	free_event(n->ready_event);
 	free_event(n->tick_event);
 	free_event(n->commit_event);

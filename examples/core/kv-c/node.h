@@ -71,8 +71,8 @@ struct node {
 struct node *node_start(struct kv *kv);
 void node_free(struct node *n);
 
-/* Proposes an entry that has a serial of this node. Returns false if it was dropped and will not be
- * applied. `why` gets the reason and may be NULL. */
+/* Proposes an entry that carries a serial number of this node. Returns false if it was dropped and
+ * will not be applied. `why` gets the reason and may be NULL. */
 bool node_propose(struct node *n, struct view entry, char *why, size_t why_size);
 /* Proposes to add (url) or remove (NULL) a member. Returns 0, or the HTTP status of the error. A
  * new member is a learner until the leader promotes it. */

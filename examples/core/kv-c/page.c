@@ -53,7 +53,7 @@ static void drop(evutil_socket_t fd, short what, void *arg)
 	free(r);
 }
 
-/* The waiting requests were freed with the HTTP server. */
+/* Frees the relays. Their waiting browser requests were already freed with the HTTP server. */
 void relays_free(struct relays *r)
 {
 	if (!r)

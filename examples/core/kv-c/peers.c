@@ -92,7 +92,7 @@ static void channel_close(struct channel *c)
 {
 	while (!TAILQ_EMPTY(&c->queue))
 		drop_oldest(c);
-	/* This also frees a request in flight, without calling its callback. */
+	/* Freeing the connection also frees a request in flight, without calling its callback. */
 	if (c->connection)
 		evhttp_connection_free(c->connection);
 	c->connection = NULL;
@@ -315,7 +315,8 @@ void peers_follow(struct peers *p, const struct members *members)
 		if (row->id == p->kv->options.id)
 			continue;
 		if (row->removed) {
-			/* A removed peer is kept for a while, so that a response can tell it of its removal. */
+			/* A removed peer is kept for a while, so that an HTTP response can tell it of its
+			 * removal. */
 			if (peer && peer->retire_in == 0) {
 				peer->retire_in = RETIRE_TICKS;
 				stream_reader_free(peer->reader);
@@ -340,7 +341,7 @@ void peers_tick(struct peers *p)
 		next = TAILQ_NEXT(peer, link);
 		if (peer->reader)
 			stream_reader_tick(peer->reader);
-		/* An empty frame shows that the stream still works. */
+		/* Send an empty frame as a keep-alive, so that the receiver knows that the stream works. */
 		if (peer->writer)
 			peers_send(p, peer->id, false, (struct view){ 0 });
 		if (peer->retire_in > 0 && --peer->retire_in == 0)

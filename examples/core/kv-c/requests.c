@@ -1,9 +1,9 @@
 /* The clients' requests that wait for an answer.
  *
- * A write waits until the log entry with its serial is applied here. A read waits until the leader
- * has confirmed a read index and that index is applied. Reads that arrive during a read index
- * request share the next one, so that a thousand reads need one round of heartbeats, not a
- * thousand. */
+ * A write waits until the log entry with its serial number is applied on this node. A read waits
+ * until the leader has confirmed a read index and that index is applied. Reads that arrive during a
+ * read index request share the next one, so that a thousand reads need one round of heartbeats, not
+ * a thousand. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,7 +47,8 @@ struct requests *requests_new(struct kv *kv)
 	r->kv = kv;
 	TAILQ_INIT(&r->writes);
 	TAILQ_INIT(&r->reads);
-	/* Random, so that no number from before a restart is used again: see PROTOCOL.md. */
+	/* Start at a random number, so that no number from before a restart is used again: see
+	 * PROTOCOL.md. */
 	r->next_serial = random_u64();
 	r->next_read_request = random_u64() >> 1; /* compared by size, so it must not wrap */
 	return r;
@@ -176,8 +177,8 @@ void requests_read_confirmed(struct requests *r, struct view context, uint64_t i
 	uint64_t number = take_u64(&reader);
 	struct request *q;
 	bool more = false;
-	/* This number was not sent yet, so the response is from before a restart and its index is
-	 * stale. */
+	/* No read request with this number was sent yet, so the response is from before a restart and
+	 * its index is stale. */
 	if (number > r->last_read_request)
 		return;
 	TAILQ_FOREACH(q, &r->reads, link)

@@ -66,7 +66,8 @@ static const char *const SQL[STATEMENTS] = {
 	[UPDATE] = "UPDATE kv SET value = ?2, crc = crc32(?1, ?2) WHERE key = ?1",
 	[INSERT] = "INSERT INTO kv VALUES(?1, ?2, crc32(?1, ?2))",
 	[DELETE] = "DELETE FROM kv WHERE key = ?1",
-	/* Whether the database has the term, the vote and the last entry that the sync mark records. */
+	/* Whether the database has the term, the vote and the last entry that were recorded at the last
+	 * sync, in the sync mark. */
 	[CHECK_MARK] = "SELECT 1 FROM state WHERE (term > ?1 OR term = ?1 AND ?2 IN (0, vote))"
 		"  AND (compacted_index >= ?3 OR EXISTS(SELECT 1 FROM log WHERE idx = ?3 AND term = ?4))",
 	[SEEN] = "SELECT idx FROM request WHERE id = ?1",
@@ -179,8 +180,8 @@ static bool exec(struct store *s, const char *sql)
 	return false;
 }
 
-/* One transaction creates the schema and the identity, so that a crash leaves a complete database
- * or an empty one. */
+/* One transaction creates the schema and stores the node and cluster ids, so that a crash leaves a
+ * complete database or an empty one. */
 static bool create(struct store *s, const struct store_identity *who)
 {
 	char *identity =
@@ -336,7 +337,7 @@ enum store_open_result store_open(struct store **out, const char *dir,
 			return STORE_REFUSED;
 		}
 	}
-	/* The constraints are only for the check above. New rows have a correct CRC. */
+	/* The CRC constraints are only for the integrity check above. New rows have a correct CRC. */
 	if (!pragma(s, "PRAGMA ignore_check_constraints = ON", NULL))
 		return open_failed(s, why, why_size);
 	if (!prepare(s, BEGIN, STATEMENTS))

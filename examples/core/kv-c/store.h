@@ -10,8 +10,8 @@ struct store;
 
 enum store_open_result { STORE_OPENED, STORE_REFUSED, STORE_BROKEN };
 
-/* The owner of a database. It is written into a new file; an existing file must match, except in
- * `joined`. */
+/* The node and cluster that own a database. They are written into a new file; an existing file must
+ * match, except in `joined`. */
 struct store_identity {
 	uint64_t node_id;
 	const char *cluster_id;
@@ -38,8 +38,8 @@ typedef void (*store_member_fn)(void *arg, const struct member *m);
 
 /* The state_ functions are in state.c. */
 
-/* All three return false when the file cannot be read or is inconsistent; store_error() has the
- * reason. */
+/* The next three functions return false when the file cannot be read or is inconsistent;
+ * store_error() has the reason. */
 bool store_read_state(struct store *s, struct stored_state *state);
 bool store_read_log(struct store *s, const struct stored_state *state, store_entry_fn fn,
 	void *arg);

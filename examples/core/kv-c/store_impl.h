@@ -63,7 +63,7 @@ struct store {
 	struct buffer conf_state; /* backs stored_state.conf_state */
 };
 
-/* Records a failure. store_commit then rolls back. */
+/* Records that the database is inconsistent. store_commit then rolls back. */
 void store_contradiction(struct store *s,
 	const char *what); /* the content of the file is inconsistent */
 

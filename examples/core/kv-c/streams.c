@@ -119,7 +119,8 @@ static size_t whole_frames(const struct stream_reader *s, bool *too_long)
 	return end;
 }
 
-/* Logs a 403 once. This node may never POST a message, which would show the reason too. */
+/* Logs once that a peer refused the stream with 403. A refused POST would log the reason too, but
+ * this node may never send one. */
 static void note_forbidden(struct stream_reader *s, struct evhttp_request *answer)
 {
 	bool forbidden = evhttp_request_get_response_code(answer) == 403;

@@ -75,7 +75,8 @@ func hasBody(r *http.Request) bool {
 	return r.Header.Get("Content-Length") != "" || len(r.TransferEncoding) > 0
 }
 
-// A body that is too long is read up to this limit, so that the client gets the response.
+// A request body that is too long is read and discarded up to this limit, so that the client still
+// gets the error response.
 const discardBytes = 64 << 20
 
 // The time limit for receiving a body. The largest bodies are snapshots.
@@ -101,7 +102,7 @@ func (n *node) refusedByDisk() *refusal {
 	return nil
 }
 
-// refusedForNow returns the reason why nothing can be changed now, or nil.
+// refusedForNow returns the reason why the node cannot accept writes now, or nil.
 func (n *node) refusedForNow() *refusal {
 	switch {
 	case n.stalled != "":
@@ -200,8 +201,8 @@ func (n *node) onRead(w http.ResponseWriter, r *http.Request, key string) {
 	replyValue(w, a.value, a.isFound)
 }
 
-// onKey handles a request for a key. In the short form DELETE removes a member, so only the long
-// form deletes a key.
+// onKey handles a request for a key. `DELETE /ID` removes a member, so only the long form of the
+// path, /_/kv/KEY, deletes a key.
 func (n *node) onKey(w http.ResponseWriter, r *http.Request, key string, isLong bool) {
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
 	for parameter := range r.URL.Query() {
@@ -232,7 +233,8 @@ func (n *node) onKey(w http.ResponseWriter, r *http.Request, key string, isLong 
 
 // ---- members
 
-// bodyText returns the body without white space at its end, which files and here-documents have.
+// bodyText returns the request body without trailing white space, such as the line feed that ends a
+// file.
 func bodyText(w http.ResponseWriter, r *http.Request) string {
 	text, _ := readBody(w, r, 2*urlMax)
 	return strings.TrimRight(string(text), " \t\r\n")

@@ -57,7 +57,7 @@ func decodeWrite(data []byte) (*write, error) {
 	return w, nil
 }
 
-// change is the context of a membership change.
+// change is the data that this service attaches to a membership change as its context.
 type change struct {
 	origin, serial uint64 // 0: a bootstrap entry
 	url            string

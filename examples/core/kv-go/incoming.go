@@ -27,7 +27,7 @@ func headerID(r *http.Request, name string) uint64 {
 	return id
 }
 
-// hasSecret compares in constant time.
+// hasSecret reports whether a request has the cluster's secret. It compares in constant time.
 func hasSecret(secret string, r *http.Request) bool {
 	return secret == "" ||
 		subtle.ConstantTimeCompare([]byte(r.Header.Get("Raft-Secret")), []byte(secret)) == 1

@@ -44,7 +44,7 @@ func openMark(path string) (*mark, error) {
 	}
 	m := &mark{file: file}
 	b := make([]byte, markBytes)
-	// A directory from an older release has no sync mark.
+	// A directory from an older release has no sync mark (the record of the last sync).
 	if _, err := io.ReadFull(file, b); err == nil {
 		r := &reader{data: b}
 		found := mark{file, r.u64(), r.u64(), r.u64(), r.u64()}
@@ -64,8 +64,8 @@ func (m *mark) write() error {
 	return err
 }
 
-// prepare must be called before a Ready is saved. If the Ready replaces a part of the log, the mark
-// must not name a deleted entry.
+// prepare must be called before a Ready is saved. If the Ready replaces a part of the log, the sync
+// mark must not name a deleted entry.
 func (m *mark) prepare(rd *raft.Ready) error {
 	isReplaced := !raft.IsEmptySnap(rd.Snapshot) ||
 		len(rd.Entries) > 0 && rd.Entries[0].GetIndex() <= m.lastIndex
@@ -79,7 +79,8 @@ func (m *mark) prepare(rd *raft.Ready) error {
 	return m.file.Sync()
 }
 
-// set notes that a Ready was synced. An error is ignored: an older mark is valid too.
+// set records in the sync mark that a Ready was synced. An error is ignored: an older mark is valid
+// too.
 func (m *mark) set(rd *raft.Ready) {
 	before := *m
 	if s := rd.Snapshot; !raft.IsEmptySnap(s) {
@@ -108,7 +109,7 @@ func (m *mark) isKeptBy(hard *raftpb.HardState, from *walpb.Snapshot, log []*raf
 	return hasVote && place < uint64(len(log)) && log[place].GetTerm() == m.lastTerm
 }
 
-// repair truncates a torn record.
+// repair truncates a partly written record at the end of the write-ahead log.
 func (s *store) repair() error {
 	if err := s.closeLog(); err != nil {
 		return err
@@ -122,7 +123,7 @@ func (s *store) repair() error {
 // reopen reopens the log after a Ready could not be saved. It removes the partly written Ready, and
 // checks that the log still has everything in the memory storage. It fails while the disk is full.
 func (s *store) reopen(ms *raft.MemoryStorage, failed *raft.Ready) error {
-	// Closing writes the rest of the buffer. cutTail removes it.
+	// Closing the log flushes its buffered data to the file. cutTail then removes that data.
 	if err := s.closeLog(); err != nil {
 		return err
 	}
@@ -196,7 +197,7 @@ func isPartOf(record *walpb.Record, rd *raft.Ready) bool {
 	case wal.StateType:
 		return proto.Equal(wal.MustUnmarshalState(record.GetData()), rd.HardState)
 	case wal.SnapshotType:
-		// This may be the record that could not be written. A restart then uses the previous
+		// The failed write may be this snapshot record. Without it, a restart uses the previous
 		// snapshot.
 		return true
 	}

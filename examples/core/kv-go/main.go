@@ -31,7 +31,7 @@ const (
 // A connection without requests is closed after this time.
 const idleTime = 3 * time.Minute
 
-// How long the last responses may take when the node stops.
+// How long a stopping node waits for its last HTTP responses to be sent.
 const lastAnswers = 200 * time.Millisecond
 
 func serve(address string, handler http.HandlerFunc, failed chan<- error) (*http.Server, error) {
@@ -54,7 +54,7 @@ func serve(address string, handler http.HandlerFunc, failed chan<- error) (*http
 	return server, nil
 }
 
-// stop waits for the last responses.
+// stop shuts the HTTP server down, and waits briefly for its last responses.
 func stop(server *http.Server) {
 	ctx, cancel := context.WithTimeout(context.Background(), lastAnswers)
 	defer cancel()
@@ -105,7 +105,7 @@ func main() {
 	}
 	log.SetFlags(log.Ltime | log.Lmicroseconds | log.LUTC | log.Lmsgprefix)
 	log.SetPrefix(fmt.Sprintf("node %d: ", o.id))
-	// Otherwise a file size limit would kill the process instead of failing the write.
+	// Ignore SIGXFSZ, so that a file size limit fails the write instead of killing the process.
 	signal.Ignore(syscall.SIGXFSZ)
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()

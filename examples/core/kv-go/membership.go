@@ -25,8 +25,9 @@ func isURL(text string) bool {
 
 // ---- changes of members
 
-// checkChange returns the reason why a change is not allowed, or nil. A change without a URL
-// removes the member. This node's membership may be stale: the leader and the log decide.
+// checkChange returns the reason why a membership change is not allowed, or nil. A change without a
+// URL removes the member. This node's membership may be stale: the final decision is made by the
+// leader and when the entry is applied.
 func (n *node) checkChange(id uint64, url string) *refusal {
 	m, known := n.state.members[id]
 	for other, at := range n.state.members {
@@ -90,7 +91,8 @@ func (n *node) applyChange(e *raftpb.Entry) {
 	if change == nil {
 		return // No node can decode it, so all of them skip it.
 	}
-	// A removed id stays removed. All nodes decide the same, because they have the same members.
+	// The id of a removed member cannot be added again. All nodes decide the same, because they
+	// have the same member table at this entry.
 	var ids []uint64
 	for _, step := range change.Changes {
 		ids = append(ids, step.GetNodeId())
@@ -111,7 +113,8 @@ func (n *node) applyChange(e *raftpb.Entry) {
 
 // promotion is the state that a leader needs to promote learners to voters.
 type promotion struct {
-	// The last recorded commit index. A learner that has acknowledged it has caught up.
+	// A commit index that the leader records every few ticks. A learner that has acknowledged it
+	// has caught up.
 	commit  uint64
 	ticks   int
 	isAsked bool // a promotion was proposed since commit was recorded

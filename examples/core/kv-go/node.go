@@ -65,7 +65,7 @@ type node struct {
 	membersChanged              bool
 	isWritingSnapshot           bool
 	noSnapshotBefore            time.Time
-	// A fatal error from a function in calls. It stops the node.
+	// A fatal error from a function that was queued in the channel calls. It stops the node.
 	fatal error
 }
 
@@ -339,7 +339,7 @@ func (n *node) reportSnapshot(peer uint64, hasArrived bool) {
 	n.raw.ReportSnapshot(peer, status)
 }
 
-// leave stops this node after it was removed. Its last messages are sent before.
+// leave stops this node after it was removed, with a delay in which it sends its last messages.
 func (n *node) leave(source string) {
 	if n.leaving == nil {
 		log.Printf("removed from the cluster, according to %s: stopping", source)

@@ -115,7 +115,7 @@ func TestWritesDoNotWaitForASnapshot(t *testing.T) {
 // stackOfDump returns the call stack that allocated the data of a node's snapshot. The memory
 // profile samples twice per MiB, so it includes every allocation of 20 MiB.
 func stackOfDump() (stack string) {
-	// The profile is up to two collections old.
+	// The memory profile lags by up to two garbage collections.
 	runtime.GC()
 	runtime.GC()
 	count, _ := runtime.MemProfile(nil, true)
@@ -214,7 +214,8 @@ func TestCostGrowsLinearlyWithTheWork(t *testing.T) {
 				least := time.Duration(math.MaxInt64)
 				for range 3 {
 					act := operation.prepare(size)
-					// Only the larger runs would cause collections.
+					// Keep garbage collection out of the measurement: only the larger runs would
+					// trigger it.
 					runtime.GC()
 					percent := debug.SetGCPercent(-1)
 					before := cpuTime(t)

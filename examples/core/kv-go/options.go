@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// options are the command line.
+// options holds the parsed command line.
 type options struct {
 	id                       uint64
 	cluster                  map[uint64]string // as --cluster gives it
@@ -173,7 +173,8 @@ func parseOptions(arguments []string) (*options, error) {
 	return o, o.readSecret()
 }
 
-// isVisible reports whether a text consists of 1 to most visible ASCII characters.
+// isVisible reports whether a text consists of visible ASCII characters: at least one, and no more
+// than the limit most.
 func isVisible(text string, most int) bool {
 	for i := range len(text) {
 		if text[i] < 0x21 || text[i] > 0x7e {

@@ -30,7 +30,7 @@ const (
 	retireTicks         = 2 * electionTicks
 )
 
-// peer is another node, with its queue.
+// peer is another node, with the queue of messages for it.
 type peer struct {
 	id     uint64
 	url    string
@@ -175,7 +175,7 @@ func firstLine(body io.Reader) string {
 	return strings.TrimSpace(line)
 }
 
-// flush delivers the whole queue at once, until it is empty.
+// flush sends all queued messages for a peer as one batch, and repeats until the queue is empty.
 func (p *peers) flush(to *peer) {
 	for {
 		p.mu.Lock()

@@ -92,10 +92,10 @@ func (n *node) noteRoles(soft *raft.SoftState) {
 }
 
 // A snapshot is due when the data applied since the last snapshot, plus this many bytes, is as
-// large as that snapshot.
+// large as the last snapshot.
 const snapshotSlack = 4 << 20
 
-// The pause after a snapshot could not be written.
+// How long to wait before the next attempt after a snapshot could not be written.
 const snapshotPause = 10 * time.Second
 
 // snapshotIsDue reports whether to create a snapshot. After a membership change it is due at once

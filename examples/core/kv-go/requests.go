@@ -73,8 +73,8 @@ func (r *requests) newRequest() *request {
 
 // ---- writes
 
-// awaitWrite holds a request until the log entry with this serial is applied here. entry is nil
-// unless it may be proposed again, which is safe only with a request id.
+// awaitWrite holds a request until the log entry with this serial number is applied on this node.
+// entry is nil unless it may be proposed again, which is safe only with a request id.
 func (r *requests) awaitWrite(q *request, serial uint64, entry []byte) {
 	q.term, q.entry = r.node.term, entry
 	r.writes[serial] = q
@@ -95,7 +95,7 @@ func unknown(format string, args ...any) answer {
 	return answer{refused: refuse(503, "outcome unknown: "+format, args...), outcome: "unknown"}
 }
 
-// newLeader proposes entries again that the last leader may have lost.
+// newLeader proposes pending entries again, because the previous leader may have lost them.
 func (r *requests) newLeader() {
 	for _, serial := range slices.Sorted(maps.Keys(r.writes)) {
 		q := r.writes[serial]
@@ -139,8 +139,8 @@ func (r *requests) readConfirmed(context []byte, index uint64) {
 		return
 	}
 	number := binary.BigEndian.Uint64(context)
-	// This number was not sent yet, so the response is from before a restart and its index is
-	// stale.
+	// No read request with this number was sent yet, so the response is from before a restart and
+	// its index is stale.
 	if number > r.sentRead {
 		return
 	}

@@ -36,8 +36,8 @@ func newState() *state {
 	return &state{members: map[uint64]member{}, keys: newTable(), requests: map[string]uint64{}}
 }
 
-// table has the keys and their values. While it is frozen, another goroutine may read the map all,
-// and new values go into the map changes.
+// table has the keys and their values. While it is frozen for a snapshot, another goroutine may
+// read the map `all`, and new values go into the map `changes`.
 type table struct {
 	all     map[string][]byte
 	changes map[string][]byte // nil unless frozen; a nil value is a deletion
@@ -79,7 +79,8 @@ func (t *table) freeze() map[string][]byte {
 	return t.all
 }
 
-// thaw merges the changes. Its time depends on the number of changes, not on the number of keys.
+// thaw merges the changes that were made since freeze. Its cost depends on the number of changes,
+// not on the number of keys.
 func (t *table) thaw() {
 	changes := t.changes
 	t.changes = nil
@@ -100,7 +101,7 @@ func (s *state) get(key string) (value []byte, found bool) { return s.keys.get(k
 
 func (s *state) count() int { return s.keys.count }
 
-// frozen is the state at the time of freeze. Any goroutine may read it until thaw.
+// frozen is the state as of the call of freeze. Any goroutine may read it until thaw is called.
 type frozen struct {
 	members  map[uint64]member
 	requests []requestID
@@ -149,7 +150,8 @@ func (s *state) put(key string, value []byte) { s.keys.set(key, append([]byte{},
 
 func (s *state) delete(key string) { s.keys.set(key, nil) }
 
-// remember only appends to order, because a frozen state shares that slice.
+// remember records a request id. It only appends to the slice `order`, because a snapshot in
+// progress shares that slice.
 func (s *state) remember(id string, index uint64) {
 	s.requests[id] = index
 	s.order = append(s.order, requestID{index, id})

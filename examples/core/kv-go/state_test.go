@@ -9,7 +9,7 @@ import (
 )
 
 // A snapshot has the state as of its start, whatever is written meanwhile.
-func TestFrozenStateDoesNotChange(t *testing.T) {
+func TestStateFrozenForASnapshotDoesNotChange(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	s, model := newState(), map[string]string{}
 	change := func() {

@@ -43,7 +43,7 @@ func (n *node) addProgress(status object, s raft.Status) {
 }
 
 func (n *node) addElections(status object) {
-	// A copy, because another goroutine encodes it.
+	// Copy the list of elections, because another goroutine encodes it.
 	status["elections"] = append([]election{}, n.elections...)
 }
 

@@ -50,7 +50,8 @@ func (s *stored) isNew() bool {
 	return s.snapshot == nil && len(s.entries) == 0 && raft.IsEmptyHardState(s.hard)
 }
 
-// identity is the metadata of the log. It identifies the owner of a data directory.
+// identity is the metadata of the write-ahead log. It names the node and cluster that own a data
+// directory.
 type identity struct {
 	ID      uint64 `json:"id"`
 	Cluster string `json:"cluster"`

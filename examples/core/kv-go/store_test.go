@@ -31,7 +31,8 @@ func smallFiles(t *testing.T, size int64) {
 	t.Cleanup(func() { wal.SegmentSizeBytes = before })
 }
 
-// ready is a Ready with entries of a term from an index on, and a hard state that commits them.
+// ready returns a Ready with entries of the given term, starting at index first, and a hard state
+// that commits them.
 func ready(term, first uint64, data ...string) *raft.Ready {
 	rd := &raft.Ready{}
 	for i, text := range data {
@@ -197,8 +198,9 @@ func TestLogWithoutASyncMarkOpens(t *testing.T) {
 	must(t, s.close())
 }
 
-// After a power loss the sync mark can have any of its recent earlier values.
-func TestOlderSyncMarkIsValid(t *testing.T) {
+// The sync mark, which records the last sync, is not synced itself. After a power loss it can have
+// any of its recent earlier values.
+func TestLogOpensWithAnOutdatedRecordOfTheLastSync(t *testing.T) {
 	smallFiles(t, 1<<14)
 	noVote := &raft.Ready{HardState: &raftpb.HardState{Term: ref(uint64(2))}}
 	shorter := ready(3, 2, "B")
@@ -215,7 +217,7 @@ func TestOlderSyncMarkIsValid(t *testing.T) {
 		must(t, err)
 		marks = append(marks, before)
 		must(t, s.save(rd))
-		// A mark that was synced replaces the older ones on the disk.
+		// These Readies sync the mark file itself, so a power loss cannot bring back older marks.
 		if len(rd.Entries) > 0 && rd.Entries[0].GetIndex() == 2 || rd.Snapshot != nil {
 			marks = nil
 		}
@@ -236,7 +238,7 @@ func TestOlderSyncMarkIsValid(t *testing.T) {
 
 // The data of a failed save is written again even if it is readable, because the kernel may have
 // dropped it.
-func TestFailedSaveIsWrittenAgain(t *testing.T) {
+func TestAReadyIsWrittenAgainAfterItsSaveFailed(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "new", "data")
 	s, _, err := open(t, folder)
 	must(t, err)
@@ -269,7 +271,7 @@ func snapshotAt(index, term uint64, data []byte) *raftpb.Snapshot {
 	}}
 }
 
-// The disk holds a small multiple of the state, however much was written.
+// Disk usage stays a small multiple of the state's size, however much was written.
 func TestOldFilesAreDeleted(t *testing.T) {
 	smallFiles(t, 1<<16)
 	folder := written(t)

@@ -25,7 +25,7 @@ const (
 
 // ---- the sender
 
-// stream is the response to a member that reads the messages of this node.
+// stream is the endless HTTP response in which a member receives this node's Raft messages.
 type stream struct {
 	out     http.ResponseWriter
 	control *http.ResponseController
@@ -60,7 +60,7 @@ func (s *stream) write(frames []byte, timeout time.Duration) bool {
 	return err == nil
 }
 
-// close waits for a write that has begun.
+// close ends the stream, after waiting for a write that has begun.
 func (s *stream) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,8 +97,8 @@ func wholeFrames(in *bufio.Reader, most uint64) ([]byte, error) {
 	return frames, err
 }
 
-// readStream requests a stream and steps its messages until it breaks or is silent for too long. It
-// returns the reason if the peer forbids the request.
+// readStream requests a stream from a peer and steps its messages until it breaks or is silent for
+// too long. It returns the reason if the peer refuses the request with 403.
 func (p *peers) readStream(ctx context.Context, from *peer) (refusal string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -137,8 +137,8 @@ func (p *peers) keepReading(ctx context.Context, from *peer) {
 	isForbidden := false
 	for {
 		refusal := p.readStream(ctx, from)
-		// Log the refusal once. This node may never POST a message, which would show the reason
-		// too.
+		// Log the refusal once. A refused POST would log the reason too, but this node may never
+		// send one.
 		if refusal != "" && !isForbidden {
 			log.Printf("peer %d at %s: refuses a stream: %s", from.id, from.url, refusal)
 		}

@@ -26,7 +26,7 @@ def reply_text(status: int, text: str, headers: dict[str, str] | None = None) ->
 
 
 def reply_refusal(node: Node, refused: Refused) -> web.Response:
-    """A 503 has Retry-After, and the leader if it is known."""
+    """Build the error response. A 503 has Retry-After, and the leader if it is known."""
     headers = dict(refused.headers)
     if refused.status == 503:
         headers["Retry-After"] = "1"
@@ -57,7 +57,7 @@ def has_body(request: web.Request) -> bool:
 
 
 def refused_for_now(node: Node, outcome: str = "") -> None:
-    """Refuse the request if nothing can be changed now."""
+    """Refuse the request if the node cannot accept writes now."""
     reason = node.unavailable()
     if not reason and node.requests.full():
         reason = "too many requests are waiting"
@@ -105,7 +105,7 @@ async def on_read(node: Node, request: web.Request, key: bytes) -> web.Response:
 
 
 async def on_key(node: Node, request: web.Request, key: bytes, long_form: bool) -> web.Response:
-    """In the short form DELETE removes a member, so only the long form deletes a key."""
+    """`DELETE /ID` removes a member, so only the long form, /_/kv/KEY, deletes a key."""
     method = request.method
     for name in request.query:
         if name != "stale" or method not in READS:
@@ -129,7 +129,7 @@ async def on_key(node: Node, request: web.Request, key: bytes, long_form: bool) 
 
 
 async def body_text(request: web.Request) -> str:
-    """The body without white space at its end, which files and here-documents have."""
+    """The request body without trailing white space, such as the line feed that ends a file."""
     return (await read_body(request)).decode("latin-1").rstrip(" \t\r\n")
 
 

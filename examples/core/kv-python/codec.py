@@ -89,7 +89,7 @@ class Write:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """The context of a change of members."""
+    """The data that this service attaches to a membership change as its context."""
 
     origin: int = 0  # 0: a bootstrap entry
     serial: int = 0

@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 
     Door = Callable[[Node, web.Request], Awaitable[web.StreamResponse]]
 
-# A node that was down does not know the newest members, and one of them may be the leader.
+# A node that was down does not know the newest members, and one of them may be the leader. So a
+# non-member may send the messages of leaders and candidates.
 FROM_LEADER_OR_CANDIDATE = {
     MessageKind.APPEND,
     MessageKind.HEARTBEAT,
@@ -49,7 +50,7 @@ class Sender:
 
 
 def has_secret(secret: str, given: str) -> bool:
-    """The comparison takes the same time wherever the first difference is."""
+    """Compare the secrets in constant time, wherever the first difference is."""
     return hmac.compare_digest(given.encode("utf-8", "surrogateescape"), secret.encode())
 
 

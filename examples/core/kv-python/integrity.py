@@ -30,7 +30,7 @@ def crc32(*columns: int | str | bytes) -> int:
 
 
 def check_rows(db: sqlite3.Connection) -> None:
-    """Check every row. Later writes need no check, so it is then turned off."""
+    """Check the CRC of every row. Later writes need no check, so checking is then turned off."""
     (verdict,) = db.execute("PRAGMA integrity_check(1)").fetchone()
     if verdict != "ok":
         raise sqlite3.DatabaseError(f"the database is damaged: {verdict}")

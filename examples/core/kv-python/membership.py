@@ -48,7 +48,7 @@ def is_removed(members: dict[int, Member], id_: int) -> bool:
 def check_change(
     members: dict[int, Member], conf_state: ConfState, id_: int, url: str | None
 ) -> None:
-    """This node's membership may be stale: the leader and the log decide."""
+    """This node's membership may be stale: the leader and the applied log decide in the end."""
     left = [member for member in members.values() if not member.removed]
     if is_removed(members, id_):
         why = f"node {id_} was removed; an id is never used again"
@@ -93,12 +93,13 @@ def follow_change(node: Node, steps: Sequence[Step], context: Change) -> None:
 def apply_change(node: Node, entry: Entry) -> None:
     steps = steps_of(entry)
     if not steps:
-        # The library skips an undecodable change, and leaves a joint membership.
+        # Without steps, the library either skips an undecodable change or leaves a joint
+        # membership.
         node.conf_state = node.raft.apply_conf_change(entry).conf_state
         return
     change = entry.conf_change()
     assert change is not None
-    # A removed id stays removed. Every node decides the same here.
+    # The id of a removed member cannot be added again. Every node decides the same here.
     allowed = [
         ConfChangeSingle(step.kind, 0)
         if step.kind is not ConfChangeKind.REMOVE and is_removed(node.members, step.node)
@@ -148,8 +149,8 @@ class Promotion:
     """On a leader: makes a learner a voter when it has caught up (PROTOCOL.md, "New members")."""
 
     def __init__(self) -> None:
-        # Under load a learner never has the whole log, so this target index stays fixed for some
-        # ticks.
+        # Under load a learner is always a little behind, so the index that it must reach stays
+        # fixed for some ticks.
         self.index, self.ticks_left = 0, 0
         self.is_proposed = False
 
@@ -175,6 +176,6 @@ class Promotion:
     def propose(self, node: Node, id_: int) -> None:
         self.is_proposed = True
         serial, url = node.requests.next_serial(), node.members[id_].url
-        # If the proposal is refused, it is repeated with the next target index.
+        # If the promotion is refused, it is proposed again after the target index is next updated.
         with contextlib.suppress(ProposalDropped, NotLeader, ConfChangeRefused):
             node.propose_step(ConfChangeKind.ADD_VOTER, id_, url, serial)

@@ -52,7 +52,7 @@ class Node:
         self.elections: deque[dict[str, int]] = deque(maxlen=ELECTIONS_KEPT)
         self.snapshots = ready.Snapshots(stored.applied)
         self.snapshots_made = self.snapshots_installed = self.snapshot_installed_index = 0
-        # (serial, index) of this node's own writes and changes in the current Ready.
+        # `answers` has (serial, index) of this node's own writes and changes in the current Ready.
         self.membership_changed = False
         self.answers: list[tuple[int, int]] = []
         self.stalled = ""  # why the present Ready is not stored yet
@@ -99,7 +99,7 @@ class Node:
         self.raft.bootstrap([raftcore.Peer(id_, Change(url=url).encode()) for id_, url in cluster])
 
     def find_own_url(self) -> str:
-        """The URL is that of the stored membership. A new node takes it from --cluster."""
+        """Find this node's URL in the stored membership. A new node takes it from --cluster."""
         this = self.options.id
         stored = self.members[this].url if this in self.members else ""
         given = self.options.cluster.get(this, "")
@@ -217,7 +217,7 @@ class Node:
         self.wake.set()
 
     def read_index(self, context: bytes) -> None:
-        # Without a leader the request is repeated soon.
+        # Without a leader the request is dropped here, and the caller repeats it soon.
         with contextlib.suppress(*NOT_TAKEN):
             self.raft.read_index(context)
         self.wake.set()

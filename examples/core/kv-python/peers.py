@@ -91,7 +91,7 @@ class Peer:
             return False
 
     def fill_body(self) -> bytes:
-        """A batch of messages, at least one."""
+        """Take a batch of queued messages, at least one, for the body of a POST."""
         body = bytearray(self.drop_oldest())
         while self.queue and len(body) + len(self.queue[0]) <= BATCH_BYTES:
             body += self.drop_oldest()
@@ -211,7 +211,7 @@ class Peers:
 
     def tick(self) -> None:
         for peer in list(self.peers.values()):
-            # An empty frame shows that the stream is not broken.
+            # Send an empty frame as a keep-alive, so that the receiver knows that the stream works.
             if peer.writer is not None:
                 peer.say(NOTHING)
             if peer.retire_in:
@@ -220,7 +220,7 @@ class Peers:
                     self.forget(peer.id)
 
     async def stream(self, to: int, request: web.Request) -> web.StreamResponse | None:
-        """Stream all later messages for this peer as the response to its request."""
+        """Send all later messages for this peer in the endless response to its GET /stream."""
         peer = self.peers.get(to)
         if peer is None:
             return None

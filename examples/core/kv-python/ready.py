@@ -145,7 +145,7 @@ class Snapshots:
         return (is_long and is_large) or 0 < self.index < self.members_changed
 
     def update(self, node: Node) -> None:
-        """Call it when the store is at `node.applied` and nothing is being written."""
+        """Begin a snapshot if one is due. The store must be idle and at `node.applied`."""
         if self.making is not None or not self.is_due(node):
             return
         node.store.state.begin_dump()
@@ -223,8 +223,8 @@ def finish_ready(node: Node, ready: Ready) -> None:
 
 
 async def commit_and_finish(node: Node, ready: Ready) -> None:
-    """A failed commit changes nothing, and the same Ready is retried. Nothing that depends on it is
-    sent or answered before. Meanwhile the other nodes may elect another leader."""
+    """A failed SQLite commit changes nothing, and the same Ready is retried. Nothing that depends
+    on it is sent or answered before. Meanwhile the other nodes may elect another leader."""
     pause = RETRY_SECONDS_FIRST
     while True:
         try:

@@ -93,7 +93,7 @@ class Requests:
     # Writes.
 
     async def await_write(self, serial: int, entry: bytes = b"") -> int:
-        """Wait until the entry with this serial is applied here, and return its index.
+        """Wait until this node applies the entry with this serial number, and return its index.
 
         `entry` is given if it may be proposed again, which is safe only with a request id.
         """
@@ -169,7 +169,7 @@ class Requests:
             self.ask()
 
     def applied(self, index: int) -> None:
-        """Everything up to this index is applied and durable."""
+        """Answer the reads that wait for this index or a lower one, which is now applied."""
         while self.reads and (seen := self.reads[0].index) is not None and seen <= index:
             answer = self.reads.popleft().answer
             if not answer.done():

@@ -15,8 +15,8 @@ class State:
     def __init__(
         self, db: sqlite3.Connection, reader: sqlite3.Connection, dumper: sqlite3.Connection
     ) -> None:
-        # The reader serves the event loop, and sees the last commit. The dumper reads a
-        # point-in-time state for a snapshot. Everything else runs in the disk thread.
+        # Three connections: `reader` serves the event loop, and sees the last SQLite commit.
+        # `dumper` reads a point-in-time state for a snapshot. `db` is used in the disk thread.
         self.db, self.reader, self.dumper = db, reader, dumper
         self.keys = int(db.execute("SELECT count(*) FROM kv").fetchone()[0])
 
@@ -32,7 +32,7 @@ class State:
         return self.db.execute("SELECT 1 FROM kv WHERE key = ?", (key,)).fetchone() is not None
 
     def begin_dump(self) -> None:
-        """The next dump returns the state of this moment, whatever is written meanwhile."""
+        """Fix the state that the next `dump` returns, whatever is written meanwhile."""
         self.dumper.execute("BEGIN")
         self.dumper.execute("SELECT count(*) FROM members").fetchone()
 

@@ -122,7 +122,7 @@ class Store:
         return (hard.term > mark.term or has_vote) and has_entry
 
     def create(self, node: int, cluster_id: str, joins: bool) -> None:
-        """Store the identity in one transaction, so that a crash leaves all of it or nothing."""
+        """Store the node and cluster ids in one transaction, so a crash leaves all or nothing."""
         with self.transaction():
             self.set("node", node)
             self.set("cluster", cluster_id)
@@ -182,7 +182,7 @@ class Store:
 
     @contextlib.contextmanager
     def transaction(self, sync: bool = True) -> Iterator[None]:
-        """One transaction. Its COMMIT syncs the file, or leaves that to a later one."""
+        """One transaction. Without `sync`, it is durable only after a later synced one."""
         if self.relaxed == sync:
             self.db.execute(f"PRAGMA synchronous = {'FULL' if sync else 'NORMAL'}")
             self.relaxed = not sync

@@ -87,7 +87,7 @@ class StreamReader:
             await asyncio.sleep(PAUSE_TICKS * self.tick)
 
     def whole_frames(self, received: bytearray) -> int:
-        """The total length of the complete frames."""
+        """The total length of the complete frames at the start of the received bytes."""
         end = 0
         while len(received) - end >= 4:
             (length,) = struct.unpack_from(">I", received, end)
@@ -109,8 +109,8 @@ class StreamReader:
             ) as answer,
         ):
             peers.check_removed(answer, self.url)
-            # Log the refusal once. This node may never POST a message, which would show the reason
-            # too.
+            # Log the refusal once. A refused POST would log the reason too, but this node may never
+            # send one.
             if answer.status == 403 and not self.is_forbidden:
                 why = (await answer.content.read(160)).decode(errors="replace").partition("\n")[0]
                 log.info("peer %d at %s: refuses a stream: %s", self.from_, self.url, why)

@@ -50,7 +50,7 @@ impl Store {
 // ANCHOR: machine
 impl StateMachine for Store {
     type Command = Command;
-    /// The index of the change.
+    /// The log index at which the change was applied.
     type Output = u64;
     type Rejection = NoSuchKey;
 
