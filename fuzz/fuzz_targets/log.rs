@@ -13,7 +13,7 @@ fn open(disk: &SimDisk) -> Option<Folder> {
     Folder::open_on(Arc::new(disk.clone()), &options).ok()
 }
 
-/// Reads everything, and returns the number of entries.
+/// Reads every group's log and snapshot. Returns each group's id, last index and number of entries.
 fn read(folder: &Folder) -> Vec<(u64, u64, usize)> {
     let groups = folder.groups().into_iter();
     let group = groups.map(|id| {

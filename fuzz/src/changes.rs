@@ -7,7 +7,7 @@ use raftcore::{AnyConfChange, ConfState, Entry, EntryKind, Membership, NodeId};
 
 use crate::{Group, conf_change};
 
-/// A configuration, valid or not.
+/// The member lists of a Raft configuration, which may be invalid.
 #[derive(Arbitrary, Debug)]
 struct Plain {
     voters: Vec<u8>,
@@ -17,7 +17,7 @@ struct Plain {
     auto_leave: bool,
 }
 
-/// The form of a change.
+/// Which `Membership` method applies the change.
 #[derive(Arbitrary, Debug)]
 enum Way {
     Apply,

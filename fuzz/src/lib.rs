@@ -181,7 +181,7 @@ impl Group {
         group
     }
 
-    /// Delivers all messages in flight, for a limited time.
+    /// Delivers messages until none is in flight, for at most 50 rounds.
     pub fn settle(&mut self) {
         for _ in 0..50 {
             for node in 0..NODES as u8 {

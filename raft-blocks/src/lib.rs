@@ -131,7 +131,7 @@ impl<T> Writer<T> {
     /// Appends a value, or returns it when the block is full.
     ///
     /// # Errors
-    /// The value, when the block is full.
+    /// Returns the value as the error when the block is full.
     pub fn push(&mut self, value: T) -> Result<(), T> {
         if self.len == self.capacity {
             return Err(value);
@@ -258,7 +258,7 @@ impl<T: Clone + 'static> Shared<T> {
     /// use.
     ///
     /// # Panics
-    /// When there would be 2^32 values or more.
+    /// Panics if the handle would have 2^32 values or more.
     pub fn extend_from_slice(&mut self, mut values: &[T]) {
         while let Some((value, rest)) = values.split_first() {
             if self.push_in_place(value.clone()).is_err() {
@@ -283,8 +283,8 @@ impl<T: Clone + 'static> Shared<T> {
         // SAFETY: the block is alive and has no writer, so `len` is only accessed through shared
         // references.
         let len = unsafe { &(*block).len };
-        // Relaxed is enough: the exchange only claims the slot. Other threads see the value only
-        // through a new handle.
+        // Relaxed ordering is enough: the compare-exchange only claims the slot. Other threads see
+        // the value only through a new handle.
         if len.compare_exchange(end, end + 1, Ordering::Relaxed, Ordering::Relaxed).is_err() {
             return Err(value);
         }
@@ -372,7 +372,7 @@ unsafe fn drop_handle<T>(block: NonNull<Block<T>>) {
 }
 
 /// # Safety
-/// No handle to the block may remain.
+/// The caller must ensure that no handle to the block remains.
 #[cold]
 #[inline(never)]
 unsafe fn free<T>(block: NonNull<Block<T>>) {

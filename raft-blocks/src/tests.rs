@@ -11,7 +11,7 @@ fn filled(values: &[u64], capacity: u32) -> Writer<u64> {
 }
 
 #[test]
-fn readers_see_the_part_that_was_shared() {
+fn a_shared_handle_sees_only_the_values_it_was_created_with() {
     let mut writer = filled(&[1, 2], 4);
     assert_eq!((writer[..].to_vec(), writer.free()), (vec![1, 2], 2));
     let mut first = writer.share(0);

@@ -56,7 +56,7 @@ pub struct Member {
     pub node: Node<MemoryStorage>,
     /// The state after the applied entries.
     pub store: BTreeMap<String, String>,
-    /// The members after those entries. A snapshot needs them.
+    /// The membership after the applied entries. A snapshot must include it.
     pub conf_state: ConfState,
     /// The index of the last entry that was applied.
     pub applied: raftcore::Index,
@@ -68,8 +68,8 @@ pub struct Member {
 impl Member {
     /// Starts a member from this storage, which is empty at the first start.
     pub fn start(id: NodeId, storage: MemoryStorage) -> Result<Self, Error> {
-        // The seed makes election timeouts differ. Take yours from the operating system; a fixed
-        // one makes each run of this example the same.
+        // The seed makes the members' election timeouts differ. A real program takes a random seed
+        // from the operating system; a fixed seed makes each run of this example the same.
         let config = Config::new(id.get(), id.get());
         let mut member = Self {
             node: Node::new(&config, storage)?,
@@ -80,8 +80,8 @@ impl Member {
             // The standard library has no random number API, so use the hasher's random key.
             next_read: RandomState::new().build_hasher().finish(),
         };
-        // The node returns the entries after the snapshot again, so the application starts
-        // with the snapshot's state.
+        // After a restart the node returns the entries after the snapshot for applying again, so
+        // the application starts with the snapshot's state.
         let snapshot = raftcore::Storage::snapshot(member.node.storage())?;
         if !snapshot.is_empty() {
             member.restore(&snapshot);
@@ -101,7 +101,7 @@ impl Member {
         //    says `must_sync`. Then give the same to the node's storage. Here there is only memory.
         self.node.storage_mut().persist(&ready)?;
 
-        // 3. Send `messages_after_sync`. They claim that step 2 is durable.
+        // 3. Send `messages_after_sync`. They tell peers that the writes of step 2 are durable.
         sent.append(&mut ready.messages_after_sync);
 
         // 4. Restore the application from a snapshot, then apply what is committed.
@@ -113,7 +113,7 @@ impl Member {
         // 5. Answer the reads whose index is applied.
         self.reads.append(&mut ready.read_states);
 
-        // 6. Tell the node that all of it is done.
+        // 6. Tell the node that the whole Ready has been handled.
         self.node.advance(ready)?;
         Ok(Some(sent))
     }
@@ -150,7 +150,7 @@ impl Member {
             }
             // A proposal was forwarded to this node, which is not the leader any more.
             Err(Error::Dropped(_)) => Ok(()),
-            // A fault of this program or of the storage.
+            // Any other error is a fault of this program or of the storage.
             result => result,
         }
     }
@@ -167,7 +167,7 @@ impl Member {
         Ok(context)
     }
 
-    /// Whether the read index is known and applied.
+    /// Whether the read request with this context has its read index, and that index is applied.
     fn may_read(&mut self, context: &Bytes) -> bool {
         let before = self.reads.len();
         self.reads.retain(|read| read.context != *context || read.index > self.applied);

@@ -47,7 +47,7 @@ fn main() -> Result<(), Error> {
 }
 
 // ANCHOR: one
-/// Changes one member and waits until the change is applied.
+/// Proposes a membership change for one member and waits until the change is applied.
 fn add(
     cluster: &mut Cluster,
     leader: NodeId,
@@ -58,14 +58,16 @@ fn add(
     let context = "http://localhost:2384".into();
     let change = ConfChange { kind, node: newcomer.get(), context, ..ConfChange::default() };
     let outcome = cluster.member(leader).node.propose_conf_change(&change.into())?;
-    // `Replaced` is no error: another change was not applied yet. Try again when it is.
+    // The outcome `Replaced` is not an error: it means that another membership change was not
+    // applied yet. Propose again after that change is applied.
     assert!(matches!(outcome, ConfChangeOutcome::Appended(_)), "{outcome:?}");
     cluster.run()
 }
 // ANCHOR_END: one
 
 // ANCHOR: joint
-/// Changes two voters at once. Until the change is complete, both majorities must agree.
+/// Replaces one voter with another through a joint configuration. Until the change is complete, a
+/// majority of both the old and the new voters must agree.
 fn replace(
     cluster: &mut Cluster,
     leader: NodeId,

@@ -64,7 +64,8 @@ pub struct Config {
     /// refuses to start unless the membership is the result of the changes up to `applied`, or up
     /// to a later committed entry. Default `None`.
     pub membership_index: Option<Index>,
-    /// Persist through two storage threads instead of Ready and advance. Default off.
+    /// Whether writes go as messages to an append thread and an apply thread, instead of through
+    /// Ready and advance. Default off.
     pub async_storage_writes: bool,
     /// The maximum size in bytes of the entries in one append message. A message can always carry
     /// one entry, however large. Zero: one entry per message. Default 1 MiB.

@@ -16,7 +16,8 @@ use crate::metrics::Metrics;
 use crate::pending::Pending;
 use crate::state::{HardState, ReadState};
 
-/// Called with each event as it happens, from inside the call that caused it.
+/// A callback that receives each event as it happens, from inside the node method that caused the
+/// event.
 pub type Observer = Box<dyn FnMut(&Event) + Send>;
 
 /// The part of a node that does not depend on its role.
@@ -26,13 +27,13 @@ pub(crate) struct Core<S> {
     vote: Option<NodeId>,
     leader: Option<NodeId>,
     pub(crate) log: Log<S>,
-    /// Empty while the membership is unknown.
+    /// The current voters and learners. Empty while a joining node does not know them yet.
     pub(crate) membership: Membership,
     pub(crate) founding: Founding,
     /// The highest index that this node has acknowledged to the leader of the current term.
     pub(crate) acknowledged: Index,
-    /// The membership already contains all changes up to this index, because it came from a
-    /// restored snapshot or from the storage.
+    /// `membership` already contains all membership changes up to this index, because it came from
+    /// a restored snapshot or from the storage.
     pub(crate) restored: Index,
     /// Ticks since the last message from the leader. On a leader: ticks since the last quorum
     /// check.
@@ -55,7 +56,7 @@ pub(crate) struct Core<S> {
     /// Confirmed reads for the next Ready.
     pub(crate) read_states: Vec<ReadState>,
     pub(crate) metrics: Metrics,
-    /// Boxed, so that a node without an observer spends only one word on it.
+    /// The event observer. Boxed, so that a node without an observer spends only one word on it.
     observer: Option<Box<ObserverSlot>>,
 }
 
@@ -67,7 +68,8 @@ enum ObserverSlot {
 
 impl<S: Storage> Core<S> {
     pub(crate) fn new(settings: Settings, seed: u64, log: Log<S>, membership: Membership) -> Self {
-        // Mix in the id: members with the same seed that start together would split every vote.
+        // Mix the node id into the seed: otherwise members with the same seed that start together
+        // would split every vote.
         let random = Random(seed ^ Random(settings.id.get()).next());
         let mut core = Self {
             settings,
@@ -200,7 +202,8 @@ impl<S: Storage> Core<S> {
         self.metrics.count_sent(message.body.kind());
         let waits_for_sync = match message.body {
             Body::AppendResponse(_) | Body::VoteResponse(_) | Body::PreVoteResponse(_) => true,
-            // With lease reads, the response is a promise not to vote for an election timeout.
+            // With lease reads, a heartbeat response is a promise not to vote for an election
+            // timeout, so it waits for the sync like a vote.
             Body::HeartbeatResponse { .. } => self.settings.keeps_leases(),
             // A vote request implies that this node has voted for itself in this term.
             Body::Vote(_) => self.settings.votes_wait_for_sync,
@@ -243,9 +246,9 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Queues the leader's acknowledgement of its own entries, which counts once they are durable
-    /// (thesis, section 10.2.1). With synchronous writes `advance` does this without a message: see
-    /// `Raft::on_written`.
+    /// Queues the leader's acknowledgement of its own entries, which counts towards the commit
+    /// index once they are durable (thesis, section 10.2.1). With synchronous writes `advance` does
+    /// this without a message: see `Raft::on_written`.
     pub(crate) fn acknowledge_own(&mut self, index: Index) {
         if self.settings.async_storage_writes {
             let response = AppendResponse { index, rejection: None };

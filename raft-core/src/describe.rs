@@ -83,7 +83,7 @@ pub fn entry(e: &Entry) -> String {
             format!("EntryConfChangeV2 {}", steps.unwrap_or_else(|error| error.to_string()))
         }
     };
-    // An empty membership change would leave a trailing space.
+    // Trim, because an empty membership change would leave a trailing space.
     format!("{} {}", e.position(), content.trim_end())
 }
 

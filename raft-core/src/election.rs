@@ -75,7 +75,8 @@ impl<S: Storage> Raft<S> {
             return Ok(false);
         }
         core.election_elapsed = 0;
-        // `campaign` fails only on a storage read, before it changes anything. Undo the tick.
+        // `campaign` fails only on a storage read, before it changes anything. In that case,
+        // restore the election timer to its value before this tick.
         self.campaign().inspect_err(|_| self.core.election_elapsed = before)?;
         Ok(true)
     }
@@ -108,7 +109,8 @@ impl<S: Storage> Raft<S> {
             // Voting for itself would break this node's promise not to vote during the lease.
             Some("the leader's lease has not expired")
         } else if self.core.log.has_unapplied_conf_change()? {
-            // The votes would be counted with an outdated configuration (thesis, section 4.1).
+            // Do not campaign: the votes would be counted with an outdated configuration (thesis,
+            // section 4.1).
             Some("a committed membership change is not applied yet")
         } else {
             None
@@ -190,9 +192,9 @@ impl<S: Storage> Raft<S> {
     /// membership change can depend on this: without it, members that disagree on whether the
     /// change is committed count votes with different configurations, and none may reach a quorum.
     ///
-    /// A leader ignores the index: it commits only by counting acknowledgements. A candidate steps
-    /// down if this commits a membership change that it has not applied, because it counts votes
-    /// with the old configuration.
+    /// A leader ignores the commit index in a vote message: it commits only by counting
+    /// acknowledgements. A candidate steps down if the new commit index covers a membership change
+    /// that it has not applied, because it counts votes with the old configuration.
     #[cold]
     pub(crate) fn learn_commit(&mut self, term: Term, committed: CommitPoint) {
         let Some(at) = committed.position() else { return };

@@ -110,20 +110,20 @@ impl Entries {
     }
 
     pub(crate) fn of(entries: impl ExactSizeIterator<Item = Entry>) -> Self {
-        // A block above 2^32 entries would not fit into memory.
+        // The cast cannot truncate: more than 2^32 entries would not fit into memory.
         let mut block = Writer::new(entries.len() as u32);
         entries.for_each(|entry| drop(block.push(entry)));
         Self::share(&block, 0)
     }
 
-    /// Returns the block's entries from offset `from` on, without copying them.
+    /// Returns the entries of a shared memory block from offset `from` on, without copying them.
     #[inline]
     pub(crate) fn share(block: &Writer<Entry>, from: u32) -> Self {
         Self(block.share(from))
     }
 
-    /// Extends this list with `next` if `next` directly follows it in the same block. Returns
-    /// whether it did.
+    /// Extends this list with `next` if `next` directly follows this list in the same shared memory
+    /// block. Returns whether the list was extended.
     #[inline]
     pub(crate) fn join(&mut self, next: &Self) -> bool {
         self.0.join(&next.0)
@@ -174,7 +174,7 @@ impl Entries {
         Some(&*self.0).filter(|slice| !slice.is_empty()).into_iter()
     }
 
-    /// Returns the range `[from, to)` of the list, clamped to the list's length.
+    /// Returns the entries at the offsets `[from, to)` of the list, clamped to the list's length.
     #[inline]
     #[must_use]
     pub fn part(&self, from: usize, to: usize) -> Self {
@@ -232,7 +232,8 @@ impl Entries {
         }
     }
 
-    /// Copies the entries to a new block if most of their block is taken by earlier entries.
+    /// Copies the entries to a new memory block if most of their current block holds entries that
+    /// precede this list.
     #[inline]
     pub(crate) fn shrink(&mut self) {
         if self.0.start() > self.len() {
@@ -240,7 +241,7 @@ impl Entries {
         }
     }
 
-    /// Drops all entries. Most lists that are cleared are empty already.
+    /// Drops all entries. Optimised for the common case that the list is already empty.
     #[inline(always)]
     pub(crate) fn clear(&mut self) {
         if !self.is_empty() {
@@ -364,7 +365,7 @@ mod tests {
     }
 
     #[test]
-    fn equality_compares_entries_not_blocks() {
+    fn entry_lists_are_compared_by_content_not_by_allocation() {
         assert_eq!(two_blocks(), Entries::from(entries(1..9)));
         assert_eq!(format!("{:?}", two_blocks()), format!("{:?}", entries(1..9)));
     }

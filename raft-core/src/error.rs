@@ -83,9 +83,9 @@ pub enum Refusal {
     /// The entries are not consecutive, or do not directly follow the append's previous index.
     #[error("gap in the entries: expected index {expected}, got {got}")]
     EntryGap {
-        /// The expected index.
+        /// The index that the entry should have.
         expected: Index,
-        /// The actual index.
+        /// The index that the entry has.
         got: Index,
     },
     /// An entry has a lower term than the entry before it, or term zero.
@@ -95,7 +95,7 @@ pub enum Refusal {
         .at.term
     )]
     TermRegression {
-        /// The entry.
+        /// The term and index of the invalid entry.
         at: Position,
         /// The term of the preceding entry.
         previous: Term,
@@ -107,7 +107,7 @@ pub enum Refusal {
         .at.term
     )]
     TermAboveMessage {
-        /// The entry.
+        /// The term and index of the invalid entry.
         at: Position,
         /// The message's term.
         message: Term,
@@ -145,7 +145,7 @@ pub enum Refusal {
     /// A snapshot has a higher term than the message that carries it, or term zero.
     #[error("{}", describe_snapshot_term(.at.term, *.message))]
     SnapshotAboveMessage {
-        /// The snapshot's position.
+        /// The term and index of the snapshot.
         at: Position,
         /// The message's term.
         message: Term,
@@ -174,7 +174,7 @@ pub enum Refusal {
     /// The limit of unconfirmed reads is reached (see `Config::max_pending_reads`).
     #[error("too many unconfirmed reads (max_pending_reads is {limit})")]
     TooManyReads {
-        /// The limit.
+        /// The value of `Config::max_pending_reads`.
         limit: usize,
     },
     /// This node was bootstrapped, but the leader's group was not, or was bootstrapped with
@@ -187,7 +187,8 @@ pub enum Refusal {
     MixedFounding,
 }
 
-/// The message of [`Refusal::SnapshotAboveMessage`], which also covers a snapshot without a term.
+/// The error text of [`Refusal::SnapshotAboveMessage`], which also covers a snapshot without a
+/// term.
 fn describe_snapshot_term(snapshot: Term, message: Term) -> String {
     if snapshot == Term::ZERO {
         return "the snapshot has no term".into();
@@ -219,7 +220,8 @@ macro_rules! refusal_kinds {
             pub const fn kind(&self) -> RefusalKind {
                 match self {
                     $(Self::$kind { .. } => RefusalKind::$kind,)*
-                    // Programs match exhaustively on `RefusalKind`, so it cannot get a new variant.
+                    // Reuse an existing kind: programs match exhaustively on `RefusalKind`, so it
+                    // cannot get a new variant.
                     Self::MixedFounding => RefusalKind::ConflictWithCommitted,
                 }
             }
@@ -310,7 +312,7 @@ pub enum DropReason {
     TooMuchUncommitted {
         /// The payload bytes that are proposed and not yet applied.
         waiting: u64,
-        /// The limit.
+        /// The value of `Config::max_uncommitted_bytes`.
         limit: u64,
     },
     /// This node is the leader but was removed from the configuration.
@@ -325,7 +327,7 @@ pub enum DropReason {
     /// The limit of unconfirmed reads is reached (`Config::max_pending_reads`).
     #[error("too many unconfirmed reads (max_pending_reads is {limit})")]
     TooManyReads {
-        /// The limit.
+        /// The value of `Config::max_pending_reads`.
         limit: usize,
     },
 }
@@ -337,7 +339,7 @@ pub enum ReplaceReason {
     /// The log may contain an earlier membership change that is not applied yet.
     #[error("an earlier change may be pending at index {at} (applied index {applied})")]
     Pending {
-        /// The highest index at which that change may be.
+        /// The highest log index that the unapplied membership change may have.
         at: Index,
         /// The applied index.
         applied: Index,
@@ -345,7 +347,7 @@ pub enum ReplaceReason {
     /// The configuration is joint and must be left first.
     #[error("the joint configuration must be left first")]
     AlreadyJoint,
-    /// The change leaves a joint configuration, but the configuration is not joint.
+    /// The change asks to leave a joint configuration, but the current configuration is not joint.
     #[error("the configuration is not joint")]
     NotJoint,
 }
@@ -384,7 +386,7 @@ pub enum Misuse {
         .expected.term
     )]
     SnapshotNotPersisted {
-        /// The snapshot's position.
+        /// The term and index of the snapshot.
         expected: Position,
         /// The storage's first index.
         first: Index,
@@ -420,7 +422,7 @@ pub enum Misuse {
     /// A proposal or a read context is too large for a message.
     #[error("{bytes} bytes do not fit into a message")]
     TooLarge {
-        /// The size in bytes.
+        /// The size of the proposal or read context in bytes.
         bytes: usize,
     },
 }
@@ -451,9 +453,9 @@ pub enum ConfigError {
     /// `max_inflight_bytes` is below `max_message_bytes`.
     #[error("max_inflight_bytes ({inflight}) must be at least max_message_bytes ({message})")]
     InflightBelowMessage {
-        /// `max_inflight_bytes`.
+        /// The configured value of `max_inflight_bytes`.
         inflight: u64,
-        /// `max_message_bytes`.
+        /// The configured value of `max_message_bytes`.
         message: u64,
     },
     /// `max_pending_reads` is zero.
@@ -471,19 +473,19 @@ pub enum ConfigError {
     StoredCommit {
         /// The commit index.
         commit: Index,
-        /// The lowest valid value.
+        /// The lowest commit index that the stored log allows.
         first: Index,
-        /// The highest valid value.
+        /// The highest commit index that the stored log allows.
         last: Index,
     },
-    /// The applied index of the configuration is outside the stored log.
+    /// `Config::applied` is outside the stored log.
     #[error("applied index {applied} is outside {first}..={commit}")]
     Applied {
         /// The applied index.
         applied: Index,
-        /// The lowest valid value.
+        /// The lowest applied index that the stored log allows.
         first: Index,
-        /// The highest valid value.
+        /// The highest applied index that the stored log allows.
         commit: Index,
     },
     /// `membership_index` is outside the stored log, so the membership changes after it may be
@@ -493,11 +495,11 @@ pub enum ConfigError {
          current as of the applied entry, pass the applied index"
     )]
     MembershipIndex {
-        /// The index.
+        /// The configured `membership_index`.
         index: Index,
-        /// The lowest valid value.
+        /// The lowest valid value of `membership_index`.
         first: Index,
-        /// The highest valid value.
+        /// The highest valid value of `membership_index`.
         last: Index,
     },
     /// The stored membership lacks a change at or below the applied index. The node cannot tell
@@ -542,9 +544,9 @@ pub enum StorageError {
     /// Entries would leave a gap in the log.
     #[error("gap in the entries: expected index {expected}, got {got}")]
     Gap {
-        /// The expected index.
+        /// The index that the entry should have.
         expected: Index,
-        /// The actual index.
+        /// The index that the entry has.
         got: Index,
     },
     /// The storage itself failed.

@@ -62,7 +62,7 @@ pub enum Event {
     },
     /// The node was due to campaign but could not.
     CannotCampaign {
-        /// The reason.
+        /// Why the node could not campaign.
         why: &'static str,
     },
     /// A leader lost its quorum and stepped down.
@@ -82,7 +82,7 @@ pub enum Event {
         from: NodeId,
         /// The kind of the message.
         kind: MessageKind,
-        /// The reason.
+        /// Why the message was refused.
         refusal: Refusal,
     },
     /// A proposal was dropped.
@@ -148,9 +148,9 @@ pub enum Event {
         /// The resulting membership, as text.
         membership: String,
     },
-    /// The index of the stored membership is unknown and cannot be derived from the log with
-    /// certainty, because a change was invalid or a later committed change undid it. The node
-    /// started with the stored membership.
+    /// The node does not know up to which log index the stored membership is current, and cannot
+    /// derive that index from the log with certainty, because a change was invalid or a later
+    /// committed change undid it. The node started with the stored membership.
     #[non_exhaustive]
     MembershipAssumed {
         /// The index that the node assumes for the stored membership.
@@ -179,11 +179,12 @@ pub enum Event {
     /// it does not know the membership. It votes and replicates, but does not campaign. The event's
     /// message lists the remedies.
     MembershipUnknown,
-    /// This leader is sending a member the log from index 1, and the log does not list the
-    /// founders. The member knows the membership only if it was started with the list of founders.
+    /// This leader is sending a member the log from index 1, and the log does not list the founders
+    /// (the initial members). The member knows the membership only if it was started with the list
+    /// of founders.
     #[non_exhaustive]
     LogLacksFounders {
-        /// The member.
+        /// The member that receives the log.
         to: NodeId,
     },
     /// After a membership change, this node's membership differs from that of the leader that
@@ -329,7 +330,8 @@ pub struct RepeatFilter {
 
 impl RepeatFilter {
     /// Whether the event repeats an earlier one. A leader emits [`Event::SnapshotMissing`] with
-    /// each heartbeat, so that a program that misses one can act on the next.
+    /// each heartbeat, so that a program that misses the event gets another chance to create a
+    /// snapshot.
     pub fn is_repeat(&mut self, event: &Event) -> bool {
         match event {
             Event::SnapshotMissing { to } if self.waiting.contains(to) => return true,

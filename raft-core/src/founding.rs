@@ -9,9 +9,9 @@
 //! * A node that has no membership yet (`membership::Joiner`) votes and replicates, but does not
 //!   campaign.
 //!
-//! A change that is proposed as an encoded entry is not modified. In that case the joining node
-//! learns from its leader that the log lacks a founder: either the leader is such a founder, or it
-//! sends a founder's id in a heartbeat.
+//! The leader does not add the prior membership to a change that is proposed as an encoded entry.
+//! In that case the joining node learns from its leader that the log lacks a founder: either the
+//! leader is such a founder, or it sends a founder's id in a heartbeat.
 //!
 //! A group must not mix bootstrapped founders with founders that were not bootstrapped: both use
 //! term 1, for different entries.
@@ -35,11 +35,12 @@ use crate::wire::prior_membership;
 /// The term of the bootstrap entries. A bootstrapped group never has a leader in this term.
 pub(crate) const BOOTSTRAP_TERM: Term = Term(1);
 
-/// The prefix of a heartbeat context that carries a founder's id. Other Raft implementations echo
-/// it like any other context.
+/// The prefix of a heartbeat context that carries the id of a founder (an initial member). Other
+/// Raft implementations echo it like any other context.
 const FOUNDER_CONTEXT: &[u8] = b"founder:";
 
-/// Parses the founder's id from a heartbeat context, if it has one.
+/// Parses the id of a founder (an initial member) from a heartbeat context, if the context carries
+/// one.
 pub(crate) fn founder_in(context: &[u8]) -> Option<NodeId> {
     NodeId::new(u64::from_le_bytes(context.strip_prefix(FOUNDER_CONTEXT)?.try_into().ok()?))
 }
@@ -52,18 +53,19 @@ pub(crate) struct Founding {
     /// Whether the node derived its whole membership from bootstrap entries and later changes. If
     /// so, a joining member can do the same.
     is_in_log: bool,
-    /// Whether the node has, since it started, applied a change whose entry carries the prior
-    /// membership.
+    /// Whether the node has, since it started, applied a membership change whose entry also carries
+    /// the membership before that change.
     has_seen_prior: bool,
     bootstrap: Bootstrap,
 }
 
-/// The node's own bootstrap state, which is checked against the log of its first leader.
+/// Whether and how this node was bootstrapped. The node checks this against the log of its first
+/// leader.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 enum Bootstrap {
     #[default]
     None,
-    /// At startup the log had only bootstrap entries. The last ones may be missing.
+    /// At startup the log had only bootstrap entries. The last of them may be missing.
     Stored,
     /// `bootstrap` was called on this node since it started.
     Complete,
@@ -72,7 +74,7 @@ enum Bootstrap {
 }
 
 impl Founding {
-    /// Derives the founding state from the storage at startup.
+    /// Derives from the storage, at startup, how the group was initialised.
     pub(crate) fn at_start<S: Storage>(
         own: NodeId,
         stored: &Membership,
@@ -109,7 +111,8 @@ impl Founding {
         self.joiner.as_deref()
     }
 
-    /// Whether the log lists the founders, so that changes need not carry the prior membership.
+    /// Whether the log lists the initial members, so that membership change entries need not carry
+    /// the membership before the change.
     pub(crate) const fn is_in_log(&self) -> bool {
         self.is_in_log
     }
@@ -119,7 +122,8 @@ impl Founding {
         self.bootstrap == Bootstrap::Contradicted
     }
 
-    /// Records the founder's id if the leader's heartbeat context carries one.
+    /// Records the id of a founder (an initial member) if the leader's heartbeat context carries
+    /// one.
     #[inline]
     pub(crate) fn on_heartbeat(&mut self, context: &[u8], term: Term) {
         if let Some(joiner) = &mut self.joiner
@@ -156,15 +160,16 @@ impl Founding {
         entry: Option<&Entry>,
     ) -> (Membership, Option<ChangeError>) {
         let Some(joiner) = &mut self.joiner else {
-            // For changes from before this node joined, trust the prior membership in the entry:
-            // the member list that the node was started with may be from a later time.
+            // For changes from before this node joined, trust the previous membership that the
+            // leader stored in the entry: the member list that this node was started with may be
+            // from a later time.
             let prior = entry.and_then(prior_membership::read);
             self.has_seen_prior |= prior.is_some();
             let prior = prior.filter(|prior| !prior.contains(own));
             return prior.as_ref().unwrap_or(now).apply_or_skip(change);
         };
         // Prefer the node's own copy of the entry: a program that re-encodes an entry loses the
-        // prior membership.
+        // previous membership that the leader stored in it.
         let handed_out = joiner.take_entry(change, entry.map(|entry| entry.index));
         let prior = match handed_out.as_ref().or(entry) {
             Some(entry) if begins_bootstrap(entry) => Some(Membership::default()),
@@ -176,7 +181,8 @@ impl Founding {
             self.joiner = None;
             return applied;
         }
-        // A node that does not know the membership cannot tell whether its peers skip the change.
+        // A node that does not know the membership cannot tell whether its peers skip this
+        // membership change as invalid.
         let is_logged = handed_out.is_some();
         let skipped = joiner.apply(change).err().filter(|_| joiner.has_members() || !is_logged);
         (joiner.membership(), skipped)
@@ -190,9 +196,9 @@ fn is_bootstrap<S: Storage>(log: &mut Log<S>) -> bool {
         && log.slice(Index(1), Index(2), 0).is_ok_and(|first| first.iter().any(begins_bootstrap))
 }
 
-/// At startup, checks whether the log ever adds the node that this node voted for; if not, the log
-/// lacks founders. This must be known before the first change is applied. If the log cannot be
-/// read, the check happens while entries are applied.
+/// At startup, checks whether any log entry adds the node that this node voted for; if not, the log
+/// does not list all initial members. This must be known before the first membership change is
+/// applied. If the log cannot be read, the check happens while entries are applied.
 fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &mut Log<S>) {
     if let Some(candidate) = hard_state.vote {
         joiner.on_leader(candidate, hard_state.term);
@@ -204,21 +210,23 @@ fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &
 
 impl<S: Storage> Core<S> {
     /// Called before the leader sends a member its log from entry 1 on. If the log adds the leader
-    /// but not all founders, the member would assume that the log lists every member. So the leader
-    /// first sends a missing founder's id in a heartbeat.
+    /// but not all founders (initial members), the member would assume that the log lists every
+    /// member. So the leader first sends a missing founder's id in a heartbeat.
     #[cold]
     pub(crate) fn name_missing_founder(&mut self, to: NodeId) {
         let Some(founder) = self.founder_missing_in_log(to) else { return };
         let context = [FOUNDER_CONTEXT, &founder.get().to_le_bytes()].concat().into();
         self.send(to, Body::Heartbeat(Heartbeat { commit: Index::ZERO, context }));
-        // Also warn, because the heartbeat can be lost and earlier releases ignore its context.
+        // Also emit a warning, because the heartbeat can be lost and earlier releases ignore the
+        // founder id in its context.
         self.emit(|| Event::LogLacksFounders { to });
     }
 
-    /// Returns a member that no log entry adds, provided that the log adds both this node and the
-    /// joiner.
+    /// Returns a member that no log entry adds, provided that log entries add both this node and
+    /// the joining node `joiner`.
     fn founder_missing_in_log(&mut self, joiner: NodeId) -> Option<NodeId> {
-        // In these cases the log need not be scanned.
+        // Do not scan the log if it is known to tell a joining node the membership, or if it is
+        // compacted.
         let Founding { is_in_log, has_seen_prior, .. } = self.founding;
         if is_in_log
             || has_seen_prior
@@ -256,7 +264,8 @@ impl<S: Storage> Core<S> {
         }
         let mut entries = append.into_iter().flat_map(|append| &append.entries);
         if self.term() == BOOTSTRAP_TERM || entries.any(|it| self.contradicts_bootstrap(it)) {
-            // Remember the mismatch, because not every message from that leader reveals it.
+            // Remember that this node's bootstrap contradicts the leader's log, because not every
+            // message from that leader reveals the mismatch.
             self.founding.bootstrap = Bootstrap::Contradicted;
         }
         if self.founding.is_mixed() { Err(Refusal::MixedFounding) } else { Ok(()) }
@@ -301,8 +310,9 @@ impl<S: Storage> Raft<S> {
         }
         let is_changed = joiner.has_members() == core.membership.is_empty();
         let membership = is_changed.then(|| joiner.membership());
-        // Store this evidence in the vote, the only field that every storage keeps over a restart.
-        // That is safe because the term already has a leader.
+        // Persist what the node has learned about the initial members as its vote, the only field
+        // that every storage keeps over a restart. That is safe because the term already has a
+        // leader.
         if let Some(vote) = leader.and_then(|leader| joiner.vote_to_store(leader))
             && core.vote().is_none()
         {

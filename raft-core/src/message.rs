@@ -27,8 +27,9 @@ pub struct Message {
 }
 
 /// The kind and content of a message.
-// The discriminant takes a whole word. Messages are copied between queues word by word, and a
-// partial write followed by a whole-word read would stall store forwarding in the CPU.
+// The enum's discriminant takes a whole word, for speed. Messages are copied between queues word by
+// word, and writing part of a word and then reading the whole word would stall store forwarding in
+// the CPU.
 #[derive(Clone, PartialEq, Debug)]
 #[repr(u64)]
 pub enum Body {
@@ -109,7 +110,7 @@ pub struct Rejection {
 /// 5.4.1).
 #[derive(Clone, Copy, PartialEq, Default, Debug)]
 pub struct VoteRequest {
-    /// The candidate's last entry.
+    /// The term and index of the candidate's last entry.
     pub last: Position,
     /// Whether the election is part of a leadership transfer, which overrides the receiver's lease.
     pub transfer: bool,
@@ -122,7 +123,8 @@ impl VoteRequest {
     /// The context that marks a vote request as part of a leadership transfer.
     const TRANSFER: &[u8] = b"CampaignTransfer";
 
-    /// The context of the message.
+    /// The bytes for the vote request's context field: the leadership transfer marker, or the
+    /// candidate's last committed position.
     #[must_use]
     pub fn context(&self) -> &[u8] {
         if self.transfer { Self::TRANSFER } else { self.committed.as_bytes() }
@@ -151,8 +153,9 @@ pub struct VoteResponse {
 /// entry marks it as committed, and the group can elect a leader again.
 ///
 /// The position is sent in the message's context field, which etcd's raft ignores in vote messages.
-/// It has 16 bytes: the index with its highest bit set, then the term, both little-endian. The bit
-/// distinguishes it from "CampaignTransfer", which also has 16 bytes.
+/// The encoding has 16 bytes: the index with its highest bit set, then the term, both
+/// little-endian. The high bit distinguishes it from the context "CampaignTransfer", which also has
+/// 16 bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub struct CommitPoint {
     /// All zeros if the commit point is empty.
@@ -189,7 +192,8 @@ impl CommitPoint {
         if self.position().is_some() { &self.bytes } else { &[] }
     }
 
-    /// Parses a message's context field. Any other content gives an empty commit point.
+    /// Parses a vote message's context field. Bytes that are not an encoded commit point give an
+    /// empty commit point.
     #[must_use]
     pub fn from_bytes(context: &[u8]) -> Self {
         match context.try_into() {
@@ -214,7 +218,8 @@ pub struct Heartbeat {
     /// The index up to which the receiver may commit: the leader's commit index, capped at the
     /// receiver's match index.
     pub commit: Index,
-    /// Echoed by the receiver. The leader puts the position of its read queue here.
+    /// Opaque bytes that the receiver echoes. The leader puts the sequence number of its latest
+    /// queued read here.
     pub context: Context,
 }
 

@@ -20,7 +20,8 @@ pub struct Metrics {
     pub committed: u64,
     sent: [u32; COMMON],
     received: [u32; COMMON],
-    /// Allocated at the first rare event, which most nodes never have.
+    /// The counters for rare events. Allocated at the first such event, which most nodes never
+    /// have.
     rare: Option<Box<RareMetrics>>,
 }
 
@@ -70,7 +71,7 @@ impl Deref for Metrics {
     }
 }
 
-/// The number of message kinds that occur in every group.
+/// The number of frequent message kinds, such as appends and votes, which every group uses.
 const COMMON: usize = 8;
 
 /// The counter slot of a common message kind, or `None` for a rare kind.

@@ -61,9 +61,10 @@ pub struct Node<S: Storage> {
     last_hard_state: HardState,
     ready_count: u64,
     outstanding: Outstanding,
-    /// With asynchronous storage writes: the number of responses attached to writes so far.
+    /// With asynchronous storage writes: the number of storage responses that this node has created
+    /// so far. Each response gets the next number.
     response_count: u64,
-    /// The numbers of the responses that were not delivered yet.
+    /// The sequence numbers of the storage responses that the application has not delivered yet.
     awaited_responses: VecDeque<u64>,
     /// The last advanced Ready, whose buffers are reused.
     spare: Option<Ready>,
@@ -95,7 +96,8 @@ struct Outstanding {
     /// The share of the leader's `uncommitted_bytes` that the Ready's committed entries account
     /// for.
     uncommitted_bytes: u64,
-    /// This node's messages to itself.
+    /// This node's messages to itself, such as its own vote. They are handled when the Ready is
+    /// advanced.
     own_messages: Vec<Message>,
     /// The Ready itself, after a failed `advance`, until `ready` returns it again.
     returned: Option<Ready>,
@@ -127,12 +129,12 @@ impl<S: Storage> Node<S> {
         if let Some(warning) = start.warning {
             core.keep_for_observer(warning);
         }
-        // Unapplied changes up to this index are returned for applying again, but must not take
-        // effect twice.
+        // Unapplied membership changes up to this index are returned for applying again, but must
+        // not take effect twice.
         core.restored = start.index;
         if !hard_state.is_empty() {
-            // The node may have responded to a heartbeat just before it stopped, so it must honour
-            // that lease.
+            // The node may have responded to a heartbeat just before it stopped, so it must keep
+            // its promise not to vote during the leader's lease.
             core.since_leader = 0;
         }
         let raft = Raft { core, role: Role::Follower };
@@ -173,11 +175,13 @@ impl<S: Storage> Node<S> {
             return Err(Misuse::DuplicatePeer(twice.id.get()).into());
         }
         let raft = &mut self.raft;
-        // If the storage has members that are not in `peers`, the first entry records them too.
+        // If the storage has members that are not in `peers`, the first bootstrap entry also
+        // records the stored membership.
         let stored = &raft.core.membership;
         let mut prior = stored.members().any(|id| !ids.contains(&id)).then(|| stored.clone());
         raft.core.founding.on_bootstrap();
-        // The node may have voted in a later term already.
+        // Do not lower the term: the node may already have voted in a term after the bootstrap
+        // term.
         raft.become_follower(raft.core.term().max(BOOTSTRAP_TERM), None);
         for peer in peers {
             let (node, context) = (peer.id.get(), peer.context.clone());
@@ -224,7 +228,8 @@ impl<S: Storage> Node<S> {
         if core.settings.keeps_leases()
             && let Role::Leader(leader) = &mut self.raft.role
         {
-            // The lease keeps ageing: the followers' promises expire by their own clocks.
+            // The leader's read lease must keep running out, because the followers' promises not to
+            // vote expire by their own clocks.
             leader.reads.tick();
         }
     }
@@ -263,8 +268,9 @@ impl<S: Storage> Node<S> {
         self.call(Raft::campaign)
     }
 
-    /// Makes a leader step down and campaign, like a leadership transfer to itself. For the host,
-    /// which starts leader tasks once per term. Does nothing on a node that is not the leader.
+    /// Makes a leader step down and campaign, like a leadership transfer to itself. For
+    /// raftcore-host, which starts leader-only tasks once per term and so needs a new term to
+    /// restart them. Does nothing on a node that is not the leader.
     #[doc(hidden)]
     pub fn renew_term(&mut self) -> Result<(), Error> {
         self.call(|raft| {
@@ -306,7 +312,7 @@ impl<S: Storage> Node<S> {
 
     /// Like [`propose_many`](Self::propose_many), but creates each payload lazily. There must be at
     /// least one payload, and `bytes` is their total size. For the C library, which has checked
-    /// each against [`MAX_PAYLOAD_BYTES`].
+    /// each payload against [`MAX_PAYLOAD_BYTES`].
     #[doc(hidden)]
     pub fn propose_checked(
         &mut self,
@@ -355,7 +361,8 @@ impl<S: Storage> Node<S> {
     /// because it knows the entry's index.
     ///
     /// # Errors
-    /// Only [`Error::Faulted`]. An invalid change is skipped, and the result reports that.
+    /// Fails only with [`Error::Faulted`]. An invalid change is not an error: it is skipped, and
+    /// the result reports that.
     pub fn apply_conf_change(&mut self, change: &ConfChangeV2) -> Result<AppliedConfChange, Error> {
         self.call(|raft| Ok(raft.apply_conf_change(change, None)))
     }
@@ -363,7 +370,7 @@ impl<S: Storage> Node<S> {
     /// Applies the membership change in a committed entry. Does nothing for a normal entry.
     ///
     /// # Errors
-    /// The errors of [`apply_conf_change`](Self::apply_conf_change).
+    /// Fails with the same errors as [`apply_conf_change`](Self::apply_conf_change).
     pub fn apply_conf_change_entry(&mut self, entry: &Entry) -> Result<AppliedConfChange, Error> {
         self.call(|raft| Ok(raft.apply_conf_change_entry(entry)))
     }
@@ -404,7 +411,7 @@ impl<S: Storage> Node<S> {
     /// is not a follower, or with lease-based reads.
     ///
     /// # Errors
-    /// Only [`Error::Faulted`].
+    /// Fails only with [`Error::Faulted`], on a node that has stopped.
     pub fn forget_leader(&mut self) -> Result<(), Error> {
         self.call(|raft| {
             let relies_on_lease = raft.core.settings.read_only != ReadOnly::Safe;
@@ -418,7 +425,7 @@ impl<S: Storage> Node<S> {
     /// Reports that a message to this member was not delivered.
     ///
     /// # Errors
-    /// Only [`Error::Faulted`].
+    /// Fails only with [`Error::Faulted`], on a node that has stopped.
     pub fn report_unreachable(&mut self, member: NodeId) -> Result<(), Error> {
         self.call_leader(|leader, _| leader.on_unreachable(member))
     }
@@ -427,7 +434,7 @@ impl<S: Storage> Node<S> {
     /// success and failure: until then the leader sends that member no entries.
     ///
     /// # Errors
-    /// Only [`Error::Faulted`].
+    /// Fails only with [`Error::Faulted`], on a node that has stopped.
     pub fn report_snapshot(&mut self, member: NodeId, status: SnapshotStatus) -> Result<(), Error> {
         self.call_leader(|leader, _| leader.on_snapshot_status(member, status))
     }
@@ -436,7 +443,7 @@ impl<S: Storage> Node<S> {
     /// `Config::snapshot_timeout_ticks`, so that the leader does not resend the snapshot.
     ///
     /// # Errors
-    /// Only [`Error::Faulted`].
+    /// Fails only with [`Error::Faulted`], on a node that has stopped.
     pub fn report_snapshot_sending(&mut self, member: NodeId) -> Result<(), Error> {
         self.call_leader(|leader, _| {
             if let Some(progress) = leader.progress_mut(member) {
@@ -451,7 +458,7 @@ impl<S: Storage> Node<S> {
     /// heartbeat.
     ///
     /// # Errors
-    /// Only [`Error::Faulted`].
+    /// Fails only with [`Error::Faulted`], on a node that has stopped.
     pub fn retry_appends(&mut self) -> Result<(), Error> {
         self.call_leader(|leader, core| leader.broadcast_append(core, false))
     }
@@ -478,7 +485,7 @@ impl<S: Storage> Node<S> {
         if self.ready_state != ReadyState::Free {
             return self.hand_out_again();
         }
-        // The spare Ready is empty, so only the non-empty parts must be set.
+        // The reused Ready is empty, so only the non-empty parts must be set.
         let mut ready = self.spare.take().unwrap_or_else(Ready::fresh);
         let filled = self.fill(&mut ready);
         self.debug_check();
@@ -521,8 +528,8 @@ impl<S: Storage> Node<S> {
         }
         self.ready_state = ReadyState::Free;
         if self.finish_outstanding().is_err() {
-            // This should never fail. If it does, the advance is half done and only a restart can
-            // recover.
+            // Handling the node's messages to itself should never fail. If it does, the advance is
+            // half done and only a restart can recover.
             self.fault_with(Fault::Invariant("a node refused its own message"));
             return self.check_fault();
         }
@@ -562,14 +569,16 @@ impl<S: Storage> Node<S> {
         if self.is_async() {
             buffers.clear();
         }
-        // A Ready that was returned by a node and never advanced still has contents.
+        // Reuse only an empty Ready (number zero). One that a node returned and that was never
+        // advanced still has contents.
         if buffers.number == 0 {
             self.spare = Some(buffers);
         }
     }
 
-    /// Returns the lent Ready or the node's own spare one, unless a Ready is outstanding. The node
-    /// then keeps no buffers.
+    /// Returns the empty Ready that the node keeps for reuse, whether the program lent it or the
+    /// node allocated it. The node then keeps no buffers. Returns `None` while a Ready is
+    /// outstanding.
     pub fn give_back(&mut self) -> Option<Ready> {
         let buffers = self.spare.take()?;
         self.raft.core.messages.shrink_to_fit();

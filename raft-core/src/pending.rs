@@ -4,7 +4,7 @@
 //! spare it from comparing the whole state with the last Ready. Pending log entries have no flag,
 //! because the log's own indexes show them.
 
-/// A bit set of pending work.
+/// Bit flags for the kinds of work that the next Ready must contain.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct Pending(u8);
 

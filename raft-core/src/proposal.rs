@@ -71,8 +71,8 @@ fn check_decodable(entries: &Entries) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Removes the request for the prior membership from an entry. A bootstrapped group does not need
-/// that field.
+/// Removes from a membership change entry the marker that asks the leader to add the current
+/// membership. A bootstrapped group does not need that field.
 fn without_request(entry: &Entry) -> Entry {
     let change = prior_membership::without_request(&entry.data).filter(|_| entry.is_conf_change());
     Entry { data: change.unwrap_or_else(|| entry.data.clone()), ..*entry }
@@ -87,7 +87,8 @@ fn with_prior_membership<S: Storage>(
     pending: Index,
 ) -> Bytes {
     let Some(change) = prior_membership::without_request(&change) else { return change };
-    // Without validation an earlier change may be pending, and its result is not known yet.
+    // With `validate_conf_changes` off, an earlier membership change may be pending, and the
+    // membership after it is not known yet.
     if pending > core.log.applied() {
         return change;
     }
@@ -210,8 +211,8 @@ impl Leader {
         } else if !is_joint && leaves {
             Ok(Some(ReplaceReason::NotJoint))
         } else {
-            // No change is pending, so this one will be applied to the current configuration. If it
-            // is invalid, reject it now instead of having every node skip it.
+            // No other membership change is pending, so this change will be applied to the current
+            // configuration. If it is invalid, reject it now instead of having every node skip it.
             match core.membership.apply(change) {
                 Ok(_) => Ok(None),
                 Err(error) => Err(Refusal::BadConfChange(BadConfChange::Inapplicable(error))),

@@ -34,17 +34,20 @@ struct WaitingRead {
     index: Index,
 }
 
-/// The highest queue position and tick count that a member has echoed; zero if none.
+/// The highest read queue position and leader tick count that a member has echoed in a heartbeat
+/// response; zero if none.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct ReadEcho {
-    /// The echoed queue position. Never beyond the end of the queue.
+    /// The position in the leader's read queue that the member has echoed. Never beyond the end of
+    /// the queue.
     position: u64,
-    /// The echoed tick count; zero without leases.
+    /// The leader's tick count that the member has echoed; zero without lease reads.
     tick: u64,
 }
 
 impl ReadEcho {
-    /// The leader's own echo, which confirms every read and every lease.
+    /// The echo that the leader counts for itself. It has the maximum values, so it supports every
+    /// read and every lease.
     const OWN: Self = Self { position: u64::MAX, tick: u64::MAX };
 
     pub(crate) fn raise_to(&mut self, echo: Self) {
@@ -56,14 +59,16 @@ impl ReadEcho {
 /// A leader's unconfirmed reads, and the state of its read lease.
 #[derive(Debug)]
 pub(crate) struct ReadQueue {
-    /// In arrival order. The first read has position `confirmed + 1`.
+    /// The unconfirmed reads in arrival order. The first one has the queue position
+    /// `confirmed + 1`.
     waiting: VecDeque<WaitingRead>,
     /// The number of reads that were confirmed from this queue.
     confirmed: u64,
     /// Reads that arrived before this leader committed an entry in its term.
     postponed: VecDeque<(NodeId, Context)>,
-    /// The leader's tick count; zero without leases. It starts high enough that a member with no
-    /// echo, which counts as zero, never supports a lease.
+    /// The leader's tick count; zero without lease reads. It starts so high that the echo value
+    /// zero, which stands for a member that has not responded, is always too old to support a
+    /// lease.
     clock: u64,
     /// The highest tick count that a quorum, including the leader, has echoed. Used only with
     /// leases.
@@ -111,8 +116,9 @@ impl ReadQueue {
         self.waiting.len().saturating_add(self.postponed.len())
     }
 
-    /// The context for heartbeats. Without leases it is the position of the last read, or empty if
-    /// no read waits. With leases it is always the position and the tick count.
+    /// The context that the leader puts into heartbeats. Without lease reads it is the queue
+    /// position of the last read, or empty if no read waits. With lease reads it is always that
+    /// position and the leader's tick count.
     pub(crate) fn heartbeat_context(&self) -> Context {
         let position = self.end();
         if self.keeps_leases() {
@@ -132,7 +138,8 @@ impl ReadQueue {
         if len == 0 {
             return Some(ReadEcho::default());
         }
-        // Without leases the context is only a position, and is sent only while a read waits.
+        // Without lease reads, a heartbeat context holds only a read queue position, and is sent
+        // only while a read waits.
         let is_whole = if self.keeps_leases() { len == 16 } else { len == 8 && position > 0 };
         (is_whole && position <= self.end() && tick <= self.clock)
             .then_some(ReadEcho { position, tick })
@@ -143,9 +150,10 @@ impl ReadQueue {
         self.confirmed.saturating_add(self.waiting.len() as u64)
     }
 
-    /// Whether the lease is still valid. A member's promise counts from when the heartbeat was
-    /// *sent*, and lasts an election timeout of that member's own ticks. The margin is one tick on
-    /// each side, because events happen between ticks, plus a tenth of the timeout for clock drift.
+    /// Whether the leader's read lease is still valid. A member's promise not to vote counts from
+    /// when the heartbeat was *sent*, and lasts an election timeout of that member's own ticks. The
+    /// safety margin is one tick on each side, because events happen between ticks, plus a tenth of
+    /// the timeout for clock drift.
     fn has_lease(&self, settings: &Settings) -> bool {
         let timeout = u64::from(settings.election_timeout_ticks);
         let margin = timeout.div_ceil(10).saturating_add(2);
@@ -168,7 +176,7 @@ impl<S: Storage> Raft<S> {
 }
 
 impl<S: Storage> Core<S> {
-    /// Queues the read index for one of this node's reads for the next Ready.
+    /// Puts the read index for a read that this node requested into the next Ready.
     pub(crate) fn on_read_response(&mut self, index: Index, context: Context) {
         self.read_states.push(ReadState { index, context });
         self.pending.add(Pending::READS);
@@ -225,8 +233,8 @@ impl Leader {
         self.send_heartbeats(core);
     }
 
-    /// Recomputes the tick count that a quorum has echoed, after a heartbeat response or a
-    /// membership change.
+    /// Recomputes the highest leader tick count that a quorum has echoed, which starts the read
+    /// lease. Called after a heartbeat response or a membership change.
     pub(crate) fn count_promises<S: Storage>(&mut self, core: &Core<S>) {
         if self.reads.keeps_leases() {
             let tick = |id, progress: &Progress| Index(echo_of(core, id, progress).tick);
@@ -237,13 +245,13 @@ impl Leader {
     /// Updates the lease and confirms reads after a member echoed a heartbeat of this term.
     pub(crate) fn on_read_echoed<S: Storage>(&mut self, core: &mut Core<S>, echo: ReadEcho) {
         self.count_promises(core);
-        // Most echoes confirm nothing new, because a quorum has already responded.
+        // Most heartbeat responses confirm no new read, because a quorum has already responded.
         if echo.position > self.reads.confirmed {
             self.confirm_reads(core);
         }
     }
 
-    /// Serves the reads whose position a quorum has echoed.
+    /// Serves the reads whose queue position a quorum has echoed in heartbeat responses.
     pub(crate) fn confirm_reads<S: Storage>(&mut self, core: &mut Core<S>) {
         let position = |id, progress: &Progress| Index(echo_of(core, id, progress).position);
         let echoed = self.quorum_index(core, position).0;

@@ -17,7 +17,7 @@ use crate::wire::{self, prior_membership};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AppliedConfChange {
     /// The new membership, to be stored with the next snapshot. It is empty while a joining member
-    /// does not know the founders.
+    /// does not know the group's initial members.
     pub conf_state: ConfState,
     /// Whether the node has meanwhile received a snapshot that contains this change. `conf_state`
     /// is then the snapshot's membership: do not store it with older state, and do not create a
@@ -35,8 +35,8 @@ impl<S: Storage> Raft<S> {
         change: &ConfChangeV2,
         entry: Option<&Entry>,
     ) -> AppliedConfChange {
-        // No entry after a pending snapshot has been returned for applying, so the snapshot
-        // contains this change.
+        // A received snapshot is pending. No entry after it has been returned for applying, so the
+        // snapshot already contains this membership change.
         if self.core.log.unstable_snapshot().is_some() {
             return self.overtaken_conf_change();
         }
@@ -64,8 +64,8 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Emits `MembershipDiffers` if the entry shows that its leader got a different membership from
-    /// this change.
+    /// Emits `MembershipDiffers` if the entry shows that this change gave the leader that appended
+    /// it a different membership than it gives this node.
     fn compare_with_leader(&mut self, entry: &Entry, change: &ConfChangeV2, own: &Membership) {
         // Skip entries from before the node started, because the stored membership may be newer
         // than they are.
@@ -141,13 +141,13 @@ impl<S: Storage> Raft<S> {
         let has_committed = leader.maybe_commit(core);
         leader.broadcast_append(core, has_committed);
         if core.membership.is_singleton() {
-            // No other voter is left to confirm the waiting reads.
+            // No other voter is left to confirm the waiting reads, so confirm them now.
             leader.confirm_reads(core);
         }
     }
 
     /// Marks the log as applied up to `index`. `bytes` is the size that those entries counted
-    /// against the limit.
+    /// against the limit for unapplied bytes.
     #[inline(always)]
     pub(crate) fn applied_to(&mut self, index: Index, bytes: u64) {
         self.core.log.applied_to(index, bytes);

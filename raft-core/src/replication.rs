@@ -37,7 +37,8 @@ impl<S: Storage> Raft<S> {
             if let Role::Leader(leader) = &mut self.role {
                 let transfer_failed = leader.abort_transfer(&mut self.core);
                 if transfer_failed {
-                    // Leaving the joint configuration was blocked during the transfer.
+                    // The leadership transfer blocked any proposal to leave a joint configuration,
+                    // so retry that now.
                     self.leave_joint_if_due();
                 }
                 self.check_storage(transfer_failed);
@@ -67,7 +68,8 @@ impl<S: Storage> Raft<S> {
         } else if core.log.matches(prev) {
             let last_new = prev.index.plus(entries.len() as u64);
             core.log.merge(entries);
-            // Beyond the last new entry this log may still differ from the leader's.
+            // Commit only up to the last new entry: beyond it, this log may still differ from the
+            // leader's.
             core.commit_to(commit.min(last_new));
             // An append that only raises the commit index over already acknowledged entries needs
             // no response. If the leader missed the earlier acknowledgement, it retries with the
@@ -90,8 +92,8 @@ impl<S: Storage> Raft<S> {
     }
 
     /// Handles a heartbeat and adopts its commit index. A leader never sends a commit index beyond
-    /// the match index, so one beyond this log means that entries were lost. Such a heartbeat is
-    /// refused, but still resets the election timer.
+    /// the member's match index, so a commit index beyond this node's log means that this node has
+    /// lost entries. Such a heartbeat is refused, but still resets the election timer.
     pub(crate) fn on_heartbeat(
         &mut self,
         from: NodeId,
@@ -216,8 +218,8 @@ impl Leader {
         }
         let Some(progress) = self.progress_mut(from) else { return Ok(()) };
         if rejection.is_some() || matches!(progress.state(), State::Snapshot { .. }) {
-            // The code below needs the current first index. This read is the only step that can
-            // fail.
+            // The code below needs the log's current first index. Reading it from the storage is
+            // the only step that can fail.
             core.log.refresh_first()?;
         }
         progress.mark_active();
@@ -251,7 +253,7 @@ impl Leader {
             && let Some(progress) = self.progress_mut(from)
         {
             let mut if_empty = progress.can_bump_commit(core.log.committed());
-            // The window may have room for several messages now.
+            // The member's in-flight window may have room for several appends now.
             while core.send_append(from, progress, if_empty) {
                 if_empty = false;
             }
@@ -285,7 +287,8 @@ impl Leader {
         let probe = if hint_term.0 > 0 { core.log.last_at_most(hint, hint_term).0 } else { hint };
         let Some(progress) = self.progress_mut(from) else { return };
         if progress.has_lost_log(rejected) {
-            // The member would reject every further probe, so stop to avoid an endless loop.
+            // The member has lost its log and would reject every further probe, so stop to avoid an
+            // endless loop.
             return;
         }
         if progress.on_rejected(rejected, probe) {

@@ -43,9 +43,9 @@ impl<S: Storage> Core<S> {
         let is_usable = is_usable(&snapshot, to, progress);
         if !is_usable {
             self.emit(|| Event::SnapshotMissing { to });
-            // The application may replace the snapshot's contents before sending, as etcd does, so
-            // an unusable snapshot is sent until the member has ignored it. Sending it after that
-            // would loop forever.
+            // The application may replace a snapshot's contents before sending it, as etcd does. So
+            // the leader sends even a snapshot that the member cannot use, until the member has
+            // ignored it once. Resending it after that would loop forever.
             if progress.has_ignored_snapshot() {
                 // Check the snapshot again after the next heartbeat, not for each proposal or
                 // retry, because the storage may read it from disk each time.

@@ -11,7 +11,7 @@ use crate::ids::{Index, NodeId, Position, Term};
 pub struct HardState {
     /// The latest term this node has seen.
     pub term: Term,
-    /// The candidate that this node voted for in that term.
+    /// The candidate that this node voted for in `term`.
     pub vote: Option<NodeId>,
     /// The highest index known to be committed. It may be stale after a crash, and is then
     /// relearned from the leader.
@@ -94,7 +94,7 @@ impl ConfState {
 pub struct Snapshot {
     /// The position of the last entry that the snapshot contains.
     pub position: Position,
-    /// The membership after that entry.
+    /// The membership after the last entry that the snapshot contains.
     pub conf_state: ConfState,
     /// The application's state, in a format of its choice.
     pub data: Bytes,
@@ -133,7 +133,7 @@ pub struct ReadState {
 /// One member of a group to be bootstrapped.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Peer {
-    /// The member.
+    /// The member's id.
     pub id: NodeId,
     /// Application data, such as the member's address. It is stored in the entry that adds the
     /// member.

@@ -63,9 +63,9 @@ pub struct BasicStatus {
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct PeerStatus {
-    /// The member.
+    /// The member's id.
     pub id: NodeId,
-    /// Whether it is a learner.
+    /// Whether the member is a learner.
     pub is_learner: bool,
     /// The member's match index and replication state.
     pub progress: Progress,

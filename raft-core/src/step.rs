@@ -38,8 +38,8 @@ impl<S: Storage> Raft<S> {
             return Err(Refusal::Misaddressed { to });
         }
         let has_no_term = matches!(body, Body::Propose(_) | Body::ReadIndex { .. });
-        // Three kinds may have this node as sender: a forwarded proposal or read that comes back,
-        // and a transfer request, whose sender field is the target.
+        // Three message kinds may have this node as sender: a forwarded proposal or read that comes
+        // back, and a leadership transfer request, whose sender field is the target.
         if from == own && !has_no_term && !matches!(body, Body::TransferLeader) {
             return Err(Refusal::FromSelf(body.kind()));
         }
@@ -61,14 +61,16 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Applies the term rule, then dispatches the message to its handler.
+    /// Compares the message's term with this node's term, then dispatches the message to its
+    /// handler.
     fn handle(&mut self, message: Message) -> Result<(), Error> {
         if message.term != self.core.term() && self.is_ignored_by_term(&message) {
             return Ok(());
         }
         let Message { from, term, body, .. } = message;
         match body {
-            // A term has only one leader, so the leader ignores these messages.
+            // A term has only one leader, so a leader ignores appends, heartbeats and snapshots of
+            // its own term.
             Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_) if self.role.is_leader() => {}
             Body::Append(append) => self.on_append(from, append)?,
             Body::Heartbeat(heartbeat) => self.on_heartbeat(from, heartbeat)?,
@@ -156,7 +158,7 @@ impl<S: Storage> Raft<S> {
             }
             Body::Vote(_) if answers => core.answer_vote(from, core.term(), true, false),
             Body::PreVote(_) => core.answer_vote(from, core.term(), true, true),
-            // The vote is stale, but the commit index in it is still valid.
+            // The vote response has a stale term, but the commit index in it is still valid.
             Body::VoteResponse(response) | Body::PreVoteResponse(response) => {
                 self.learn_commit(term, response.committed);
             }

@@ -16,7 +16,8 @@ impl<S: Storage> Raft<S> {
                 let was_transferring = leader.transferee.is_some();
                 leader.transfer_to(&mut self.core, to);
                 if was_transferring && leader.transferee.is_none() {
-                    // Leaving the joint configuration was blocked during the transfer.
+                    // The leadership transfer blocked any proposal to leave a joint configuration,
+                    // so retry that now.
                     self.leave_joint_if_due();
                 }
             }
@@ -79,7 +80,7 @@ impl Leader {
         }
     }
 
-    /// Tells the target to campaign once it has caught up.
+    /// Tells the target of the leadership transfer to campaign once it has caught up.
     pub(crate) fn finish_transfer<S: Storage>(&mut self, core: &mut Core<S>, caught_up: NodeId) {
         if self.transferee == Some(caught_up) && self.has_whole_log(core, caught_up) {
             self.send_timeout_now(core, caught_up);
@@ -97,8 +98,8 @@ impl Leader {
     /// Aborts the leadership transfer. Returns whether one was in progress.
     pub(crate) fn abort_transfer<S: Storage>(&mut self, core: &mut Core<S>) -> bool {
         let Some(to) = self.transferee.take() else { return false };
-        // The log can now grow beyond the target's, so withdraw any `TimeoutNow` that is not in a
-        // Ready yet. etcd's raft would still send it.
+        // The leader's log can now grow beyond the transfer target's log, so withdraw any
+        // `TimeoutNow` that is not in a Ready yet. etcd's raft would still send it.
         if core.settings.coalesce_appends {
             core.messages.retain(|message| !matches!(message.body, Body::TimeoutNow));
         }

@@ -23,7 +23,7 @@ impl Batches {
         Self { older: VecDeque::new(), newest: Entries::new(), end: index }
     }
 
-    /// The index of the first entry, or `end` if there are no entries.
+    /// The index of the first entry, or `self.end` if there are no entries.
     pub(super) fn first(&self) -> Index {
         self.older.front().map_or(self.newest_start(), first_of)
     }

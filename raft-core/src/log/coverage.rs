@@ -17,7 +17,7 @@ use crate::state::{ConfState, HardState};
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Coverage {
     /// A hash of the node's membership, and an index from which on the node has had that
-    /// membership. A full copy would cost each group two more allocations.
+    /// membership. Storing the membership itself would cost each group two more allocations.
     node: Option<(u64, Index)>,
     /// The inclusive range of indexes at which the stored membership is valid.
     stored: Option<(Index, Index)>,
@@ -67,7 +67,8 @@ impl Coverage {
         }
     }
 
-    /// Forgets the valid range, because the stored membership is being replaced.
+    /// Forgets at which indexes the stored membership is valid, because that membership is being
+    /// replaced.
     pub(super) const fn forget_stored(&mut self) {
         self.stored = None;
     }
@@ -82,9 +83,9 @@ impl Coverage {
         self.stored.map(|(since, _)| since)
     }
 
-    /// For a snapshot at `index`, returns the index up to which no change must be replayed from the
-    /// log. `None` if that is unknown, or if the stored membership may contain a change after
-    /// `index`.
+    /// For a snapshot at `index`, returns the index up to which the stored membership is current,
+    /// so that only later changes need replaying from the log. `None` if that index is unknown, or
+    /// if the stored membership may contain a change after `index`.
     #[must_use]
     pub fn for_snapshot(&self, index: Index) -> Option<Index> {
         self.stored.filter(|(since, _)| *since <= index).map(|(_, until)| until.min(index))

@@ -38,7 +38,7 @@ use crate::wire::prior_membership;
 pub struct MemoryStorage {
     hard_state: HardState,
     rare: Box<Rare>,
-    /// The position of the last compacted entry. The stored entries follow it.
+    /// The term and index of the last compacted entry. The stored entries follow it.
     base: Position,
     entries: Batches,
 }
@@ -52,14 +52,15 @@ struct Rare {
     /// The membership for a restart, if it is newer than the snapshot's.
     conf_state: Option<Box<ConfState>>,
     coverage: Coverage,
-    /// A stored membership that an older snapshot has replaced, and the index of its last change.
+    /// A membership from `set_conf_state` that was replaced by that of a snapshot with a lower
+    /// index, and the index of the last change that it contains.
     replaced: Option<Box<(Index, ConfState)>>,
     /// A warning about a snapshot's membership that the node has not collected yet.
     unreported: Option<Box<Event>>,
 }
 
-// `Event` is not unwind safe because some variants hold a storage error. The stored warning never
-// does.
+// `Event` is not unwind safe because some variants hold a storage error. The warning event that
+// `MemoryStorage` stores never holds one.
 impl UnwindSafe for MemoryStorage {}
 impl RefUnwindSafe for MemoryStorage {}
 
@@ -120,7 +121,7 @@ impl MemoryStorage {
     /// them.
     ///
     /// # Errors
-    /// The errors of [`persist`](Self::persist).
+    /// Fails with the same errors as [`persist`](Self::persist).
     #[inline]
     pub fn persist_taking(&mut self, ready: &mut Ready) -> Result<(), StorageError> {
         let entries = std::mem::take(&mut ready.entries);
@@ -158,7 +159,8 @@ impl MemoryStorage {
     /// The storage is then unchanged.
     pub fn append(&mut self, entries: &Entries) -> Result<(), StorageError> {
         self.check_ends(entries)?;
-        // A Ready's entries are always consecutive, so `persist` skips this per-entry check.
+        // Check that the indexes are consecutive. A Ready's entries always are, so `persist` skips
+        // this per-entry check.
         let pairs = entries.iter().zip(entries.iter().skip(1));
         let mut pairs = pairs.map(|(before, entry)| (before.index.next(), entry.index));
         if let Some((expected, got)) = pairs.find(|(expected, got)| expected != got) {
@@ -261,7 +263,8 @@ impl MemoryStorage {
         Ok(Snapshot::clone(&self.rare.snapshot))
     }
 
-    /// The last change after `index` that the stored membership may contain.
+    /// The index of the last membership change after `index` that the stored membership may
+    /// contain.
     fn later_change(&self, index: Index) -> Option<Index> {
         let last = self.rare.coverage.last_change()?.min(self.entries.end().prev());
         let mut later = (index.0..last.0).rev().filter_map(|it| self.entries.get(Index(it).next()));

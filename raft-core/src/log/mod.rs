@@ -33,12 +33,13 @@ use crate::error::{ConfigError, Error, StorageError};
 use crate::ids::{Index, LIMIT, Position, Term};
 use crate::state::{HardState, Snapshot};
 
-/// Durable but unapplied entries stay in memory to avoid storage reads. This limits the number of
-/// such batches, because the application may be far behind.
+/// Durable but unapplied entries stay in memory to avoid storage reads. This constant limits the
+/// number of batches of such entries, because the application may be far behind.
 const MAX_BATCHES: usize = 64;
 
-/// The maximum entries and payload bytes in a block that proposals share. A whole block stays in
-/// memory while any of its entries is in use. A single call may exceed these limits.
+/// The maximum number of entries and of payload bytes in one memory block, which consecutive
+/// proposals share. A whole block stays in memory while any of its entries is in use. A single
+/// proposal call may exceed these limits.
 const MAX_BLOCK_ENTRIES: u32 = 128;
 const MAX_BLOCK_BYTES: u64 = 16_384;
 
@@ -49,7 +50,8 @@ pub(crate) struct Log<S> {
     terms: TermRuns,
     /// The most recent entries, including all entries after `durable`.
     recent: Batches,
-    /// The block that the leader appends its new entries to, and the total size of its payloads.
+    /// The memory block that the leader appends its new entries to, and the total size of its
+    /// payloads.
     block: Option<Writer<Entry>>,
     block_bytes: u64,
     /// A received snapshot that replaces the whole log and is not durable yet.
@@ -63,8 +65,8 @@ pub(crate) struct Log<S> {
     /// applied.
     applying_bytes: u64,
     max_applying_bytes: u64,
-    /// Set when the limit for unapplied bytes is reached or the last batch was cut short by it. The
-    /// next batch waits until applied entries are acknowledged.
+    /// Set when the limit for unapplied bytes is reached, or cut short the last batch of committed
+    /// entries. The next batch waits until applied entries are acknowledged.
     applying_paused: bool,
     /// Whether entries may be applied before they are durable. False with asynchronous storage
     /// writes: the apply thread must not overtake the append thread.
@@ -198,8 +200,8 @@ impl<S: Storage> Log<S> {
         let block = match &mut self.block {
             Some(block) if block.free() >= count => block,
             full => {
-                // Double the block size each time: single proposals then need few allocations, and
-                // an idle leader needs little memory.
+                // Make each memory block twice as large as the previous one: single proposals then
+                // need few allocations, and an idle leader needs little memory.
                 let last = full.as_ref().map_or(0, |block| block.len() as u32);
                 let capacity = last.saturating_mul(2).min(MAX_BLOCK_ENTRIES).max(count);
                 self.block_bytes = 0;
@@ -228,8 +230,8 @@ impl<S: Storage> Log<S> {
         self.block = None;
     }
 
-    /// Merges a leader's entries, which follow a matching position, into the log. Appends the
-    /// missing entries and overwrites conflicting ones.
+    /// Merges entries from the leader into the log: appends the missing entries and overwrites
+    /// conflicting ones. The entry before them is known to match the leader's.
     pub(crate) fn merge(&mut self, mut entries: Entries) {
         entries.drop_first(entries.iter().take_while(|e| self.matches(e.position())).count());
         let Some((first, last)) = entries.first().zip(entries.last()) else { return };
@@ -309,8 +311,8 @@ impl<S: Storage> Log<S> {
         let bytes = entries.encoded_bytes();
         if cut < high && entries.len() as u64 == cut.since(low) && bytes < max_bytes {
             let more = self.recent.slice(cut, high, max_bytes.saturating_sub(bytes));
-            // `slice` returns at least one entry even above the limit, but the result already has
-            // one.
+            // `more` has at least one entry even if that exceeds the size limit. Drop it in that
+            // case, because `entries` is already non-empty.
             if bytes.saturating_add(more.encoded_bytes()) <= max_bytes {
                 entries.append(more);
             }
@@ -364,7 +366,7 @@ impl<S: Storage> Log<S> {
     }
 
     /// Reads the entries in `(after, last]` in pages until `look_at` asks to stop, so that a long
-    /// backlog need not fit into memory.
+    /// range need not fit into memory.
     fn read_pages(
         &mut self,
         after: Index,
@@ -424,13 +426,14 @@ impl<S: Storage> Log<S> {
         Ok(entries)
     }
 
-    /// The size that these entries count against the limit for unapplied bytes. It is not computed
-    /// if there is no limit.
+    /// The number of bytes that these entries count against the limit for unapplied bytes. It is
+    /// not computed if there is no limit.
     pub(crate) fn applying_bytes_of(&self, entries: &Entries) -> u64 {
         if self.max_applying_bytes == u64::MAX { 0 } else { entries.encoded_bytes() }
     }
 
-    /// Marks the log as applied up to `index`, and subtracts `bytes` from the outstanding size.
+    /// Marks the log as applied up to `index`, and subtracts `bytes` from the size of the entries
+    /// that are still being applied.
     #[inline(always)]
     pub(crate) fn applied_to(&mut self, index: Index, bytes: u64) {
         debug_assert!(index <= self.committed, "only committed entries may be applied");
@@ -479,7 +482,8 @@ impl<S: Storage> Log<S> {
             return;
         }
         self.durable = at.index;
-        // The entries may have been truncated during the write and then received again.
+        // `persisting` can be lower here, if the entries were truncated during the write and then
+        // received again.
         self.persisting = self.persisting.max(at.index);
         self.recent.limit_batches(MAX_BATCHES, at.index);
     }
@@ -508,7 +512,7 @@ impl<S: Storage> Log<S> {
         (self.committed, self.durable, self.persisting) = (index, index, index);
     }
 
-    /// Checks the log's invariants, which must hold between any two calls.
+    /// Checks the log's invariants, which must hold between any two calls on the node.
     pub(crate) fn check(&self) -> Result<(), &'static str> {
         if self.applied > self.applying {
             return Err("the applied index is beyond the entries returned for applying");

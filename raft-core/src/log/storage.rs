@@ -73,7 +73,7 @@ pub trait Storage {
     /// storage must keep the term of the last compacted entry.
     ///
     /// # Errors
-    /// The errors of [`entries`](Self::entries).
+    /// Fails with the same errors as [`entries`](Self::entries).
     fn term(&self, index: Index) -> Result<Term, StorageError>;
 
     /// The index of the first entry that is not compacted, or the snapshot's index plus one if the

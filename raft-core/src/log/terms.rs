@@ -11,22 +11,22 @@ use crate::log::Storage;
 /// The terms from the log's base index to its last entry, stored as runs of equal terms.
 #[derive(Clone, Debug)]
 pub(super) struct TermRuns {
-    /// The first position of each run but the last. The first run starts at the base. Indexes and
-    /// terms increase.
+    /// The first position of each run of equal terms, except for the last run. The first run starts
+    /// at the index before the log's first entry. Indexes and terms increase.
     earlier: Vec<Position>,
-    /// The first position of the last run, which serves most lookups.
+    /// The first position of the last run of equal terms, which serves most lookups.
     newest: Position,
     last: Index,
 }
 
 impl TermRuns {
-    /// The terms of a log that is empty after this position.
+    /// Creates the term map of a log that has no entries after the position `base`.
     pub(super) const fn starting_at(base: Position) -> Self {
         Self { earlier: Vec::new(), newest: base, last: base.index }
     }
 
-    /// Reads the terms of a stored log: a binary search for the end of each run, so that the
-    /// number of reads grows with the number of terms, not of entries.
+    /// Reads the terms of a stored log. A binary search finds the last entry of each term, so the
+    /// number of storage reads grows with the number of terms, not of entries.
     pub(super) fn read<S: Storage>(
         storage: &S,
         first: Index,
@@ -44,7 +44,7 @@ impl TermRuns {
                 // The storage returned two different terms for the last entry.
                 return Err(StorageError::Inconsistent { at: last });
             }
-            // The first index in (low, high] whose term differs.
+            // Search for the first index in (low, high] whose term differs from the term at `low`.
             let (mut low, mut high) = (index, last);
             while high.since(low) > 1 {
                 let middle = low.plus(high.since(low) / 2);
@@ -83,8 +83,8 @@ impl TermRuns {
 
     /// The highest index at or below `index` whose term is at most `term`, with its term.
     ///
-    /// Terms below the base are unknown. In that case the result is the index just below the base,
-    /// with term zero.
+    /// The terms of compacted entries, below the base index, are unknown. If the search reaches
+    /// them, the result is the index just below the base, with term zero.
     pub(super) fn last_at_most(&self, index: Index, term: Term) -> (Index, Term) {
         let mut highest = index;
         if index <= self.last {
@@ -120,7 +120,8 @@ impl TermRuns {
         self.last = from.prev();
     }
 
-    /// Removes the terms before this index, which becomes the base.
+    /// Removes the terms before this index, which becomes the base (the index before the first
+    /// entry).
     pub(super) fn compact_to(&mut self, index: Index) {
         debug_assert!(index <= self.last);
         if index >= self.newest.index {

@@ -32,14 +32,14 @@ pub enum ChangeError {
     /// There is no joint configuration to leave.
     #[error("can't leave a non-joint config")]
     NotJoint,
-    /// A step has a reserved node id.
+    /// A step of the membership change has a reserved node id.
     #[error("invalid node id {0}: it is zero or reserved")]
     BadId(u64),
 }
 
 impl Membership {
-    /// Returns the configuration after this change. Depending on the change, that leaves a joint
-    /// configuration, enters one, or changes at most one voter directly.
+    /// Returns the configuration after this change. Depending on its content, the change leaves a
+    /// joint configuration, enters one, or changes at most one voter directly.
     ///
     /// # Errors
     /// The errors of [`leave_joint`](Self::leave_joint), [`enter_joint`](Self::enter_joint) or
@@ -58,7 +58,8 @@ impl Membership {
     /// any number of learners but at most one voter, so that every old majority overlaps every new
     /// one (thesis, section 4.1).
     ///
-    /// Also builds the first configuration from the empty one, one voter at a time.
+    /// This function also builds a group's first configuration from the empty one, one voter at a
+    /// time.
     ///
     /// # Errors
     /// If the configuration is joint, no voter would be left, more than one voter is added or
@@ -79,8 +80,8 @@ impl Membership {
     /// Returns the joint configuration of the current voters and the voters after these steps.
     /// Decisions need both majorities until it is left (paper, section 6; thesis, section 4.3).
     ///
-    /// A voter that is demoted to learner keeps its vote until then, and is staged in
-    /// [`learners_next`](Self::learners_next).
+    /// A voter that is demoted to learner keeps its vote until the joint configuration is left.
+    /// Until then it is listed in [`learners_next`](Self::learners_next).
     ///
     /// # Errors
     /// If the configuration is already joint, there are no voters before or after the steps, or a
@@ -102,8 +103,8 @@ impl Membership {
         next.with_steps(changes)
     }
 
-    /// Returns the configuration with only the incoming voters, in which the staged learners become
-    /// learners.
+    /// Leaves the joint configuration: returns a configuration with only the incoming voters, in
+    /// which the members of `learners_next` have become learners.
     ///
     /// # Errors
     /// If the configuration is not joint.
@@ -146,9 +147,9 @@ impl Lists {
         insert(&mut self.voters, id);
     }
 
-    /// A node cannot be both voter and learner, so an outgoing voter is staged until the joint
-    /// configuration is left. Any other node becomes a learner at once, so that it catches up
-    /// sooner.
+    /// A node cannot be both voter and learner, so an outgoing voter waits in `learners_next` until
+    /// the joint configuration is left. Any other node becomes a learner at once, so that it
+    /// catches up sooner.
     fn add_learner(&mut self, id: NodeId) {
         self.remove(id);
         if has(&self.outgoing, id) {

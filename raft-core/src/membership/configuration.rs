@@ -1,4 +1,5 @@
-//! A validated configuration: its voters and learners, and its commit and vote results.
+//! A validated configuration: its voters and learners, and the commit index and election outcome
+//! that follow from their responses.
 //!
 //! This module only reads a configuration. `restore` creates the first one and `changer` the
 //! following ones, so every [`Membership`] is valid.
@@ -13,23 +14,26 @@ use crate::state::ConfState;
 /// node has until it is bootstrapped or learns its group's members.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub struct Membership {
-    /// Boxed, because a process can have millions of nodes and most of their lists are empty.
+    /// The lists of member ids. Boxed, because a process can have millions of nodes and most of
+    /// their lists are empty.
     pub(super) lists: Box<Lists>,
 }
 
-/// Every list is sorted and has no duplicates.
+/// The member ids of a configuration. Every list is sorted and has no duplicates.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(super) struct Lists {
-    /// Empty only if all other lists are empty.
+    /// The voters, or the incoming voters of a joint configuration. Empty only if all other lists
+    /// are empty.
     pub(super) voters: Vec<NodeId>,
-    /// Non-empty if and only if the configuration is joint.
+    /// The outgoing voters. Non-empty if and only if the configuration is joint.
     pub(super) outgoing: Vec<NodeId>,
-    /// Disjoint from both `voters` and `outgoing`.
+    /// The learners. None of them is in `voters` or `outgoing`.
     pub(super) learners: Vec<NodeId>,
     /// Outgoing voters that are being demoted. They become learners once the joint configuration is
     /// left.
     pub(super) learners_next: Vec<NodeId>,
-    /// Can be true only while the configuration is joint.
+    /// Whether the leader leaves the joint configuration automatically. Can be true only while the
+    /// configuration is joint.
     pub(super) auto_leave: bool,
 }
 
@@ -83,7 +87,8 @@ impl Membership {
         self.is_voter(id) || self.is_learner(id)
     }
 
-    /// Whether this node votes, in either half of a joint configuration.
+    /// Whether this node is a voter. In a joint configuration, both incoming and outgoing voters
+    /// count.
     #[must_use]
     pub fn is_voter(&self, id: NodeId) -> bool {
         has(self.voters(), id) || has(self.voters_outgoing(), id)
@@ -115,7 +120,7 @@ impl Membership {
         Merged { lists: [self.voters(), self.voters_outgoing(), self.learners()] }
     }
 
-    /// Every voter of either half, sorted, each once. Allocates nothing.
+    /// Every incoming or outgoing voter, sorted, each once. Allocates nothing.
     pub fn voters_of_both(&self) -> impl Iterator<Item = NodeId> + Clone + '_ {
         Merged { lists: [self.voters(), self.voters_outgoing(), &[]] }
     }
@@ -241,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn a_staged_learner_still_votes() {
+    fn a_voter_in_learners_next_still_votes() {
         let joint = joint_configuration();
         assert!(joint.is_voter(id(4)) && !joint.is_learner(id(4)));
         assert!(joint.is_learner(id(9)) && !joint.is_voter(id(9)));

@@ -1,17 +1,17 @@
 //! How a node without a stored membership derives one from the membership changes in its log.
 //!
-//! Bootstrap entries, or an entry that carries the prior membership, determine the membership.
-//! Without either, the log lists all members only if the program has explicitly added its founders
-//! again. The log does not show whether it has, and such programs must keep working. So the node
-//! assumes that the log lists all members, unless:
+//! Bootstrap entries, or an entry that carries the membership before its change, determine the
+//! membership. Without either, the log lists all members only if the program has explicitly added
+//! the founders (the initial members) again. The log does not show whether the program has done so,
+//! and such programs must keep working. So the node assumes that the log lists all members, unless:
 //!
 //! * the log is compacted, so that changes may be missing;
-//! * the node has followed a leader that no entry up to that leader's term adds;
-//! * the first voter that the log adds seems to have joined later, and the log adds no known
-//!   leader.
+//! * the node has followed a leader that is not added by any log entry up to that leader's term;
+//! * the first voter that the log adds seems to have joined after the group was created, and the
+//!   log adds none of the leaders that the node knows.
 //!
-//! To campaign, the node also needs positive evidence: the log adds a leader that the node has
-//! followed, or the first voter has left the group.
+//! To campaign, the node also needs positive evidence that the log lists all members: the log adds
+//! a leader that the node has followed, or the first voter that the log adds has left the group.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::slice;
@@ -35,18 +35,21 @@ pub(crate) struct Joiner {
     own: NodeId,
     /// Whether the beginning of the log is compacted.
     is_compacted: bool,
-    /// The result of applying the changes to an empty configuration.
+    /// The result of applying the log's membership changes to an empty configuration.
     replayed: Membership,
-    /// The nodes that the applied changes add, including changes that were skipped.
+    /// Every node that a membership change passed to `apply` tried to add, even if that change
+    /// failed as invalid.
     added: BTreeSet<NodeId>,
-    /// Whether the first voter seems to have joined later: it is this node, or an earlier change
-    /// already added it, as a learner or together with other nodes.
+    /// Whether the first voter in `replayed` seems not to be an initial member: it is this node, or
+    /// an earlier change already tried to add it, as a learner or together with other nodes.
     begins_with_joiner: bool,
-    /// The first voter in `replayed`. It is a founder if the founders were added again.
+    /// The node that first became a voter in `replayed`. It is an initial member if the program has
+    /// added the initial members again through the log.
     first_voter: Option<NodeId>,
     /// The membership changes that were returned in a Ready and are not applied yet.
     pending: VecDeque<Entry>,
-    /// The nodes that the entries read so far add. `read_term` is the term of the last entry read.
+    /// The nodes that are added by the log entries read so far. `read_term` is the term of the last
+    /// entry read.
     listed: BTreeSet<NodeId>,
     read_term: Term,
     /// The first known leader or candidate that is not in `listed`, and its term.
@@ -72,7 +75,8 @@ impl Joiner {
         }
     }
 
-    /// The result of the applied changes, which may lack members.
+    /// The membership that results from the changes applied so far. It may lack members that no log
+    /// entry adds.
     pub(crate) const fn replayed(&self) -> &Membership {
         &self.replayed
     }
@@ -99,21 +103,22 @@ impl Joiner {
 
     /// Whether the node has derived a membership but has too little evidence to campaign with it.
     pub(crate) fn is_unsure(&self) -> bool {
-        // Once the founders have left, no member can confirm the membership, so stop waiting for
-        // that.
+        // Once the initial members have left, no member can confirm that the derived membership is
+        // complete, so stop waiting for a confirmation.
         let has_first_voter = self.first_voter.is_some_and(|id| self.replayed.is_voter(id));
         self.has_members()
             && (self.unlisted_leader.is_some() || (has_first_voter && !self.has_listed_leader))
     }
 
-    /// The vote to persist, from which the node can rebuild its current evidence after a restart.
+    /// The node id to persist as this node's vote. After a restart, the vote tells the node again
+    /// whether its log lists the initial members.
     pub(crate) fn vote_to_store(&self, leader: NodeId) -> Option<NodeId> {
         let is_listed = self.has_members() && self.listed.contains(&leader);
         self.missing_founder().or(is_listed.then_some(leader))
     }
 
-    /// Returns a founder that the log does not add. A leader that joined later was added before its
-    /// own term, so an unlisted leader must be a founder.
+    /// Returns a founder (an initial member) that no log entry adds. A leader that joined later was
+    /// added before its own term, so a leader that the log does not add must be a founder.
     fn missing_founder(&self) -> Option<NodeId> {
         let (leader, term) = self.unlisted_leader?;
         (term <= self.read_term && !self.is_compacted).then_some(leader)
@@ -128,16 +133,16 @@ impl Joiner {
         }
     }
 
-    /// Records a founder that the leader reports as missing from the log. It replaces any earlier
-    /// unlisted leader, which a later entry might still add.
+    /// Records a founder (an initial member) that, according to the leader, no log entry adds. It
+    /// replaces the current `unlisted_leader`, which a later entry might still add.
     pub(crate) fn on_missing_founder(&mut self, founder: NodeId, term: Term) {
         if founder != self.own && !self.listed.contains(&founder) {
             self.unlisted_leader = Some((founder, term));
         }
     }
 
-    /// Records a vote request. An unlisted candidate does not show that the log is incomplete,
-    /// because it may have joined after this log's last entry.
+    /// Records a vote request. A candidate that no log entry adds does not prove that the log lacks
+    /// members, because it may have joined after this log's last entry.
     pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
         self.has_listed_leader |= self.listed.contains(&candidate);
     }
@@ -170,14 +175,15 @@ impl Joiner {
         self.pending.drain(..=place).next_back()
     }
 
-    /// For a change that matches no pending entry: whether the program is declaring a founder,
-    /// rather than applying a logged change a second time.
+    /// For a membership change that matches no entry in `pending`: whether the program is declaring
+    /// an initial member, rather than applying a change from the log a second time.
     pub(crate) fn is_founder_in(&self, change: &ConfChangeV2) -> bool {
         added_by(change)
             .any(|(id, kind)| kind == ConfChangeKind::AddVoter && !self.added.contains(&id))
     }
 
-    /// Applies a change that does not determine the whole membership.
+    /// Applies a membership change to `replayed`. Used for a change that does not by itself reveal
+    /// the whole membership.
     pub(crate) fn apply(&mut self, change: &ConfChangeV2) -> Result<(), ChangeError> {
         let next = self.replayed.apply(change);
         if self.replayed.is_empty()

@@ -66,13 +66,13 @@ pub enum Transition {
 /// A change of one member. This is the older format; see also [`ConfChangeV2`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ConfChange {
-    /// For the application's own use.
+    /// An id for the application's own use. The node does not interpret it.
     pub id: u64,
     /// The operation to perform.
     pub kind: ConfChangeKind,
     /// The id of the affected node.
     pub node: u64,
-    /// For the application's own use.
+    /// Data for the application's own use, such as a member's address.
     pub context: Bytes,
 }
 
@@ -84,7 +84,7 @@ pub struct ConfChangeV2 {
     pub transition: Transition,
     /// The steps, applied in order.
     pub changes: Vec<ConfChangeSingle>,
-    /// For the application's own use.
+    /// Data for the application's own use, such as a member's address.
     pub context: Bytes,
 }
 

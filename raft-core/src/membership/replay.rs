@@ -21,7 +21,7 @@ pub(crate) fn changes_in<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> Ve
     entries.into_iter().filter_map(change_in).collect()
 }
 
-/// The last step for each node that these changes affect.
+/// Maps each node that these membership changes affect to the last operation on that node.
 fn last_steps(changes: &[ConfChangeV2]) -> BTreeMap<NodeId, ConfChangeKind> {
     steps(changes).collect()
 }
@@ -57,8 +57,8 @@ impl Membership {
         let before = last_steps(before);
         let outgoing = |id| match before.get(&id) {
             Some(kind) => has(self.voters_outgoing(), id) == (*kind == ConfChangeKind::AddVoter),
-            // No earlier change affects this node. Unless the last one does, the node is in both
-            // halves or in neither.
+            // No earlier change affects this node. Unless the last change does, the node must be
+            // both an incoming and an outgoing voter, or neither.
             None => {
                 steps.contains_key(&id) || has(self.voters(), id) == has(self.voters_outgoing(), id)
             }
@@ -72,8 +72,8 @@ impl Membership {
     /// them as invalid. [`reflects`](Self::reflects) does not allow for skipped changes.
     ///
     /// Which changes were skipped depends on the starting configuration, which is not stored. So
-    /// this tries the likely ones: this configuration, and this configuration with each node's
-    /// first step undone.
+    /// this function tries the likely starting configurations: `self`, and `self` with the first
+    /// operation on each node undone.
     pub(crate) fn reflects_with_skips(&self, changes: &[ConfChangeV2]) -> bool {
         let first_steps: BTreeMap<_, _> = steps(changes).rev().collect();
         let is_added = |id: &NodeId| first_steps.get(id) == Some(&ConfChangeKind::AddVoter);
@@ -98,8 +98,8 @@ impl Membership {
         let is_regular = pairs.all(|(a, b)| a.enters_joint().is_some() == b.is_leave_joint());
         let mut splits = (0..changes.len()).filter_map(|at| changes.split_at_checked(at));
         if is_regular && self.reflects(changes) {
-            // The order of the changes implies no skipped change. Only a removal of the last voter
-            // can have been skipped.
+            // Changes that enter and leave a joint configuration are properly paired, so none was
+            // skipped for its order. Only a removal of the last voter can have been skipped.
             return splits
                 .any(|(head, tail)| self.reflects(head) && self.keeps_last_voter_in(tail));
         }
@@ -119,8 +119,9 @@ impl Membership {
         has_skipped && now != *self
     }
 
-    /// Whether this is plausibly the configuration after `previous`, and `tail` changes it further.
-    /// It is implausible if that needs both a veto of `previous` and an invalid change in `tail`.
+    /// Whether this configuration is plausibly the one between the change `previous` and the later
+    /// changes `tail`, which alter it further. It is implausible if the program must have vetoed
+    /// `previous` and a change in `tail` must also be invalid.
     fn may_be_between(&self, previous: Option<&ConfChangeV2>, tail: &[ConfChangeV2]) -> bool {
         let needs_veto = previous
             .is_some_and(|it| !self.reflects(slice::from_ref(it)) && self.apply(it).is_ok());
@@ -142,8 +143,8 @@ impl Membership {
     }
 
     /// Returns the configuration after a committed entry that the program has not vetoed. If the
-    /// entry carries the prior membership, the change is applied to that instead of `self`. For
-    /// storages that derive a snapshot's membership from the log.
+    /// entry carries the membership from before its change, the change is applied to that
+    /// membership instead of `self`. For storages that derive a snapshot's membership from the log.
     #[doc(hidden)]
     #[must_use]
     pub fn after_entry(self, entry: &Entry) -> Self {
@@ -160,9 +161,9 @@ impl Membership {
     /// Returns the changes that make this node the only member. `tail` holds the unapplied changes
     /// at the end of the log, and `priors` the prior memberships that their entries carry.
     ///
-    /// The program may still reject any change in the tail. So the result removes every node that
-    /// could be a member after the tail, and leaves the joint configuration if there could be one.
-    /// Both are harmless if they turn out to be unnecessary.
+    /// The program may still reject any change in `tail`. So the returned changes remove every
+    /// other node that could be a member after `tail`, and leave the joint configuration if there
+    /// could be one. Both steps are harmless if they turn out to be unnecessary.
     pub(crate) fn to_only_member(
         &self,
         own: NodeId,
@@ -187,11 +188,12 @@ impl Membership {
         changes
     }
 
-    /// Whether this node is a voter after the tail and after leaving any joint configuration, no
-    /// matter which changes the program rejects.
+    /// Whether this node is a voter after the changes in `tail` and after leaving any joint
+    /// configuration, no matter which of these changes the program rejects.
     fn surely_votes(&self, own: NodeId, tail: &[ConfChangeV2]) -> bool {
         if self.is_empty() {
-            // The tail holds the group's initial members, which a program never rejects.
+            // With an empty configuration, the changes in `tail` add the group's initial members,
+            // and a program never rejects those.
             return self.replay(tail).voters().contains(&own);
         }
         let mut steps = tail.iter().flat_map(|change| &change.changes);

@@ -15,8 +15,8 @@ impl<S: Storage> Node<S> {
         self.raft.core.log.backlog()
     }
 
-    /// Stops returning committed entries until `resume_backlog` is called or earlier entries are
-    /// applied.
+    /// Stops returning committed entries in Readies until `resume_backlog` is called or earlier
+    /// entries are applied.
     #[doc(hidden)]
     pub const fn pause_backlog(&mut self) {
         self.raft.core.log.pause_backlog();

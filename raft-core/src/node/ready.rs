@@ -30,7 +30,7 @@ impl<S: Storage> Node<S> {
     /// Moves all pending work into an empty Ready. Returns whether there was any.
     pub(super) fn fill(&mut self, ready: &mut ReadyContents) -> Result<bool, Error> {
         if self.raft.core.log.has_next_committed() {
-            // This is the only step that can fail, so it comes first.
+            // Reading the committed entries is the only step that can fail, so it comes first.
             ready.committed = self.raft.core.log.take_committed()?;
             self.outstanding.uncommitted_bytes = self.raft.uncommitted_bytes_of(&ready.committed);
             if self.raft.core.founding.joiner().is_some() {
@@ -73,8 +73,8 @@ impl<S: Storage> Node<S> {
             self.last_soft_state = soft_state;
         }
         if ready.is_empty() && self.raft.core.own_messages.is_empty() {
-            // The Ready is empty: an append could not be built, or the leader changed back to the
-            // same node.
+            // The Ready turned out empty: a pending append could not be built, or the known leader
+            // changed and then changed back.
             return Ok(false);
         }
         self.ready_count = self.ready_count.wrapping_add(1);
@@ -133,7 +133,7 @@ impl<S: Storage> Node<S> {
         let last = self.storage().last_index()?;
         match answer {
             _ if last < expected.index => {}
-            // The entry was persisted, applied and compacted before `advance`.
+            // Not an error: the entry was persisted, applied and compacted before `advance`.
             Err(StorageError::Compacted) => return Ok(()),
             Err(error) => return Err(error.into()),
             Ok(_) => {}

@@ -19,8 +19,8 @@ impl<S: Storage> Node<S> {
     /// next Readies, to be persisted and applied as usual. Then the node elects itself. The changes
     /// carry no context.
     ///
-    /// If the process crashes before the Ready is fully persisted, call this again. It does nothing
-    /// on a node that is already the only member.
+    /// If the process crashes before the Ready is fully persisted, call this method again. It does
+    /// nothing on a node that is already the only member.
     ///
     /// **This gives up Raft's guarantees**: acknowledged entries that this node lacks are lost, and
     /// the removed members must never run again. Choose the node with the highest last term, and
@@ -49,7 +49,8 @@ impl<S: Storage> Node<S> {
         let mut changes = known.to_only_member(own, &changes_in(&tail), &priors);
         let add_own = ConfChange { node: own.get(), ..ConfChange::default() };
         if joiner.is_some() && !is_in_log && changes.is_empty() {
-            // A joining node needs at least one entry that records the membership.
+            // This node was still joining, so its log must get at least one entry that records the
+            // membership.
             changes.push(add_own.clone().into());
         }
         if changes.is_empty() {
@@ -69,9 +70,9 @@ impl<S: Storage> Node<S> {
             let change = ConfChangeV2::from(change);
             let at = Position { term, index: core.log.last_index().next() };
             let next = prior.apply_or_skip(&change).0;
-            // The program may still veto changes in the tail, so the intermediate memberships are
-            // known only if the tail is empty. The last entry must always leave this node as the
-            // only member.
+            // Choose the previous membership to store in the entry. The program may still veto the
+            // unapplied changes in `tail`, so the intermediate memberships are known only if `tail`
+            // is empty. The last entry must always leave this node as the only member.
             let field = if at.index < last {
                 tail.is_empty().then_some(&prior)
             } else {

@@ -17,7 +17,7 @@ pub(super) struct Start {
     pub(super) index: Index,
     /// The index at which the stored membership is valid.
     pub(super) stored_index: Index,
-    /// A warning about an assumption that only the program can verify.
+    /// A warning if deriving the membership needed an assumption that only the program can verify.
     pub(super) warning: Option<Event>,
 }
 
@@ -56,8 +56,8 @@ pub(super) fn membership_at_applied<S: Storage>(
     let changes = Changes::read(log, base, applied)?;
     if stored.reflects(&changes.changes) {
         let (index, stored_index) = (applied, applied);
-        // The stored membership could also predate these changes, if one of their removals was
-        // skipped.
+        // The stored membership could also predate these changes, if one of them was skipped
+        // because it would remove the last voter.
         let is_unsure = stored.keeps_last_voter_in(&changes.changes);
         let warning = is_unsure.then_some(Event::MembershipAssumed { index });
         return Ok(Start { membership: stored, index, stored_index, warning });
@@ -100,7 +100,8 @@ impl Changes {
         Ok(Self { entries, changes })
     }
 
-    /// Applies the changes to the stored membership, and creates a warning for those that alter it.
+    /// Applies the membership changes to the stored membership, and creates a warning that lists
+    /// the changes that alter it.
     fn replay(
         &self,
         own: NodeId,
@@ -111,8 +112,8 @@ impl Changes {
     ) -> Start {
         let (mut membership, mut indexes) = (stored, Vec::new());
         for (entry, change) in self.entries.iter().zip(&self.changes) {
-            // If this entry had been applied, the stored membership would not be empty. So it was
-            // vetoed.
+            // This entry carries a full membership, so applying it would have left a non-empty
+            // stored membership. The program must have vetoed it: skip it.
             if entry.index <= stored_index && prior_membership::read(entry).is_some() {
                 continue;
             }
@@ -128,8 +129,9 @@ impl Changes {
         Start { membership, index: stored_index.max(applied), stored_index, warning }
     }
 
-    /// Returns the index of the last change whose result can be `membership`. Returns `None` if
-    /// fewer than `least` changes lead up to it, or if the membership could equally be outdated.
+    /// Returns the log index of the last change whose result can be `membership`. Returns `None` if
+    /// fewer than `least` changes lead up to that result, or if `membership` could equally be an
+    /// outdated one.
     fn last_with_result(&self, membership: &Membership, least: usize) -> Option<Index> {
         let mut heads = (least..=self.changes.len()).rev().filter_map(|n| self.changes.get(..n));
         let head =

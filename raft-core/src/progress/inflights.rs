@@ -25,9 +25,9 @@ pub struct Inflights(Option<Box<Window>>);
 
 #[derive(Clone, Default, Debug)]
 struct Window {
-    /// Oldest first. Invariant: the `last` indexes increase.
+    /// The appends in flight, oldest first. Invariant: their `last` indexes increase.
     sent: VecDeque<Sent>,
-    /// Invariant: the sum over `sent`.
+    /// The total payload size of the appends in `sent`.
     payload_bytes: u64,
 }
 
@@ -63,8 +63,8 @@ impl Inflights {
 
     /// Records an append whose last entry is `last`.
     ///
-    /// The caller checks [`is_full`](Self::is_full) first. If it did not, the append is still
-    /// counted, beyond the limit, because it is in flight anyway.
+    /// The caller should check [`is_full`](Self::is_full) first. If the window is full, the append
+    /// is still counted, beyond the limit, because it is in flight anyway.
     pub(super) fn add(&mut self, last: Index, payload_bytes: u64, limits: &Limits) {
         debug_assert!(!self.is_full(limits), "an append was sent into a full window");
         let window = self.0.get_or_insert_default();

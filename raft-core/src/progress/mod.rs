@@ -60,18 +60,20 @@ impl State {
 /// snapshot again.
 const IGNORED_SNAPSHOT_ELECTIONS: u8 = 50;
 
-/// This many consecutive rejections of an acknowledged entry are tolerated as delayed messages.
+/// A member may reject an entry that it had acknowledged this many times in a row, since the
+/// rejections may be delayed messages. After that, the leader assumes that the member has lost its
+/// log.
 const LATE_REJECTIONS: u8 = 4;
 
-/// The outcome of the last snapshot, if it was sent even though the member cannot use it in its
-/// stored form.
+/// How the member reacted to the last snapshot. Tracked only if the leader sent a snapshot that the
+/// member cannot use unless the application replaces its contents.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum LastSnapshot {
-    /// The snapshot was usable, or its outcome no longer matters.
+    /// Nothing is tracked: the last snapshot was usable, or its outcome no longer matters.
     Forgotten,
     /// The member has not responded since the snapshot was sent.
     Unanswered,
-    /// The member has responded, and its log has not grown.
+    /// The member has ignored the snapshot: it has responded since, but its log has not grown.
     Ignored { elections_left: u8 },
 }
 
@@ -87,8 +89,8 @@ pub struct Progress {
     /// The index of the next entry to send. Invariant: `match_index < next`. In the replicate
     /// state, all entries between the two are in flight.
     next: Index,
-    /// The highest commit index that was sent to the member. It is lowered below `next` when its
-    /// message is presumed lost: when a probe starts or a rejection moves `next`.
+    /// The highest commit index that was sent to the member. It is lowered below `next` when the
+    /// message that carried it is presumed lost: when a probe starts or a rejection moves `next`.
     sent_commit: Index,
     state: State,
     /// Whether the member has responded since the flag was last cleared. Check-quorum counts this
@@ -103,8 +105,8 @@ pub struct Progress {
     pub(crate) echo: ReadEcho,
     /// The number of snapshots that timed out since the member last responded.
     lost_snapshots: u8,
-    /// The number of times that the member has rejected its match index since it last accepted an
-    /// append.
+    /// The number of appends that the member has rejected at its own match index since it last
+    /// accepted an append.
     rejections_of_match: u8,
     /// Ticks since the pending snapshot was sent, or was last reported as in progress.
     snapshot_elapsed: u32,
@@ -175,8 +177,8 @@ impl Progress {
         matches!(&self.state, State::Replicate(inflights) if inflights.is_full(limits))
     }
 
-    /// Whether sending this commit index is useful: it is above the last one sent, and the last one
-    /// did not already cover all entries sent to the member.
+    /// Whether sending this commit index to the member is useful: it is above the last commit index
+    /// sent, and that one did not already cover all entries sent to the member.
     #[must_use]
     pub fn can_bump_commit(&self, commit: Index) -> bool {
         commit > self.sent_commit && self.sent_commit < self.next.prev()
@@ -210,7 +212,7 @@ impl Progress {
     /// Switches to the replicate state, starting after the match index with an empty window.
     pub fn become_replicate(&mut self) {
         match &mut self.state {
-            // Keeps the window's memory.
+            // Empty the window of in-flight appends, but keep its allocation.
             State::Replicate(inflights) => inflights.reset(),
             State::Probe | State::Snapshot { .. } => {
                 self.state = State::Replicate(Inflights::default());
@@ -270,7 +272,7 @@ impl Progress {
     }
 
     /// Records that the member will ignore the snapshot that was just sent, unless the application
-    /// replaces it.
+    /// replaces the snapshot's contents in transit.
     pub(crate) fn note_unusable_snapshot(&mut self) {
         self.last_snapshot = LastSnapshot::Unanswered;
     }
@@ -302,8 +304,9 @@ impl Progress {
     /// [`next_index`](Self::next_index) on was sent. Must not be called while a snapshot is
     /// pending.
     ///
-    /// In the replicate state the entries count as in flight, and replication pauses if the window
-    /// is now full. An empty append into a full window acts as a probe and also pauses it.
+    /// In the replicate state the entries count as in flight, and replication pauses if the
+    /// in-flight window is now full. An empty append that is sent while the window is full acts as
+    /// a probe and also pauses replication.
     #[inline]
     pub fn on_sent_entries(&mut self, count: u64, payload_bytes: u64, limits: &Limits) {
         match &mut self.state {
@@ -406,7 +409,7 @@ impl Progress {
         self.recent_active = true;
     }
 
-    /// Clears the active flag at the start of a check-quorum interval.
+    /// Marks the member as inactive, at the start of a check-quorum interval.
     pub fn mark_inactive(&mut self) {
         self.recent_active = false;
     }

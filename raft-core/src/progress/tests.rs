@@ -72,7 +72,7 @@ fn probe_after_a_snapshot_starts_after_its_index() {
 }
 
 #[test]
-fn an_acknowledgement_beyond_the_snapshot_moves_the_probe() {
+fn probe_starts_after_an_acknowledged_index_beyond_the_snapshot() {
     let mut member = in_snapshot(3, 10);
     assert!(member.on_acknowledged(Index(12)));
     member.become_probe();
@@ -88,7 +88,7 @@ fn probe_after_an_aborted_snapshot_starts_after_the_match_index() {
 }
 
 #[test]
-fn a_snapshot_older_than_the_match_index_does_not_lower_next_below_it() {
+fn next_index_stays_above_the_match_index_after_an_older_snapshot() {
     let mut member = in_snapshot(8, 5);
     check(&member, "StateSnapshot match=8 next=9 paused pendingSnap=5 inactive");
     member.become_probe();
@@ -108,7 +108,7 @@ fn replication_starts_after_the_match_index_with_an_empty_window() {
 }
 
 #[test]
-fn leaving_replication_empties_the_window() {
+fn leaving_the_replicate_state_empties_the_inflight_window() {
     let mut member = replicating(3, 4);
     member.become_snapshot(Index(9));
     member.become_replicate();
@@ -116,7 +116,7 @@ fn leaving_replication_empties_the_window() {
 }
 
 #[test]
-fn a_probe_with_entries_pauses_and_an_empty_one_does_not() {
+fn a_probe_with_entries_pauses_appends_and_an_empty_probe_does_not() {
     let mut member = probing(3);
     member.on_sent_entries(0, 0, &LIMITS);
     assert!(!member.is_paused());
@@ -158,7 +158,7 @@ fn an_empty_append_into_a_full_window_is_a_probe() {
 }
 
 #[test]
-fn an_acknowledgement_lets_the_window_slide() {
+fn an_acknowledgement_frees_room_in_the_inflight_window() {
     let mut member = replicating(3, 2);
     member.on_sent_entries(1, 1, &LIMITS);
     assert!(member.on_acknowledged(Index(5)));

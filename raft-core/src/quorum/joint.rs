@@ -1,8 +1,8 @@
 //! Commit and vote results for a joint configuration, which needs both majorities (paper, section
 //! 6).
 //!
-//! If one half is empty, the result is that of the other half. Callers therefore need not check
-//! whether the configuration is joint.
+//! If either voter set is empty, the result is that of the other set. Callers therefore need not
+//! check whether the configuration is joint.
 
 use super::{VoteResult, majority};
 use crate::ids::{Index, NodeId};
@@ -23,8 +23,8 @@ pub fn committed_index(
     index.min(majority::committed_index(outgoing, &acked))
 }
 
-/// The outcome of an election so far: won if both halves grant the vote, lost as soon as one half
-/// rejects it. See [`majority::vote_result`].
+/// The outcome of an election so far: won if a majority of both voter sets grants the vote, lost as
+/// soon as either set rejects it. See [`majority::vote_result`].
 #[must_use]
 pub fn vote_result(
     incoming: &[NodeId],
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn joint_quorum_with_an_empty_half_equals_the_other_majority() {
+    fn joint_quorum_with_one_empty_voter_set_is_the_majority_of_the_other_set() {
         let voters = reference::ids(1..=3);
         let acked = |id: NodeId| Some(Index(id.get()));
         assert_eq!(committed_index(&voters, &[], acked), Index(2));

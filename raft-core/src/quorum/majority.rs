@@ -13,8 +13,8 @@ const STACK_VOTERS: usize = 16;
 /// The highest index that a majority of `voters` has acknowledged.
 ///
 /// `acked` returns a voter's match index; `None` counts as zero. With no voters the result is the
-/// maximum index, so that an empty half never limits a joint configuration. A caller that may have
-/// no voters at all must check for that first.
+/// maximum index, so that an empty voter set never limits a joint configuration. A caller that may
+/// have no voters at all must check for that first.
 #[must_use]
 pub fn committed_index(voters: &[NodeId], acked: impl Fn(NodeId) -> Option<Index>) -> Index {
     committed_index_of(voters, |voter| acked(*voter).unwrap_or(Index::ZERO))
@@ -38,7 +38,7 @@ pub(crate) fn committed_index_of<V>(voters: &[V], index_of: impl Fn(&V) -> Index
 /// The outcome of an election among `voters`, given their votes so far.
 ///
 /// `vote` returns a voter's vote, or `None` if it has not responded. With no voters the result is
-/// `Won`, so that an empty half never blocks a joint configuration.
+/// `Won`, so that an empty voter set never blocks a joint configuration.
 #[must_use]
 pub fn vote_result(voters: &[NodeId], vote: impl Fn(NodeId) -> Option<bool>) -> VoteResult {
     if voters.is_empty() {
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn an_even_group_needs_more_than_half() {
+    fn an_even_number_of_voters_needs_more_than_half_for_a_majority() {
         let voters = reference::ids(1..=4);
         let acked = |id: NodeId| Some(Index(if id.get() <= 2 { 9 } else { 4 }));
         assert_eq!(committed_index(&voters, acked), Index(4));

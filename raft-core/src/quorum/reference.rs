@@ -29,7 +29,7 @@ pub(super) fn committed_index(
     reported.filter(|index| supported(*index)).max().unwrap_or(Index::ZERO)
 }
 
-/// Tries every combination of the missing votes.
+/// Computes the election's outcome by trying every combination of the missing votes.
 pub(super) fn vote_result(
     sets: &[&[NodeId]],
     vote: &impl Fn(NodeId) -> Option<bool>,

@@ -14,8 +14,8 @@ use crate::message::{Message, MessageKind};
 use crate::state::{HardState, Snapshot};
 use crate::wire::schema;
 
-/// Work for the append thread: persist these items, in the order in which the work was issued, then
-/// deliver `replies` in order.
+/// Work for the append thread: persist the snapshot, entries and hard state, then deliver `replies`
+/// in order. The thread must handle such work in the order in which the node issued it.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
 pub struct StorageAppend {
@@ -60,7 +60,7 @@ pub enum Reply {
 #[derive(Clone, PartialEq, Debug)]
 pub struct LocalResponse {
     pub(crate) node: NodeId,
-    /// The response's sequence number on its node, which accepts each number once.
+    /// The response's sequence number on its node. The node accepts each number only once.
     pub(crate) number: u64,
     pub(crate) kind: LocalKind,
 }
@@ -72,17 +72,18 @@ pub(crate) enum LocalKind {
     Own(Message),
     /// An append has become durable.
     Appended {
-        /// The node's term when the work was issued.
+        /// The node's term when it issued the write.
         term: Term,
-        /// The last entry that is durable after this work; `None` if all entries were already
+        /// The last entry that is durable after this write; `None` if all entries were already
         /// durable.
         last: Option<Position>,
-        /// The durable snapshot, if the work had one.
+        /// The snapshot that is now durable, if the write included one.
         snapshot: Option<Arc<Snapshot>>,
     },
     /// These entries are applied.
     Applied {
-        /// The applied entries, whose size is released from the limits.
+        /// The applied entries. Their size no longer counts against the limits for unapplied and
+        /// proposed bytes.
         entries: Entries,
     },
 }

@@ -108,7 +108,8 @@ impl Ready {
         contents.hard_state = None;
         contents.entries.clear();
         contents.committed.clear();
-        // These lists are usually empty, because the application has drained them.
+        // Check before clearing: these lists are usually empty, because the application has drained
+        // them.
         if !contents.messages.is_empty()
             || !contents.messages_after_sync.is_empty()
             || !contents.read_states.is_empty()

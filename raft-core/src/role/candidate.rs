@@ -7,7 +7,7 @@ use crate::ids::NodeId;
 /// The votes that were counted so far.
 #[derive(Debug, Default)]
 pub(crate) struct Candidate {
-    /// Sorted by id.
+    /// Each member that has responded and whether it granted its vote, sorted by id.
     votes: SmallVec<[(NodeId, bool); 4]>,
 }
 

@@ -1,5 +1,5 @@
 //! An extra field in a membership change entry that holds the membership before the change. A
-//! joining member learns the founders from it: see `founding`.
+//! joining member learns the group's initial members from it: see `founding`.
 //!
 //! The field has number 15 in both `ConfChange` and `ConfChangeV2`. Other implementations skip it.
 //! It includes the position of its entry, so it is ignored if a program proposes the same bytes
@@ -13,7 +13,8 @@ use crate::entry::Entry;
 use crate::ids::Position;
 use crate::membership::Membership;
 
-/// A view of an encoded change that reads or writes only the extra field.
+/// A protobuf view of an encoded membership change that reads or writes only the prior-membership
+/// field.
 #[derive(Default)]
 struct Extension {
     prior: Option<SnapshotMetadata>,
@@ -21,18 +22,21 @@ struct Extension {
 
 fields!(Extension { 15 prior });
 
-/// The encoded empty field, which asks the leader to fill it in.
+/// The encoding of an empty prior-membership field, which asks the leader to fill the field in.
 const REQUEST: [u8; 2] = [0x7a, 0x00];
 
-/// Appends the empty field to an encoded change, so that the leader fills it in.
+/// Appends an empty prior-membership field to an encoded change, so that the leader fills the field
+/// in.
 pub(crate) fn with_request(change: &Bytes) -> Bytes {
     [change.as_ref(), &REQUEST].concat().into()
 }
 
-/// Returns the encoded change without the empty field, or `None` if it has no such field.
+/// Returns the encoded change without its empty prior-membership field, or `None` if it has no such
+/// field.
 pub(crate) fn without_request(change: &Bytes) -> Option<Bytes> {
     let rest = change.strip_suffix(&REQUEST)?;
-    // Decode to be sure, because a change's context can end in the same two bytes.
+    // Decode the change to be sure that the last two bytes are the empty field, because a change's
+    // context can end in the same bytes.
     let is_field = Extension::decode(change).ok()?.prior? == SnapshotMetadata::default();
     is_field.then(|| change.slice(..rest.len()))
 }

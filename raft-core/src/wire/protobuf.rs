@@ -83,7 +83,7 @@ pub(crate) trait Encode {
 pub(crate) trait Decode: Default {
     const NUMBERS: &[u32];
 
-    /// Reads the next fields for as long as they are in numeric order.
+    /// Reads the next fields for as long as their field numbers are in ascending order.
     fn read_fields(&mut self, input: &mut Reader<'_>) -> Result<(), ParseError>;
 
     fn decode(bytes: &Bytes) -> Result<Self, ParseError> {
@@ -130,7 +130,7 @@ pub(crate) use fields;
 pub(crate) trait Field {
     fn write(&self, number: u32, out: &mut impl Output);
 
-    /// Reads this field if it is next.
+    /// Reads the field with this number into `self`, if it is the next field in the input.
     fn read(&mut self, number: u32, input: &mut Reader<'_>) -> Result<(), ParseError>;
 }
 
@@ -234,7 +234,8 @@ impl<M: Encode + Decode> Field for Vec<M> {
     }
 }
 
-/// A sink for encoded fields. The implementation for an integer only sums up their length.
+/// A sink for encoded fields. An integer implements this trait too: it writes nothing and only sums
+/// up the fields' lengths.
 pub(crate) trait Output {
     /// Writes a key and the varint that follows it.
     fn pair(&mut self, key: u32, number: u64);
@@ -295,7 +296,8 @@ impl<B: BufMut> Writer<'_, B> {
         self.len = 0;
     }
 
-    /// Appends the first `len` bytes of a word. The next write overwrites its remaining bytes.
+    /// Appends the first `len` bytes of a 64-bit word. The whole word is stored, and the next write
+    /// overwrites the surplus bytes.
     #[inline]
     fn word(&mut self, word: u64, len: usize) {
         if let Some(place) = self.numbers.get_mut(self.len..).and_then(<[u8]>::first_chunk_mut) {
@@ -345,7 +347,7 @@ pub(crate) struct Reader<'a> {
     input: &'a Bytes,
     /// The key of the next field: its field number and wire type.
     key: u32,
-    /// The input after that key.
+    /// The input that follows the key of the next field.
     rest: &'a [u8],
     /// The remaining nesting depth.
     nesting: u32,

@@ -43,7 +43,7 @@ pub struct SnapshotMetadata {
     pub conf_state: Option<ConfState>,
     /// The index of the last entry that the snapshot contains.
     pub index: u64,
-    /// The term of that entry.
+    /// The term of the last entry that the snapshot contains.
     pub term: u64,
 }
 
@@ -105,7 +105,7 @@ pub struct Message {
 pub struct HardState {
     /// The latest term seen.
     pub term: u64,
-    /// The vote in that term; zero means no vote.
+    /// The id that the node voted for in `term`; zero means no vote.
     pub vote: u64,
     /// The highest index known to be committed.
     pub commit: u64,
@@ -129,13 +129,13 @@ pub struct ConfState {
 /// A change of one member; see [`crate::ConfChange`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ConfChange {
-    /// For the application's own use.
+    /// An id for the application's own use. The node does not interpret it.
     pub id: u64,
     /// The numeric value of a [`crate::ConfChangeKind`].
     pub kind: i32,
-    /// The member.
+    /// The id of the member that the change affects.
     pub node_id: u64,
-    /// For the application's own use.
+    /// Data for the application's own use, such as a member's address.
     pub context: Bytes,
 }
 
@@ -144,7 +144,7 @@ pub struct ConfChange {
 pub struct ConfChangeSingle {
     /// The numeric value of a [`crate::ConfChangeKind`].
     pub kind: i32,
-    /// The member.
+    /// The id of the member that the step affects.
     pub node_id: u64,
 }
 
@@ -155,6 +155,6 @@ pub struct ConfChangeV2 {
     pub transition: i32,
     /// The steps, in order.
     pub changes: Vec<ConfChangeSingle>,
-    /// For the application's own use.
+    /// Data for the application's own use, such as a member's address.
     pub context: Bytes,
 }

@@ -68,7 +68,7 @@ impl Values {
         Entry { term, index, kind: kinds[self.random.u64(..3) as usize], data: self.bytes() }
     }
 
-    /// Entries in up to three blocks.
+    /// Generates a random list of entries by concatenating up to three lists.
     fn entries(&mut self) -> Entries {
         let mut list = Entries::new();
         for _ in 0..self.random.u64(..4) {
@@ -244,7 +244,7 @@ fn encoded_bytes_of_an_entry_is_the_length_of_its_encoding() {
 }
 
 #[test]
-fn payloads_are_slices_of_the_message() {
+fn decoded_payloads_share_the_input_buffer() {
     let data = Bytes::from(vec![5; 1000]);
     let entries = Entries::from(vec![Entry { data, ..Entry::default() }]);
     let message = Message { to: id(1), from: id(2), term: Term(0), body: Body::Propose(entries) };

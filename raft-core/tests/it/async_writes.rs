@@ -23,7 +23,8 @@ fn member(own: u64, members: &[u64]) -> Member {
     member
 }
 
-/// A leader of three with everything stored and applied, whose threads then stop.
+/// Creates the leader of a group of three, with everything stored and applied. Its storage threads
+/// then stop.
 fn leader() -> Member {
     let mut leader = Member::with(1, &[1, 2, 3], with_threads);
     leader.lead_all();
@@ -116,7 +117,8 @@ fn acknowledgement_without_new_entries_waits_for_earlier_writes() {
     let mut follower = member(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     follower.drain();
-    // The append has nothing new to write, but the acknowledged entry is not durable yet.
+    // The repeated append has nothing new to write, but the entry that its response acknowledges is
+    // not durable yet.
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     assert!(follower.drain().is_empty());
     assert_eq!(follower.appends.len(), 2);
@@ -124,7 +126,7 @@ fn acknowledgement_without_new_entries_waits_for_earlier_writes() {
 }
 
 #[test]
-fn entries_appear_in_only_one_ready() {
+fn each_entry_is_returned_for_persisting_only_once() {
     let mut follower = member(1, &[1, 2, 3]);
     for index in 0..3 {
         let prev = (index.min(1), index);
@@ -174,7 +176,7 @@ fn entries_are_applied_only_when_locally_durable() {
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 2)).unwrap();
     follower.drain();
     // The entries are committed through other members, but must not be applied before they are
-    // durable here (mutant 42).
+    // durable on this node.
     assert_eq!((follower.commit(), follower.applies.len()), (2, 0));
     follower.run_append();
     follower.drain();
@@ -210,7 +212,8 @@ fn apply_batches_are_pipelined_up_to_the_size_limit() {
 #[test]
 fn stale_write_response_does_not_mark_overwritten_entries_durable() {
     let mut node = member(2, &[1, 2, 3, 4, 5]);
-    // A's entries in term 1, then C's over them in term 2, then A's again in term 3.
+    // The node gets entries of term 1, then a leader of term 2 overwrites them, then a leader of
+    // term 3 restores the original entries.
     node.step(append(1, 2, 1, (0, 0), &[(1, 1), (1, 2)], 0)).unwrap();
     node.drain();
     node.step(append(3, 2, 2, (0, 0), &[(2, 1), (2, 2)], 0)).unwrap();
@@ -229,14 +232,16 @@ fn stale_write_response_does_not_mark_overwritten_entries_durable() {
 }
 
 #[test]
-fn a_write_whose_end_was_overwritten_in_its_own_term_acknowledges_nothing() {
+fn write_whose_last_entry_was_overwritten_in_the_same_term_marks_nothing_durable() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 0)).unwrap();
     node.drain();
-    // The write of the next term's hard state also acknowledges the end of the log at that time.
+    // The response to writing the next term's hard state also acknowledges the log up to where it
+    // ended at that time.
     node.step(heartbeat(3, 1, 2, 0)).unwrap();
     node.drain();
-    // The last entry of that term's leader is stored and committed only after that write.
+    // The last entry from the leader of term 2 is stored and committed only after the hard state
+    // write.
     node.step(append(3, 1, 2, (1, 1), &[(2, 2)], 2)).unwrap();
     node.drain();
     assert_eq!(node.appends.len(), 3);
@@ -261,7 +266,7 @@ fn unstable(member: &Member) -> u64 {
 }
 
 #[test]
-fn a_write_of_an_earlier_term_is_acknowledged_by_the_next_write() {
+fn entries_written_in_an_earlier_term_count_as_durable_after_the_next_write() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     node.drain();
@@ -279,7 +284,7 @@ fn a_write_of_an_earlier_term_is_acknowledged_by_the_next_write() {
 }
 
 #[test]
-fn a_snapshot_is_acknowledged_whatever_the_term() {
+fn snapshot_write_counts_as_durable_even_after_a_term_change() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&[1, 2, 3])))).unwrap();
     node.drain();
@@ -408,7 +413,7 @@ fn peer_cannot_forge_a_storage_thread_response() {
 // Tests with crashes and with whole groups.
 
 #[test]
-fn a_crash_between_append_and_apply_applies_again_after_the_restart() {
+fn entries_stored_but_not_applied_before_a_crash_are_applied_after_restart() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 2)).unwrap();
     node.drain();

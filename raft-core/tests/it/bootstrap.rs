@@ -45,7 +45,7 @@ fn first_ready_after_bootstrap_has_the_committed_member_entries() {
 #[test]
 fn bootstrapped_group_elects_a_leader_immediately() {
     let mut group = Group::of((1..=3).map(|own| founder(own, &[1, 2, 3], |_| ())));
-    // A node campaigns only when the application has applied these entries.
+    // A node campaigns only after the application has applied the bootstrap entries.
     group[1].campaign().unwrap();
     assert_eq!(group[1].role(), RoleKind::Follower);
     group.settle();
@@ -118,6 +118,7 @@ fn node_started_from_only_a_snapshot_never_leads_below_the_snapshot_term() {
     assert_eq!(node.term(), 0);
     node.campaign().unwrap();
     node.drain();
-    // With a lower term, the leader's first entry would have a lower term than the snapshot.
+    // The node must lead in a term above the snapshot's. Otherwise its first entry would have a
+    // lower term than the snapshot.
     assert_eq!((node.role(), node.term(), node.last_index()), (RoleKind::Leader, 5, 10));
 }

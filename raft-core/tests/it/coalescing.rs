@@ -109,7 +109,7 @@ fn one_self_acknowledgement_covers_all_proposals() {
 }
 
 #[test]
-fn write_does_not_acknowledge_later_entries() {
+fn completed_write_does_not_acknowledge_entries_proposed_after_it() {
     let mut alone = Member::new(1, &[1]);
     alone.become_leader();
     alone.drain();

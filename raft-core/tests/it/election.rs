@@ -48,7 +48,8 @@ fn members_that_share_a_seed_and_start_together_elect_a_leader() {
 
 #[test]
 fn frequent_losing_candidate_does_not_block_other_candidates() {
-    // The clock of 3, whose log is shorter, runs three times as fast as the others'.
+    // Member 3 has a shorter log, and its clock runs three times as fast as the other members'
+    // clocks.
     let member = |id, terms: &[u64]| Member::with_log(id, &[1, 2, 3], terms, 0);
     let mut group = Group::of([member(1, &[1, 1]), member(2, &[1, 1]), member(3, &[1])]);
     for _ in 0..200 {
@@ -99,7 +100,7 @@ fn pre_votes_of_one_term_are_granted_to_every_candidate() {
 fn a_pre_vote_is_refused_to_a_log_that_is_behind() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1, 2], 0);
     node.step(pre_vote(2, 1, 3, (1, 5))).unwrap();
-    // The rejection has the voter's own term.
+    // The pre-vote rejection carries the term of the member that rejects it.
     assert_eq!(texts(&node.drain()), ["1->2 MsgPreVoteResp Term:2 Log:0/0 Rejected (Hint: 0)"]);
 }
 

@@ -110,7 +110,7 @@ fn the_basic_status_is_the_status_without_the_members() {
     assert_eq!(basic.uncommitted_bytes, 5);
 }
 
-// Probing.
+// Tests of the probe state.
 
 #[test]
 fn probe_state_sends_one_append_until_a_response_arrives() {
@@ -134,7 +134,7 @@ fn probe_state_sends_one_append_until_a_response_arrives() {
 }
 
 #[test]
-fn an_empty_probe_does_not_pause_the_flow() {
+fn an_empty_probe_does_not_pause_appends() {
     let mut leader = leader_with(|_| ());
     leader.report_unreachable(id(2)).unwrap();
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
@@ -167,7 +167,7 @@ fn unreachable_report_is_ignored_on_a_follower() {
     assert!(!follower.has_ready());
 }
 
-// The window.
+// Tests of the window of in-flight appends.
 
 #[test]
 fn appends_stream_until_the_window_is_full() {
@@ -206,7 +206,7 @@ fn full_window_allows_one_empty_append_per_heartbeat() {
 }
 
 #[test]
-fn no_entry_is_read_for_a_full_window() {
+fn leader_reads_no_entries_for_a_member_with_a_full_inflight_window() {
     let mut leader = leader_with(|c| c.max_inflight_messages = 1);
     for _ in 0..3 {
         leader.propose("x").unwrap();
@@ -230,7 +230,7 @@ fn inflight_window_is_also_limited_by_bytes() {
     leader.propose(payload(60)).unwrap();
     leader.propose(payload(60)).unwrap();
     leader.propose(payload(60)).unwrap();
-    // The message that reaches the limit is still sent.
+    // The append that reaches the limit for in-flight bytes is still sent.
     assert_eq!(appended(&leader.drain(), 2), [(2, 2), (3, 3)]);
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(0, 0), (4, 4)][1..]);
@@ -242,7 +242,8 @@ fn acknowledgements_release_inflight_bytes() {
         c.max_inflight_bytes = 100;
         c.max_message_bytes = 100;
     });
-    // A leak would fill the window permanently (mutant 44).
+    // If acknowledgements did not release their bytes, the in-flight window would fill permanently
+    // (mutant 44).
     for round in 0..200 {
         for bytes in [1, 40, 70] {
             leader.propose(payload(bytes)).unwrap();
@@ -275,7 +276,7 @@ fn inflight_window_is_empty_after_a_new_probe() {
     assert_eq!(appended(&leader.drain(), 2), [(2, 3), (4, 4)]);
 }
 
-// Sizes.
+// Tests of the size limits for appends and committed entries.
 
 #[test]
 fn appends_respect_max_message_bytes() {
@@ -423,7 +424,8 @@ fn uncommitted_bytes_are_reset_when_the_leader_steps_down() {
     leader.step(message(2, 1, 2, Body::TimeoutNow)).unwrap();
     leader.drain();
     leader.lead_all();
-    // The count must not carry over from the earlier term or underflow (mutant 54).
+    // The count of uncommitted bytes must not carry over from the earlier term or underflow (mutant
+    // 54).
     assert_eq!(leader.status().uncommitted_bytes, 0);
     leader.propose(payload(100)).unwrap();
     assert_eq!(leader.status().uncommitted_bytes, 100);
@@ -462,7 +464,7 @@ fn new_leader_counts_inherited_entries_as_uncommitted_bytes() {
 }
 
 #[test]
-fn an_election_reads_no_more_of_the_log_than_the_limit_allows() {
+fn new_leader_stops_counting_inherited_entries_at_max_uncommitted_bytes() {
     let mut node = Member::with_log_and(1, &[1, 2, 3], &[1; 1000], 1, |c| {
         c.max_uncommitted_bytes = 100;
         c.max_committed_bytes_per_ready = 1;

@@ -13,7 +13,8 @@ use raftcore::{
 
 use crate::support::{accepted, at, heartbeat_response, id, vote_response, with_learners};
 
-/// The greatest ratio for ten times the work. A quadratic cost has a ratio of a hundred.
+/// The highest allowed ratio of run times for ten times the work. A quadratic cost has a ratio of a
+/// hundred.
 const MOST: f64 = 30.0;
 
 /// The CPU time of this thread in nanoseconds, or the wall-clock time where the system does not

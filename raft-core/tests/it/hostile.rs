@@ -209,7 +209,7 @@ fn message_with_the_receivers_id_as_sender_is_refused() {
     assert_eq!(leader.role(), RoleKind::Leader);
 }
 
-// Terms.
+// Tests of messages with invalid terms.
 
 #[test]
 fn message_without_a_term_is_refused() {
@@ -284,7 +284,7 @@ fn term_near_the_64_bit_limit_is_refused() {
     }
 }
 
-// Heartbeats.
+// Tests of invalid heartbeats and heartbeat responses.
 
 #[test]
 fn heartbeat_with_commit_index_beyond_the_log_is_refused() {
@@ -400,7 +400,7 @@ fn an_invalid_context_is_ignored_in_another_term_or_role() {
     assert_eq!((node.role(), node.term()), (RoleKind::Follower, 9));
 }
 
-// Appends.
+// Tests of invalid appends.
 
 #[test]
 fn append_with_non_consecutive_entries_is_refused() {
@@ -571,7 +571,7 @@ fn contradictory_append_responses_are_harmless() {
     assert_eq!(node.commit(), 5);
 }
 
-// Snapshots.
+// Tests of invalid snapshots.
 
 #[test]
 fn snapshot_with_an_invalid_membership_is_refused() {

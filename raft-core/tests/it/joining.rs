@@ -12,7 +12,7 @@ use crate::support::{Group, Member, id, many, one, voters};
 
 const UNKNOWN: &str = "voters=()";
 
-/// The founders 1, 2 and 3, of which the first leads and has committed a write.
+/// Creates a group of the initial members 1, 2 and 3. Member 1 leads and has committed a write.
 fn founders() -> Group {
     let mut group = Group::new(3);
     group.elect(1);
@@ -53,7 +53,7 @@ fn last_change(member: &Member) -> &Entry {
     member.applied.iter().rfind(|entry| entry.is_conf_change()).unwrap()
 }
 
-/// The events of the level `Error` from now on.
+/// Returns a channel that receives the member's future events of level `Error`.
 fn errors(member: &mut Member) -> Receiver<Event> {
     let (send, errors) = channel();
     member.set_observer(Some(Box::new(move |event| {
@@ -503,7 +503,8 @@ fn joiners_with_the_founders_list_lead_after_the_founders_have_left() {
     assert_eq!(group[4].members(), "voters=(4 5)");
 }
 
-/// Go's `Node` may have taken a Ready before the program's first call.
+/// The Go binding's `Node` may take a Ready before the program first calls it, so this test takes
+/// one before it applies the initial members.
 #[test]
 fn joiners_that_apply_the_founders_at_each_start_lead_after_the_founders_have_left() {
     let apply_founders = |member: &mut Member| {

@@ -101,7 +101,7 @@ fn the_loss_of_the_quorum_is_reported() {
     assert!(events.contains(&Event::QuorumLost { term: raftcore::Term(1) }), "{events:?}");
 }
 
-// The lease.
+// Tests of the lease, during which a member that has a leader ignores candidates.
 
 #[test]
 fn a_follower_in_lease_ignores_candidates_and_their_term() {
@@ -216,7 +216,7 @@ fn only_stale_appends_and_heartbeats_are_answered() {
 }
 
 #[test]
-fn a_stuck_candidate_learns_the_later_term_from_a_response() {
+fn leader_learns_a_stuck_candidates_higher_term_from_its_response() {
     let mut group = Group::with(3, with_check_quorum);
     group.elect(1);
     group.isolate(3);
@@ -236,7 +236,7 @@ fn a_stuck_candidate_learns_the_later_term_from_a_response() {
     group.assert_agreement();
 }
 
-// Forgetting the leader.
+// Tests of `forget_leader`.
 
 #[test]
 fn a_follower_that_forgets_its_leader_votes_at_once() {

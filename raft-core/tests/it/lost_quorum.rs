@@ -139,7 +139,7 @@ fn recovery_does_nothing_on_the_only_member() {
 }
 
 #[test]
-fn a_founder_that_restarts_keeps_the_context_of_its_own_entry() {
+fn recovery_does_not_add_a_restarted_bootstrapped_member_again() {
     let peer = |n| Peer { id: id(n), context: format!("at {n}").into() };
     let mut node = Member::on(1, MemoryStorage::new(), |_| ());
     node.bootstrap(&[peer(1), peer(2), peer(3)]).unwrap();

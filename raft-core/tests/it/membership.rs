@@ -105,7 +105,7 @@ fn each_form_of_change_has_its_own_kind_of_entry() {
 }
 
 #[test]
-fn a_second_change_waits_for_the_first_to_be_applied() {
+fn a_second_conf_change_is_replaced_until_the_first_is_applied() {
     let mut leader = leader_of(&[1, 2, 3]);
     propose(&mut leader, &one("v4"));
     let outcome = propose(&mut leader, &one("v5"));
@@ -322,7 +322,7 @@ fn group_continues_after_its_leader_is_removed() {
     assert_eq!(group[5 - leader].members(), "voters=(2 3)");
 }
 
-// Joint configurations.
+// Tests of joint configurations.
 
 #[test]
 fn multi_step_change_uses_an_auto_leave_joint_configuration() {

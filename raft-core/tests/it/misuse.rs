@@ -20,7 +20,7 @@ fn refused(config: &Config, storage: MemoryStorage) -> Error {
     }
 }
 
-// The configuration.
+// Tests of invalid `Config` values.
 
 #[test]
 fn each_invalid_setting_has_a_specific_error() {

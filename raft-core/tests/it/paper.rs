@@ -369,7 +369,7 @@ fn follower_checks_the_previous_index_and_term_of_an_append() {
         follower.step(append(2, 1, 3, prev, &[], 0)).unwrap();
         assert_eq!(texts(&follower.drain()), [format!("1->2 MsgAppResp Term:3 Log:{expect}")]);
     };
-    // Committed entries always agree.
+    // An append whose previous entry is committed or matches is accepted.
     check((0, 0), "0/1");
     check((1, 1), "0/1");
     check((2, 2), "0/2");
@@ -527,7 +527,7 @@ fn figure_8_with_an_entry_of_its_own_term_on_a_majority_the_old_one_is_safe() {
     }
 }
 
-// Section 8.
+// Section 8: a new leader's first entry.
 
 #[test]
 fn a_new_leader_begins_with_an_empty_entry_of_its_term() {

@@ -64,7 +64,7 @@ fn read_index_is_the_commit_index_at_request_time() {
 }
 
 #[test]
-fn one_echo_confirms_all_reads_up_to_its_position_and_none_after() {
+fn heartbeat_response_confirms_only_reads_queued_before_the_heartbeat() {
     let mut leader = leader_of(&[1, 2, 3]);
     for (context, position) in [("a", 1), ("b", 2), ("c", 3)] {
         leader.read_index(context).unwrap();
@@ -370,7 +370,7 @@ fn a_leader_that_stepped_down_answers_no_read() {
     }
 }
 
-// Limits.
+// Tests of the limit for pending reads.
 
 #[test]
 fn pending_reads_are_bounded() {

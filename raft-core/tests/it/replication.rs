@@ -333,7 +333,7 @@ fn follower_responds_to_a_heartbeat_and_adopts_its_commit_index() {
     assert_eq!(follower.commit(), 3, "it never falls");
 }
 
-// Whole groups.
+// Tests of replication in a whole group.
 
 #[test]
 fn group_agrees_on_the_log_across_leader_changes() {

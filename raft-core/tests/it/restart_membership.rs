@@ -82,7 +82,8 @@ impl History {
         })
     }
 
-    /// The stored log after `base`, with the membership of `members` in a snapshot at `base`.
+    /// Creates a storage with the log after index `base`, and a snapshot at `base` that holds the
+    /// membership as of index `members`.
     fn storage(&self, base: usize, members: usize) -> MemoryStorage {
         let mut storage = MemoryStorage::with_conf_state(self.members[members].clone());
         if base > 0 {

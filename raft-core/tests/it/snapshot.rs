@@ -47,7 +47,7 @@ fn leader_with_snapshot_sent() -> Member {
     leader
 }
 
-// The leader.
+// Tests of a leader that sends a snapshot.
 
 #[test]
 fn member_that_needs_compacted_entries_gets_the_snapshot() {
@@ -330,7 +330,7 @@ fn repeat_filter_drops_repeated_snapshot_missing_events() {
     assert_eq!(repeats, [false, false, true, true, false, false]);
 }
 
-// The member.
+// Tests of a member that receives a snapshot.
 
 #[test]
 fn newer_snapshot_replaces_the_log() {
@@ -452,7 +452,7 @@ fn append_below_a_pending_snapshot_acknowledges_the_snapshot_index() {
 }
 
 #[test]
-fn a_change_that_a_pending_snapshot_contains_is_overtaken() {
+fn conf_change_contained_in_a_pending_snapshot_is_reported_as_overtaken() {
     let mut node = Member::new(1, &ALL);
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&[1, 2])))).unwrap();
     let change = change_v2(Transition::Auto, "v7");
@@ -483,7 +483,7 @@ fn a_node_votes_by_the_position_of_its_snapshot() {
     assert_eq!(node.vote(), Some(3));
 }
 
-// Whole groups.
+// Tests of snapshots in a whole group.
 
 /// Three members. Node 3 was cut off while everything in the snapshot was committed.
 fn group_with_lagging_3(entries: u32) -> Group {

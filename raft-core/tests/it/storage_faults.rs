@@ -80,7 +80,7 @@ fn storage_with_first_index_zero_is_inconsistent() {
     assert_eq!(Node::new(&plain_config(1), storage).err(), Some(expected.into()));
 }
 
-// Campaigning.
+// Tests of storage failures during a campaign.
 
 #[test]
 fn tick_that_fails_on_a_storage_read_has_no_effect() {
@@ -274,7 +274,7 @@ fn advance_with_a_snapshot_can_be_retried_after_a_storage_error() {
     assert_eq!(node.status().applied, Index(9));
 }
 
-// Sending.
+// Tests of storage failures while the leader builds a message.
 
 #[test]
 fn append_with_unreadable_entries_is_skipped_and_counted() {
@@ -375,7 +375,7 @@ fn a_snapshot_that_cannot_be_read_is_skipped_and_counted() {
     assert_eq!(leader.metrics().snapshots_sent, 1);
 }
 
-// Longer failures.
+// Tests of storage failures that last for many calls.
 
 #[test]
 fn node_survives_a_storage_outage_and_recovers() {

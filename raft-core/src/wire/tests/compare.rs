@@ -15,7 +15,7 @@ use crate::message::{Append, Body, Message};
 use crate::state::{ConfState, HardState, Snapshot};
 use crate::wire::*;
 
-/// Decodes with the oracle, then converts the flat struct to the typed value.
+/// Decodes with the reference protobuf library, then converts the flat struct to the typed value.
 fn theirs<O, F, T>(bytes: &Bytes) -> Result<T, DecodeError>
 where
     O: prost::Message + Default,
@@ -257,7 +257,7 @@ fn nesting_limit_matches_the_protobuf_library() {
     for depth in 95..105 {
         let group = [[0x7b].repeat(depth), [0x7c].repeat(depth)].concat();
         compare(&[&hex("08 08 10 02 18 01")[..], &group].concat().into());
-        // Repeat the test inside an entry, a snapshot, and the snapshot's metadata.
+        // Repeat the nesting test inside an entry, a snapshot, and the snapshot's metadata.
         let nested = |key: u8, inner: &[u8]| {
             let len = [inner.len() as u8 | 0x80, (inner.len() >> 7) as u8];
             [&[key], &len[..], inner].concat()

@@ -182,7 +182,7 @@ fn oversized_length_prefix_allocates_nothing() {
 }
 
 #[test]
-fn responses_field_from_a_peer_is_skipped_at_any_size_or_depth() {
+fn responses_field_in_a_peer_message_is_skipped_at_any_size_or_depth() {
     let message = hex("08 08 10 02 18 01");
     let plain = decode(message.clone()).unwrap();
     let many = [&message[..], &[0x72, 0].repeat(100_000)].concat();

@@ -167,7 +167,8 @@ pub(crate) fn encode(message: &schema::Message) -> Vec<u8> {
     prost::Message::encode_to_vec(&Message::from(message.clone()))
 }
 
-/// Converts between the `schema` and oracle structs. It compiles only if every field is listed.
+/// Converts between the `schema` structs and those of the protobuf library. It compiles only if
+/// every field is listed.
 macro_rules! convert {
     ($from:ty, $to:ty, { $($plain:ident)* } { $($optional:ident)* } { $($repeated:ident)* }) => {
         impl From<$from> for $to {

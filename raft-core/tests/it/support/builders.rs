@@ -96,7 +96,7 @@ pub(crate) fn vote(from: u64, to: u64, term: u64, last: (u64, u64)) -> Message {
     message(from, to, term, Body::Vote(request))
 }
 
-/// A vote request of a transfer.
+/// A vote request that is part of a leadership transfer.
 pub(crate) fn transfer_vote(from: u64, to: u64, term: u64, last: (u64, u64)) -> Message {
     let request =
         VoteRequest { last: at(last.0, last.1), transfer: true, ..VoteRequest::default() };
@@ -132,7 +132,7 @@ pub(crate) fn proposal(from: u64, to: u64, payloads: &[&str]) -> Message {
     message(from, to, 0, Body::Propose(payloads.iter().map(entry).collect()))
 }
 
-/// A forwarded entry of this kind.
+/// A forwarded proposal of this membership change.
 pub(crate) fn conf_proposal(from: u64, to: u64, change: &AnyConfChange) -> Message {
     let (kind, data) = wire::encode_conf_change(change);
     let entries = Entries::from(vec![Entry { kind, data, ..Entry::default() }]);

@@ -21,7 +21,7 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    /// The voters `1..=n`.
+    /// Creates a group of the voters `1..=n`.
     pub(crate) fn new(n: u64) -> Self {
         Self::with(n, |_| ())
     }

@@ -148,7 +148,7 @@ impl Member {
         sent
     }
 
-    /// Applies committed entries as an application does, without the acknowledgement.
+    /// Applies committed entries as an application does, without advancing the Ready.
     pub(crate) fn apply(&mut self, committed: &Entries) {
         for entry in committed.iter() {
             if entry.is_conf_change() && !self.veto {
