@@ -228,8 +228,7 @@ impl<S: Storage> Node<S> {
         if core.settings.keeps_leases()
             && let Role::Leader(leader) = &mut self.raft.role
         {
-            // The leader's read lease must keep running out, because the followers' promises not to
-            // vote expire by their own clocks.
+            // The lease keeps ageing: the followers' promises expire by their own clocks.
             leader.reads.tick();
         }
     }

@@ -83,7 +83,7 @@ impl Group {
         });
     }
 
-    /// Starts an operation, and runs the next step if the operation succeeds.
+    /// Starts one operation of a backup, and runs the next step if that operation succeeds.
     fn then(
         &self,
         kind: OperationKind,

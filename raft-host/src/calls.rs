@@ -10,7 +10,7 @@ use crate::engine::buffers::KEPT_ITEMS;
 use crate::engine::{Ask, Operation, OperationKind, Request};
 use crate::error::{Error, ErrorKind};
 
-/// The result of a call.
+/// The result of a call on a host or group, such as a proposal or a read.
 pub type Answer<T = Vec<u8>> = Result<T, Error>;
 
 /// Receives the result of a call, on a host thread. It must not make blocking calls on the host.
@@ -108,7 +108,7 @@ impl Call {
     }
 }
 
-/// The pending calls of a host.
+/// The program's calls on a host, such as proposals and reads, that have not completed yet.
 #[derive(Default)]
 pub(crate) struct Calls {
     inner: Mutex<Inner>,
@@ -123,7 +123,7 @@ struct Inner {
     /// The calls that the engine's thread has not dequeued yet.
     requests: Vec<Request>,
     operations: Vec<Operation>,
-    /// How many operations were queued when the requests were last taken.
+    /// How many operations were queued when the engine's thread last dequeued the requests.
     due_operations: usize,
     /// Whether the engine's thread sleeps and must be woken.
     is_asleep: bool,
@@ -139,7 +139,8 @@ struct Inner {
 /// because moving an `Option<Receiver>` is a noticeable part of the cost of a read.
 #[derive(Default)]
 struct Slot {
-    /// The generation of the slot. It is the upper half of a call's number.
+    /// The generation of this slot, raised each time a call uses it. It is the upper half of that
+    /// call's number.
     uses: u32,
     kind: Kind,
     deadline: Duration,
@@ -170,7 +171,8 @@ impl Reply {
     pub(crate) fn deliver(self) {
         let Self(Receiver { is_for_pending, callback, .. }, answer) = self;
         let run = || drop(catch_unwind(AssertUnwindSafe(|| callback(answer))));
-        // The callback of a multi-step call starts the next step, which needs the same mark.
+        // The callback of a multi-step call starts the next step, which must also be marked as only
+        // completing a `Pending`.
         if is_for_pending { for_pending(run) } else { run() }
     }
 }
@@ -286,7 +288,7 @@ impl Calls {
         std::mem::take(&mut inner.is_asleep)
     }
 
-    /// Moves the new requests into an empty list.
+    /// Moves the newly queued requests into `out`, which must be empty.
     pub(crate) fn take_requests(&self, out: &mut Vec<Request>) {
         let mut inner = lock(&self.inner);
         (inner.is_asleep, inner.due_operations) = (false, inner.operations.len());
@@ -335,8 +337,8 @@ impl Calls {
         }
     }
 
-    /// Fails the calls whose deadline is earlier than `before`. The engine has failed to time them
-    /// out.
+    /// Fails the calls whose deadline is earlier than `before`. This is a fallback for calls that
+    /// the engine should have timed out and did not.
     pub(crate) fn expire(&self, before: Duration, reason: &str) -> Vec<Reply> {
         let mut inner = lock(&self.inner);
         let late = inner.find(|slot| slot.deadline < before);

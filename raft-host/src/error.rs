@@ -37,7 +37,7 @@ pub enum ErrorDetail {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Error {
-    /// What the error means for the command.
+    /// The error's category, which tells whether the command may have been applied.
     pub kind: ErrorKind,
     /// A human-readable message.
     pub reason: String,

@@ -13,7 +13,7 @@ pub enum Event {
         group: u64,
         /// The host that leads; `None` while there is no leader.
         host: Option<u64>,
-        /// The term.
+        /// The group's current Raft term.
         term: u64,
     },
     /// The members of a group have changed.
@@ -38,7 +38,7 @@ pub enum Event {
     WaitsForFounders {
         /// The id of the group.
         group: u64,
-        /// The founders that the group waits for.
+        /// The ids of the initial members' hosts that the group waits for.
         hosts: Vec<u64>,
     },
     /// The connection to a host was lost or established.
@@ -50,16 +50,16 @@ pub enum Event {
     },
     /// Something went wrong, and the host continues.
     Warning {
-        /// The group, or zero for all of them.
+        /// The id of the affected group, or zero if all groups are affected.
         group: u64,
         /// What went wrong.
         reason: String,
     },
-    /// This process cannot continue in a group.
+    /// This host has stopped taking part in a group, because it cannot continue.
     Stopped {
-        /// The group, or zero for all of them.
+        /// The id of the group that has stopped, or zero if all groups have.
         group: u64,
-        /// The cause.
+        /// Why the group has stopped on this host.
         reason: String,
     },
 }
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_text_is_one_line_without_control_characters() {
+    fn event_text_is_one_line_without_control_characters() {
         let text = || "a\r\nb\u{1b}[2J\0\u{9b} \"é\" C:\\".to_owned();
         let events = [
             Event::Warning { group: 0, reason: text() },

@@ -21,7 +21,8 @@ pub struct Group {
     pub(crate) id: u64,
     pub(crate) link: Arc<Link>,
     pub(crate) timeout: Duration,
-    /// Set if reads are local: the index of the command that they wait for.
+    /// Set if this handle's reads are served locally, without the leader: the index of the command
+    /// that must be applied before they run.
     pub(crate) min_index: Option<u64>,
     /// Set when the group was closed and reopened. This handle must not reach the reopened group.
     pub(crate) is_outdated: Arc<AtomicBool>,
@@ -162,7 +163,7 @@ impl Group {
     /// Opens a session, whose commands are applied once even if they are retried.
     ///
     /// # Errors
-    /// As [`propose`](Self::propose).
+    /// Fails with the same errors as [`propose`](Self::propose).
     pub fn session(&self) -> Result<Session, Error> {
         check_may_wait()?;
         self.session_async().wait()

@@ -15,7 +15,8 @@ use crate::group::Group;
 use crate::pending::Pending;
 use crate::stack::thread_for_program;
 
-/// The timeout of one watch. An error that comes before half of this time is not a timeout.
+/// The timeout of one `watch_leadership` call. An error that comes before half of this time is not
+/// treated as a timeout.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One term in which this member leads. The task of [`Group::lead`] must return when the term has
@@ -27,7 +28,8 @@ pub struct Leadership {
 }
 
 impl Leadership {
-    /// The term. Every later leader has a higher one, so it serves as a fencing token.
+    /// The Raft term of this leadership. Every later leader has a higher term, so it serves as a
+    /// fencing token.
     #[must_use]
     pub const fn term(&self) -> u64 {
         self.term
@@ -143,7 +145,7 @@ impl Group {
         first(self.end_of_leadership(term), work).await
     }
 
-    /// Runs or polls the task of a term, and reports a panic to the host.
+    /// Runs or polls the leader-only task for one term, and reports a panic to the host.
     fn catch_failure<T>(&self, term: u64, task: impl FnOnce() -> T) -> thread::Result<T> {
         catch_unwind(AssertUnwindSafe(task)).inspect_err(|_| report_failed_task(self, term))
     }

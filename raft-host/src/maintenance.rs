@@ -1,4 +1,5 @@
-//! The calls of a group that involve all members' state machines: upgrading, verifying, skipping.
+//! The `Group` methods that involve all members' state machines: upgrading their version, comparing
+//! their states, and skipping a failed command.
 
 use crate::calls::{Answer, Callback, check_may_wait};
 use crate::engine::OperationKind;

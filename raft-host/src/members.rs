@@ -1,4 +1,4 @@
-//! The calls of a group that change its members.
+//! The `Group` methods that change a group's members.
 
 use std::sync::Arc;
 use std::time::Duration;

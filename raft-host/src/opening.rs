@@ -1,4 +1,4 @@
-//! The calls of a host that open groups.
+//! The `Host` methods that open groups.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -107,7 +107,8 @@ impl Host {
         self.open_group(NewGroup::new(id, machine), callback);
     }
 
-    /// Opens many groups at once, which share their syncs. Returns them in the same order.
+    /// Opens many groups at once, so that they share disk syncs. Returns the groups in the order
+    /// given.
     ///
     /// # Errors
     /// As [`group`](Self::group), for the first group that fails. The other groups are then closed

@@ -1,4 +1,4 @@
-//! The calls of a group that concern this member: leadership, snapshots, closing and deleting.
+//! The `Group` methods that concern this member: leadership, snapshots, closing and deleting.
 
 use crate::calls::{Callback, check_may_wait};
 use crate::engine::{Ask, OperationKind};
@@ -144,11 +144,11 @@ impl Group {
     /// As [`close`](Self::close), and permanently deletes this host's log and snapshot of the
     /// group. The other members keep their data. If they should continue, remove this host first.
     ///
-    /// This host never founds a group with this id again. If it opens such a group, it waits to be
-    /// added.
+    /// This host never creates a group with this id again. If it opens such a group, it waits to be
+    /// added as a member.
     ///
     /// # Errors
-    /// As [`close`](Self::close).
+    /// Fails with the same errors as [`close`](Self::close).
     pub fn delete(&self) -> Result<(), Error> {
         check_may_wait()?;
         self.delete_async().wait()

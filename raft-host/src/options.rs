@@ -12,7 +12,8 @@ use crate::runtime::{ForBinding, Tls};
 /// Receives the host's events. `Display` formats an event as one log line.
 pub type OnEvent = Arc<dyn Fn(&Event) + Send + Sync>;
 
-/// What a host does in a group that its folder has never been a member of. Later starts ignore it.
+/// Whether a host creates or joins a group that its folder has never been a member of. Later starts
+/// ignore this option.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum FirstStart {
@@ -21,8 +22,8 @@ pub enum FirstStart {
     /// has lost its disk.
     #[default]
     Auto,
-    /// The host founds the group without that wait. Pass this for the cluster's very first start
-    /// only.
+    /// The host creates the group without waiting for the other initial members. Pass this for the
+    /// cluster's very first start only.
     Found,
     /// The host never founds a group, and waits to be added. This is the safe choice after the
     /// cluster's first start, unless the program opens new groups later.

@@ -18,7 +18,7 @@ pub struct Pending<T = Vec<u8>> {
     cancel_guard: CancelGuard,
 }
 
-/// The host and the number of a call that is cancelled when this is dropped.
+/// Holds a call's host and number, and cancels the call when dropped.
 struct CancelGuard(AssertUnwindSafe<Option<(Arc<Link>, u64)>>);
 
 impl CancelGuard {

@@ -1,4 +1,4 @@
-//! The calls of a group that read its state, or wait for it.
+//! The `Group` methods that read the replicated state, or wait until it is recent enough.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex};
@@ -104,7 +104,7 @@ impl Group {
     /// this call, and returns the [`index`](Self::index). A program can then read its own database.
     ///
     /// # Errors
-    /// As [`read`](Self::read).
+    /// Fails with the same errors as [`read`](Self::read).
     pub fn barrier(&self) -> Result<u64, Error> {
         check_may_wait()?;
         self.barrier_async().wait()

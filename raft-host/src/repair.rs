@@ -12,7 +12,8 @@ use crate::engine::{Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs};
 use crate::error::{Error, ErrorKind};
 use crate::replay::{CRASHES_TO_BLAME, Span, Suspect, read_suspects};
 
-/// Returns the host that the folder belongs to, and why it was refused as an old copy, if it was.
+/// Returns the id of the host that the folder belongs to. If the folder was refused as an outdated
+/// copy of that host's data, also returns the reason.
 ///
 /// # Errors
 /// Fails if the log cannot be read.
@@ -32,7 +33,7 @@ pub fn member(folder: &Folder, group: u64) -> Result<Option<u64>, Error> {
         .map(|member_identity| member_identity.member.0))
 }
 
-/// The command at which a member has stopped.
+/// A command that the state machine failed to apply, which stopped the member.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct FailedCommand {
@@ -84,13 +85,14 @@ pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error
     Err(Error::new(ErrorKind::NotAccepted, reason))
 }
 
-/// A command that the host was applying when its last runs ended: it crashed them, or never
-/// returned.
+/// A command that the host was applying when its process last ended, one or more times: the command
+/// crashed the process, or never returned.
 #[derive(Clone, Debug)]
 pub struct Crash {
     /// The id of the group.
     pub group: u64,
-    /// Whether the command has ended enough runs to rule out an unrelated crash.
+    /// Whether the process has ended during this command often enough to rule out an unrelated
+    /// crash.
     pub is_blamed: bool,
     failed: Failed,
 }
@@ -107,7 +109,7 @@ impl Crash {
         for (group, Suspect { span, crashes }) in suspects.unwrap_or_default() {
             let Span::Command { command, entry, place } = span else { continue };
             let Ok(storage) = folder.group(group) else { continue };
-            // A snapshot, a recovery or a skip may have made the record obsolete.
+            // A snapshot, a recovery or a skipped command may have made the crash record obsolete.
             let is_pending = storage.term(entry.index) == Ok(entry.term)
                 && storage.snapshot().is_ok_and(|snapshot| snapshot.index() < entry.index)
                 && !Repairs::read(&storage)?.skipped.contains(&command);

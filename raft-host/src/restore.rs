@@ -68,7 +68,7 @@ pub fn restore_backup<A: Into<String>>(
 /// founds none of them after an interruption. The results have the order of `backups`.
 ///
 /// # Errors
-/// As [`restore_backup`].
+/// Fails with the same errors as [`restore_backup`].
 #[doc(hidden)]
 pub fn restore_backups(
     backups: &mut [&mut dyn Read],
@@ -104,7 +104,7 @@ pub fn restore_backups(
 /// For the simulator: [`restore_backups`] into an open folder, with a given random number and time.
 ///
 /// # Errors
-/// As [`restore_backup`].
+/// Fails with the same errors as [`restore_backup`].
 #[doc(hidden)]
 pub fn restore_backups_on(
     backups: &mut [&mut dyn Read],
@@ -120,7 +120,7 @@ pub fn restore_backups_on(
 /// [`restore_backups_on`] for one backup.
 ///
 /// # Errors
-/// As [`restore_backup`].
+/// Fails with the same errors as [`restore_backup`].
 #[doc(hidden)]
 pub fn restore_backup_on(
     from: &mut dyn Read,
@@ -142,7 +142,7 @@ fn read_headers<'a>(backups: &'a mut [&mut dyn Read]) -> Result<Vec<Unread<'a>>,
 /// For the CLI: checks `id` and `members` as [`restore_backup`] does.
 ///
 /// # Errors
-/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when they are wrong.
+/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when `id` or `members` is invalid.
 #[doc(hidden)]
 pub fn check_restored_members(id: u64, members: &[(u64, String)]) -> Result<(), Error> {
     checked_members(id, members).map(drop)
@@ -170,10 +170,10 @@ fn checked_members(id: u64, given: &[(u64, String)]) -> Result<BTreeMap<u64, Str
     }
 }
 
-/// The contents of the folder's path before the restore.
+/// What existed at the target folder's path before the restore.
 struct Contents {
     has_log: bool,
-    /// `None` if the folder exists and cannot be listed.
+    /// The file names in the folder; `None` if the folder exists and cannot be listed.
     names: Option<BTreeSet<OsString>>,
     /// The folder and its ancestors that did not exist.
     missing: Vec<PathBuf>,

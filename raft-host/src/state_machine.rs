@@ -47,7 +47,7 @@ pub trait StateMachine: Send {
     /// meanwhile; see [`freeze`](Self::freeze).
     ///
     /// # Errors
-    /// Errors of the writer. The snapshot is retried later.
+    /// Returns the errors of `out`. The host then retries the snapshot later.
     fn save(&self, out: &mut dyn Write) -> io::Result<()>;
 
     /// Replaces the whole state with one that [`save`](Self::save) wrote, on this member or

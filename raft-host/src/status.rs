@@ -14,21 +14,21 @@ pub struct Status {
     pub host: u64,
     /// This host's member number in the group; zero until it is a member.
     pub member: u64,
-    /// The host that leads.
+    /// The id of the leader's host, if a leader is known.
     pub leader: Option<u64>,
     /// The current Raft term.
     pub term: u64,
-    /// The last committed entry.
+    /// The index of the last committed entry.
     pub commit: u64,
-    /// The last entry that the state machine has applied.
+    /// The index of the last entry that the state machine has applied.
     pub applied: u64,
-    /// The last entry of the log.
+    /// The index of the last entry in the log.
     pub last: u64,
     /// How many commands were applied since the group was founded.
     pub commands: u64,
     /// The members, sorted by member number.
     pub members: Vec<MemberStatus>,
-    /// Before the first start: the founders that have not answered yet.
+    /// Before the group's first start: the initial members' hosts that have not answered yet.
     pub waits_for: Vec<u64>,
     /// Why this host has stopped in this group, if it has.
     pub stopped: Option<String>,
@@ -81,14 +81,15 @@ pub struct MemberStatus {
     pub host: u64,
     /// The member number, which the group never reuses.
     pub member: u64,
-    /// The member's replicated address.
+    /// The member's address, as stored in the group's replicated state.
     pub address: String,
     /// Whether the member is a voter. Otherwise it is a learner.
     pub is_voter: bool,
     /// Whether the member's host has lost its disk, and runs on a different folder. It casts no
     /// vote until it is added again, even if `is_voter` is set.
     pub is_lost: bool,
-    /// On the leader: how many entries the member is behind. `None` for a lost member.
+    /// On the leader: how many entries the member is behind. `None` for a member that has lost its
+    /// data.
     pub lag: Option<u64>,
     /// The time since the last contact with the member; `None` if there was none, and for this host
     /// itself.
@@ -128,7 +129,8 @@ pub enum Health {
     SlowDisk,
     /// The member lacks entries, or its state machine has a backlog.
     Behind,
-    /// The member's disk has only the reserve and the room for a snapshot left.
+    /// The member's disk is nearly full: only the reserved space and the room for a snapshot are
+    /// left.
     DiskFull,
     /// The member's host is connected, but has not opened the group, or has stopped in it.
     NotRunning,

@@ -13,7 +13,7 @@ use crate::options::OnEvent;
 /// per this interval.
 const REPEAT_WAIT_AFTER: Duration = Duration::from_secs(10);
 
-/// The lists of missing founders that were written lately, and when.
+/// The lists of missing initial members that were printed recently, and when each was printed.
 #[derive(Default)]
 struct Filter(BTreeMap<Vec<u64>, Instant>);
 
@@ -21,7 +21,8 @@ impl Filter {
     fn needs_attention(&mut self, event: &Event, now: Instant) -> bool {
         match event {
             Event::Warning { .. } | Event::Stopped { .. } => true,
-            // Without this line, a first start that lacks a founder looks like a hang.
+            // Without this log line, a first start that waits for a missing initial member looks
+            // like a hang.
             Event::WaitsForFounders { hosts, .. } if !hosts.is_empty() => {
                 self.0.retain(|_, written| now < *written + REPEAT_WAIT_AFTER);
                 !self.0.contains_key(hosts) && self.0.insert(hosts.clone(), now).is_none()

@@ -23,7 +23,7 @@ pub enum Error<R> {
 }
 
 impl<R> Error<R> {
-    /// What the error means for the command.
+    /// The error's category, which tells whether the command may have been applied.
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
@@ -66,7 +66,7 @@ impl<S: StateMachine> Proposal<S> {
     /// Waits for the result, as [`Pending::wait`](crate::Pending::wait) does.
     ///
     /// # Errors
-    /// The error of the call.
+    /// Fails with the error of the proposal.
     pub fn wait(self) -> Answer<S> {
         decode::<S>(self.pending.wait())
     }
@@ -94,7 +94,7 @@ impl<T: Send + 'static> Reading<T> {
     /// Waits for the result, as [`Pending::wait`](crate::Pending::wait) does.
     ///
     /// # Errors
-    /// The error of the call.
+    /// Fails with the error of the read.
     pub fn wait(self) -> crate::Answer<T> {
         self.0.wait()?
     }

@@ -96,7 +96,7 @@ fn encode(value: &impl Serialize) -> Result<Vec<u8>, String> {
 
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     let mut rest = bytes;
-    // Tracking the path costs time, so only a second attempt does it.
+    // Tracking the path to the failing field costs time, so only a second decoding attempt does it.
     let value = T::deserialize(&mut Deserializer::new(&mut rest)).map_err(|first| {
         let second = serde_path_to_error::deserialize::<_, T>(&mut Deserializer::new(bytes));
         second.map_or_else(|error| error.to_string(), |_| first.to_string())
@@ -120,7 +120,8 @@ fn check_depth(bytes: &[u8]) -> Result<(), String> {
         Err(rmp_serde::decode::Error::DepthLimitExceeded) => {
             Err(format!("it is nested more than {MAX_COMMAND_DEPTH} levels deep"))
         }
-        // The typed decoding reports other errors, with their path.
+        // Ignore other errors here: the typed decoding reports them, with the path to the failing
+        // field.
         _ => Ok(()),
     }
 }

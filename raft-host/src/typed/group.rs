@@ -105,7 +105,7 @@ impl<S: StateMachine> Group<S> {
     /// be dropped, after the call has timed out.
     ///
     /// # Errors
-    /// As [`crate::Group::read_fn`].
+    /// Fails with the same errors as [`crate::Group::read_fn`].
     pub fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&S) -> T + Send + 'static,
@@ -147,7 +147,7 @@ impl<S: StateMachine> Group<S> {
     /// As [`crate::Group::session`].
     ///
     /// # Errors
-    /// As [`crate::Group::propose`].
+    /// Fails with the same errors as [`crate::Group::propose`].
     pub fn session(&self) -> Result<Session<S>, Error> {
         self.group.session().map(Session::new)
     }

@@ -98,7 +98,7 @@ pub trait Snapshot {
     /// As [`crate::StateMachine::save`].
     ///
     /// # Errors
-    /// The snapshot is tried again later.
+    /// After an error, the host retries the snapshot later.
     fn save(&self, out: &mut dyn Write) -> io::Result<()>;
 
     /// As [`crate::StateMachine::restore`].

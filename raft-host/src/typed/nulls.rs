@@ -8,12 +8,12 @@ use serde::ser::{self, Error as _};
 /// Counts the `Some` values in `value` whose content encodes as nil.
 pub(super) fn count(value: &impl Serialize) -> usize {
     let mut search = Search { count: 0, fails: false };
-    // The encoder reports the errors of the value.
+    // Ignore serialization errors here: the real encoder reports them.
     _ = value.serialize(&mut search);
     search.count
 }
 
-/// Describes the first such value, with its path and the remedy.
+/// Describes the first `Some` value that encodes as nil, with its field path and the remedy.
 pub(super) fn describe(value: &impl Serialize) -> String {
     let found = serde_path_to_error::serialize(value, &mut Search { count: 0, fails: true });
     found.err().map(|error| error.to_string()).unwrap_or_default()
@@ -22,7 +22,8 @@ pub(super) fn describe(value: &impl Serialize) -> String {
 /// A serializer that writes nothing. Its result says whether the value is nil.
 struct Search {
     count: usize,
-    /// Whether the first match is reported as an error, which carries its path.
+    /// Whether the first `Some` that encodes as nil is reported as an error, which carries its
+    /// field path.
     fails: bool,
 }
 

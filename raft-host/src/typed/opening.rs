@@ -43,7 +43,7 @@ impl Host {
     /// command.
     ///
     /// # Errors
-    /// As [`group`](Self::group).
+    /// Fails with the same errors as [`group`](Self::group).
     pub fn typed_group<S: StateMachine>(&self, id: u64, state: S) -> Result<Group<S>, Error> {
         Ok(self.typed_groups([NewGroup::new(id, state)])?.remove(0))
     }
@@ -61,7 +61,7 @@ impl Host {
     /// As [`groups`](Self::groups), for typed state machines.
     ///
     /// # Errors
-    /// As [`groups`](Self::groups).
+    /// Fails with the same errors as [`groups`](Self::groups).
     pub fn typed_groups<S: StateMachine>(
         &self,
         groups: impl IntoIterator<Item = NewGroup<S>>,
