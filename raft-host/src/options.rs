@@ -22,8 +22,8 @@ pub enum FirstStart {
     /// has lost its disk.
     #[default]
     Auto,
-    /// The host creates the group without waiting for the other initial members. Pass this for the
-    /// cluster's very first start only.
+    /// The host founds the group without first waiting, as `Auto` does, for members of an existing
+    /// group to connect. Pass this for the cluster's very first start only.
     Found,
     /// The host never founds a group, and waits to be added. This is the safe choice after the
     /// cluster's first start, unless the program opens new groups later.
