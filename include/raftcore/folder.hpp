@@ -54,7 +54,7 @@ public:
     }
     /// Makes everything that was written before durable, in one write for all groups.
     result<> sync() { return detail::act<raftcore_folder_sync>(raw()); }
-    /// Counters, sizes, and whether space is short.
+    /// Returns the folder's counters and sizes, and whether disk space is short.
     result<folder_state> state() const
     {
         folder_state out{};

@@ -151,7 +151,7 @@ public:
     {
         using reader = detail::reader<F>;
         const auto out = std::make_shared<typename reader::slot>();
-        // C frees the reader, also when the call fails.
+        // The C library frees the reader, also when the call fails.
         const answer done = detail::wait<raftcore_group_read_fn>(
             nullptr, raw(), reader::run, new reader{std::move(function), out}, reader::release,
             detail::milliseconds(time));

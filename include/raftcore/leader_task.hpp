@@ -10,7 +10,7 @@
 
 namespace raftcore {
 
-/// Tells the leader's work to return.
+/// Tells the function that group::lead runs on the leader to return.
 class stop_signal {
 public:
     bool stop_requested() const
@@ -54,7 +54,7 @@ private:
 using leader_function = std::function<void(uint64_t term, const stop_signal &stop)>;
 
 namespace detail {
-/// Watches the leadership of a group, and starts and stops the work.
+/// Watches the leadership of a group, and starts and stops the leader-only function.
 class leader_watch : public std::enable_shared_from_this<leader_watch> {
 public:
     /// Runs until `cancel` is called or the group closes. The work has returned by then.

@@ -20,7 +20,7 @@ template <class Machine> struct simulation_options {
 /// raftcore_simulation_*. Group is `group`, or `typed_group<Machine>`.
 template <class Machine, class Group = raftcore::group> class simulation {
 public:
-    /// Gets the id of a member at each of its starts, and returns a new state machine.
+    /// Receives a member's id each time that member starts, and returns a new state machine.
     using factory = std::function<std::shared_ptr<Machine>(uint64_t)>;
 
     /// Starts the members, and runs until they have a leader.
@@ -98,7 +98,8 @@ private:
         std::map<uint64_t, std::weak_ptr<const Machine>> machines;
         raftcore_state_machine table{};
     };
-    /// The user_data of a state machine's table is the address of its base.
+    /// The user_data in a state machine's callback table is the address of this struct's base
+    /// class.
     struct adapter : detail::machine_adapter {
         adapter(const std::shared_ptr<Machine> &it, const program &of)
             : machine_adapter(it), machine(*it), digest(of.digest)

@@ -141,7 +141,8 @@ public:
     virtual bool is_durable() const { return false; }
     /// Makes everything that was applied durable, together with `mark`, in one transaction.
     virtual void persist([[maybe_unused]] std::string_view mark) {}
-    /// Returns the mark of the last successful `persist`, or an empty string if there was none.
+    /// Returns the `mark` argument of the last successful `persist`, or an empty string if there
+    /// was none.
     virtual std::string persisted() { return {}; }
 
     /// The latest version of the state machine that this program supports. The host calls this

@@ -11,7 +11,8 @@ use bytes::{Bytes, BytesMut};
 use crate::abi::failure::Failure;
 use crate::abi::status::{RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_STRUCT_SIZE, RAFTCORE_ERR_TOO_LARGE};
 
-/// Borrowed bytes. The pair (NULL, 0) is an empty slice. Never grows.
+/// Borrowed bytes. The pair (NULL, 0) is an empty slice.
+/// This struct never grows: no fields will be added.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_slice {
@@ -21,7 +22,8 @@ pub struct raftcore_slice {
     pub len: usize,
 }
 
-/// A borrowed array of member ids. Never grows.
+/// A borrowed array of member ids.
+/// This struct never grows: no fields will be added.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_ids {
@@ -33,7 +35,7 @@ pub struct raftcore_ids {
 
 /// Bytes that the library allocated. The caller owns them and frees them with raftcore_buffer_free.
 /// They are followed by a NUL that len does not count, so text can be read as a C string.
-/// Never grows.
+/// This struct never grows: no fields will be added.
 #[repr(C)]
 pub struct raftcore_buffer {
     /// The first byte. Not NULL in a buffer that a call filled.

@@ -221,7 +221,7 @@ pub const RAFTCORE_DROP_TOO_MUCH_UNCOMMITTED: i32 = 3;
 /// Detail of RAFTCORE_ERR_DROPPED: this node is the leader but was removed from the group.
 pub const RAFTCORE_DROP_NOT_A_MEMBER: i32 = 4;
 /// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and may not forward the proposal:
-/// forwarding is disabled, or the payloads are kept.
+/// forwarding is disabled, or the program keeps the payloads in its own memory.
 pub const RAFTCORE_DROP_FORWARDING_DISABLED: i32 = 5;
 /// Detail of RAFTCORE_ERR_DROPPED: too many reads are pending.
 pub const RAFTCORE_DROP_TOO_MANY_READS: i32 = 6;
@@ -251,7 +251,7 @@ pub const RAFTCORE_CONFIG_LEASE: i32 = 7;
 pub const RAFTCORE_CONFIG_STORED_MEMBERSHIP: i32 = 8;
 /// Detail of RAFTCORE_ERR_CONFIG: the stored commit index is outside the stored log.
 pub const RAFTCORE_CONFIG_STORED_COMMIT: i32 = 9;
-/// Detail of RAFTCORE_ERR_CONFIG: applied is outside the stored log.
+/// Detail of RAFTCORE_ERR_CONFIG: raftcore_config.applied is outside the stored log.
 pub const RAFTCORE_CONFIG_APPLIED: i32 = 10;
 /// Detail of RAFTCORE_ERR_CONFIG: the stored log has a gap, or its terms decrease.
 pub const RAFTCORE_CONFIG_STORED_LOG: i32 = 11;

@@ -99,7 +99,7 @@ pub unsafe extern "C" fn raftcore_group_backup_async(
 pub struct raftcore_restored {
     /// sizeof(raftcore_restored), set by the caller.
     pub struct_size: usize,
-    /// The group.
+    /// The group's id.
     pub group: u64,
     /// The index of the last command in the backup.
     pub index: u64,

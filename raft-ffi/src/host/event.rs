@@ -22,7 +22,7 @@ pub const RAFTCORE_EVENT_LEADER: raftcore_event_kind = 1;
 pub const RAFTCORE_EVENT_MEMBERS: raftcore_event_kind = 2;
 /// A snapshot was created, sent or received.
 pub const RAFTCORE_EVENT_SNAPSHOT: raftcore_event_kind = 3;
-/// A new group is waiting for its founders.
+/// A new group is waiting for its founders (its initial members).
 pub const RAFTCORE_EVENT_WAITS_FOR_FOUNDERS: raftcore_event_kind = 4;
 /// A host has become unreachable, or reachable again.
 pub const RAFTCORE_EVENT_CONNECTION: raftcore_event_kind = 5;

@@ -23,7 +23,7 @@ pub const RAFTCORE_HEALTH_HEALTHY: raftcore_health = 1;
 pub const RAFTCORE_HEALTH_SLOW_DISK: raftcore_health = 2;
 /// The member lacks entries, or its state machine has a backlog.
 pub const RAFTCORE_HEALTH_BEHIND: raftcore_health = 3;
-/// The member's disk has only the reserve and the space for a snapshot left.
+/// The member's disk has only the reserved space (reserve_bytes) and the space for a snapshot left.
 pub const RAFTCORE_HEALTH_DISK_FULL: raftcore_health = 4;
 /// The member's host is connected, but the group is not open there or has stopped.
 pub const RAFTCORE_HEALTH_NOT_RUNNING: raftcore_health = 5;
@@ -87,9 +87,9 @@ pub struct raftcore_members {
 pub struct raftcore_group_state {
     /// sizeof(raftcore_group_state) in the library.
     pub struct_size: usize,
-    /// The group.
+    /// The group's id.
     pub group: u64,
-    /// This host.
+    /// This host's id.
     pub host: u64,
     /// This host's member number in the group; zero before it is a member.
     pub number: u64,

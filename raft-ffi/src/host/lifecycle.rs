@@ -166,7 +166,7 @@ pub struct raftcore_metric_values {
     pub log_segments: u64,
     /// The memory that recent entries occupy, in bytes.
     pub log_bytes_in_memory: u64,
-    /// 1: only the reserve is left of the disk, so writes are refused.
+    /// 1: only the reserved space (reserve_bytes) is left on the disk, so writes are refused.
     pub is_space_short: u32,
     /// Reserved; always zero.
     pub reserved: u32,
@@ -216,7 +216,7 @@ pub unsafe extern "C" fn raftcore_host_metric_values(
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_recovered {
-    /// The group.
+    /// The group's id.
     pub group: u64,
     /// The index in folders of the surviving member's folder, counted from zero.
     pub folder: u64,

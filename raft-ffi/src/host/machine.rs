@@ -37,7 +37,7 @@ pub struct raftcore_command {
     /// The time at which the leader accepted the command, in microseconds since 1970. It never
     /// decreases.
     pub time_us: u64,
-    /// The command.
+    /// The command's bytes.
     pub data: raftcore_slice,
 }
 
@@ -53,7 +53,8 @@ pub struct raftcore_commands {
     pub stride: usize,
 }
 
-/// The result of one command in apply_many. Never grows.
+/// The result of one command in apply_many.
+/// This struct never grows: no fields will be added.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_applied {
@@ -177,8 +178,8 @@ pub struct raftcore_state_machine {
     pub apply_many: raftcore_apply_many_fn,
     /// Returns a point-in-time copy of the state, which save_frozen writes.
     pub freeze: raftcore_freeze_fn,
-    /// Writes a copy that freeze returned, on another thread and concurrently with the other
-    /// functions. Its user_data is the copy.
+    /// Writes a state copy that freeze returned, on another thread and concurrently with the other
+    /// functions. Its user_data is that copy.
     pub save_frozen: raftcore_save_fn,
     /// Frees a copy that freeze returned. Its user_data is the copy.
     pub free_frozen: raftcore_finalizer_fn,
@@ -435,7 +436,7 @@ impl StateMachine for Machine {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        // SAFETY: both are from the program's table.
+        // SAFETY: the callback and its user_data are both from the program's table.
         unsafe { write_with("save", self.table.save, self.table.user_data, out) }
     }
 
@@ -475,7 +476,7 @@ impl StateMachine for Machine {
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
         let mut mark = Vec::new();
-        // SAFETY: both are from the program's table.
+        // SAFETY: the callback and its user_data are both from the program's table.
         unsafe { write_with("persisted", self.table.persisted, self.table.user_data, &mut mark) }?;
         Ok(Some(mark).filter(|mark| !mark.is_empty()))
     }
@@ -493,7 +494,7 @@ unsafe impl Send for FrozenState {}
 
 impl FrozenState {
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        // SAFETY: the program supplied both the callback and the copy.
+        // SAFETY: the program supplied both the callback and the frozen copy of its state.
         unsafe { write_with("save_frozen", self.save, self.pointer, out) }
     }
 }
@@ -501,7 +502,7 @@ impl FrozenState {
 impl Drop for FrozenState {
     fn drop(&mut self) {
         if let Some(free) = self.free {
-            // SAFETY: `drop` runs once, so the copy is freed once.
+            // SAFETY: `drop` runs once, so the frozen copy of the state is freed once.
             call_back(|| unsafe { free(self.pointer) });
         }
     }

@@ -16,7 +16,8 @@ use crate::abi::status::{RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_TOO_LARGE};
 use crate::host::event::{Receiver, raftcore_event_fn};
 use crate::storage::callbacks::raftcore_finalizer_fn;
 
-/// A host's id and network address. Never grows.
+/// A host's id and network address.
+/// This struct never grows: no fields will be added.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_address {

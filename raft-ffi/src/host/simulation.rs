@@ -320,7 +320,7 @@ impl raftcore_simulation {
 
 struct Factory(raftcore_simulation_options);
 
-// SAFETY: it is called on the thread that uses the simulation, which the program chooses.
+// SAFETY: the factory is called on the thread that uses the simulation, which the program chooses.
 unsafe impl Send for Factory {}
 
 impl Factory {
@@ -329,7 +329,8 @@ impl Factory {
         // SAFETY: the program supplied the callback and its user_data.
         let make = || make_machine.map(|make| unsafe { make(user_data, member) });
         let table = call_back(make).unwrap_or(std::ptr::null());
-        // SAFETY: the header says that it is NULL or a table. Every table has a `user_data`.
+        // SAFETY: the header says that `make_machine` returns NULL or a table of callbacks. Every
+        // table has a `user_data`.
         let (machine, user_data) =
             unsafe { (Machine::new(table).map_err(Failure::into_text)?, (*table).user_data) };
         Ok((Box::new(Tested { machine, user_data, digest }), Box::new(|group| group)))

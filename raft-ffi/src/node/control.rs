@@ -20,7 +20,8 @@ use crate::storage::stored_log::{self, raftcore_storage};
 use crate::values::config::{self, raftcore_config};
 use crate::values::entry;
 
-/// One member of a group to be bootstrapped. Never grows.
+/// One member of a group to be bootstrapped.
+/// This struct never grows: no fields will be added.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_peer {

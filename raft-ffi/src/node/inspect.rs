@@ -152,7 +152,7 @@ pub struct raftcore_metrics {
     pub sends_skipped: u64,
     /// Messages stepped, refused ones included, by RAFTCORE_MESSAGE_ kind.
     pub received: [u64; RAFTCORE_METRICS_KINDS],
-    /// Messages handed out, by RAFTCORE_MESSAGE_ kind.
+    /// Messages handed to the application for sending, by RAFTCORE_MESSAGE_ kind.
     pub sent: [u64; RAFTCORE_METRICS_KINDS],
     /// Messages refused, by RAFTCORE_REFUSAL_ number.
     pub refused: [u64; RAFTCORE_METRICS_REFUSALS],

@@ -60,7 +60,7 @@ impl State {
     }
 }
 
-/// Refuses a message with kept payloads.
+/// Refuses a message whose payloads are kept in the program's own memory.
 #[inline(never)]
 fn refuse_kept(message: &Message) -> Result<(), Failure> {
     let Body::Append(append) = &message.body else { return Ok(()) };

@@ -292,7 +292,8 @@ impl State {
             || (self.core.fault().is_some() && !self.fault_is_told && self.journal.is_heard())
     }
 
-    /// Updates the read mode of a log on disk, and the ready word if the program reads it.
+    /// Updates whether reads of a log on disk may block, and the has-Ready flag if the program
+    /// polls it.
     #[inline(never)]
     fn note(&self, handle: &Handle) {
         if let Some(log) = self.core.storage().group_log() {
@@ -303,7 +304,8 @@ impl State {
         }
     }
 
-    /// Signals the descriptor and the waiting threads according to whether there is a Ready.
+    /// Signals the pollable file descriptor and the waiting threads according to whether there is a
+    /// Ready.
     fn settle(&mut self, handle: &Handle) {
         if self.signal.is_none() && self.waiting == 0 {
             return;

@@ -211,7 +211,7 @@ impl State {
         Ok(result?)
     }
 
-    /// Gives back a Ready without advancing it, for asynchronous storage writes.
+    /// Releases a Ready without advancing it, for asynchronous storage writes.
     pub(crate) fn release(&mut self, address: *const raftcore_ready) -> Result<(), Failure> {
         let is_async = self.ready.is_async();
         let slot = self.ready.find(address)?;
@@ -223,7 +223,7 @@ impl State {
         Ok(())
     }
 
-    /// Gives back one Ready, if there is one, and takes the next.
+    /// Advances or releases the given Ready, if there is one, and takes the next.
     #[inline]
     fn next_ready(
         &mut self,
@@ -241,8 +241,8 @@ impl State {
         self.take_next(delivery)
     }
 
-    /// Takes the next Ready after one was given back. If that fails, the next call returns the
-    /// error.
+    /// Takes the next Ready after the previous one was advanced or released. If that fails, it
+    /// returns NULL, and the next `raftcore_node_ready` returns the error.
     fn take_next(
         &mut self,
         delivery: Option<&mut Delivery<'_>>,

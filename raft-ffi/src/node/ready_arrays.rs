@@ -144,7 +144,7 @@ impl Arrays {
         Some(first..first + entries.len())
     }
 
-    /// Returns views of these entries, and builds them only if none exist yet.
+    /// Returns C views of these entries, and builds them only if none exist yet.
     pub(crate) fn add_entries(&mut self, entries: &Entries) -> &[raftcore_entry] {
         if entries.is_empty() {
             return &[];
@@ -282,7 +282,7 @@ impl Views {
         &self.items[start..]
     }
 
-    /// Returns the position of the first view of these entries, if they have views.
+    /// Returns the position of the first C view of these entries, if they have C views.
     #[inline]
     fn find(&self, run: &[Entry]) -> Option<usize> {
         self.known.iter().find_map(|known| known.start_of(run))

@@ -27,7 +27,7 @@ pub(crate) struct ReadyMemory {
 
 /// The memory of one Ready.
 pub(crate) struct Slot {
-    /// Two heads that consecutive Readies use alternately.
+    /// Two `raftcore_ready` structs that consecutive Readies use alternately.
     heads: [Box<Head>; 2],
     outstanding: Option<Ready>,
     /// Which parts were put into the memory storage: `RAFTCORE_PERSIST_` bits.
@@ -191,8 +191,8 @@ impl Slot {
         }
     }
 
-    /// Clears a Ready that was given back, so that a program that still reads it finds empty arrays
-    /// instead of dangling pointers.
+    /// Clears a Ready that was advanced or released, so that a program that still reads it finds
+    /// empty arrays instead of dangling pointers.
     pub(crate) fn blank(&mut self) {
         self.heads[0].ready.empty();
     }

@@ -148,7 +148,7 @@ impl raftcore_ready {
 }
 
 impl raftcore_read_states {
-    /// Returns a C view of answers. The borrowed data must outlive the view.
+    /// Returns a C view of read states. The borrowed data must outlive the view.
     pub(crate) const fn of(items: &[raftcore_read_state]) -> Self {
         let first = if items.is_empty() { ptr::null() } else { items.as_ptr() };
         Self { items: first, count: items.len(), stride: size_of::<raftcore_read_state>() }

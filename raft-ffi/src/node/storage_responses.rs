@@ -7,7 +7,7 @@ use raftcore::LocalResponse;
 /// Pending storage responses, keyed by their `response_number`.
 #[derive(Default)]
 pub(crate) struct Awaited {
-    /// The last number that was assigned.
+    /// The last response number that was assigned.
     count: u64,
     responses: VecDeque<(u64, LocalResponse)>,
 }

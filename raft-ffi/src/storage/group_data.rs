@@ -1,4 +1,4 @@
-//! Records and membership in a folder.
+//! Application records and membership in a folder.
 //!
 //! Beside its log, a group in a folder can store small application records, and the membership for
 //! a program whose own state is durable. These writes are durable after the next
@@ -16,7 +16,8 @@ use crate::abi::status::raftcore_status;
 use crate::storage::stored_log::{self, raftcore_storage};
 use crate::values::membership::{self, raftcore_conf_state};
 
-/// A small key-value record of the application. Never grows.
+/// A small key-value record of the application.
+/// This struct never grows: no fields will be added.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_record {

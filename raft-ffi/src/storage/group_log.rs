@@ -116,13 +116,13 @@ pub(crate) struct GroupLog {
     unblocked: GroupStorage,
     /// The membership for the next node to start with, if the program stores it itself.
     given_members: Mutex<Option<ConfState>>,
-    /// Which entries that membership covers.
+    /// Which log entries the membership in `given_members` covers.
     pub(crate) coverage: Mutex<Coverage>,
     /// Whether reads may block on the disk during the current call.
     waits: AtomicBool,
     /// Forces blocking reads, because reading the skipped entries has failed.
     must_wait: AtomicBool,
-    /// Whether the node has skipped a read that needs the disk.
+    /// Whether the node has skipped reading log entries because they are only on disk.
     has_missed: AtomicBool,
     pub(crate) folder: Arc<OpenFolder>,
     /// Whether a node uses the group. All storages of the group share this flag.
@@ -141,12 +141,12 @@ impl GroupLog {
         self.must_wait.store(false, Ordering::Relaxed);
     }
 
-    /// Whether the node has skipped a read that has not been done since.
+    /// Whether the node has skipped log entries on disk that have not been read since.
     pub(crate) fn has_missed(&self) -> bool {
         self.has_missed.load(Ordering::Relaxed)
     }
 
-    /// Performs the reads that the node has skipped. Returns whether there were any.
+    /// Reads from disk the log entries that the node has skipped. Returns whether there were any.
     pub(crate) fn fetch_missed(&self) -> bool {
         if !self.has_missed() {
             return false;
@@ -160,7 +160,7 @@ impl GroupLog {
         true
     }
 
-    /// Reads in the current mode, blocking or non-blocking.
+    /// Reads the log in the current mode: waiting for the disk, or not.
     fn read<T>(
         &self,
         act: impl FnOnce(&GroupStorage) -> Result<T, StorageError>,

@@ -92,7 +92,7 @@ unsafe impl Sync for Sink {}
 
 struct Line {
     level: Level,
-    /// NUL-terminated.
+    /// The text of the log line, NUL-terminated.
     text: String,
 }
 

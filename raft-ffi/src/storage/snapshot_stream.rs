@@ -40,7 +40,7 @@ use crate::values::snapshot::{self, raftcore_snapshot};
 
 /// A snapshot that is being written.
 pub struct raftcore_snapshot_writer {
-    /// None when it is finished.
+    /// `None` once the snapshot is finished.
     writer: Mutex<Option<SnapshotWriter>>,
 }
 

@@ -57,7 +57,8 @@ pub struct raftcore_entries {
     pub stride: usize,
 }
 
-/// The state that must be durable before a message that depends on it is sent. Never grows.
+/// The state that must be durable before a message that depends on it is sent.
+/// This struct never grows: no fields will be added.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_hard_state {
@@ -169,7 +170,7 @@ impl raftcore_entry {
         view
     }
 
-    /// As `of`, for an entry that is known not to have a kept payload.
+    /// As `of`, for an entry whose payload is known not to be kept in the program's own memory.
     #[inline]
     fn of_bytes(entry: &Entry) -> Self {
         let (term, index, kind) = (entry.term.0, entry.index.0, entry.kind as i32);

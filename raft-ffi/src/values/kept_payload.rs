@@ -12,7 +12,7 @@ pub(crate) const KEPT_MAX: u64 = 4 << 20;
 /// so it uses no physical memory. The `UnsafeCell` keeps it out of the library file.
 struct Standin(UnsafeCell<[u8; KEPT_MAX as usize]>);
 
-// SAFETY: never written.
+// SAFETY: the placeholder's bytes are never written.
 unsafe impl Sync for Standin {}
 
 static STANDIN: Standin = Standin(UnsafeCell::new([0; KEPT_MAX as usize]));
@@ -38,7 +38,7 @@ pub(crate) fn is_kept(data: &[u8]) -> bool {
 /// Returns the placeholder for a kept payload of `len` bytes, which must not exceed `KEPT_MAX`.
 pub(crate) fn payload(len: u64) -> Bytes {
     SOME.store(true, Ordering::Relaxed);
-    // SAFETY: it is never written.
+    // SAFETY: the placeholder's bytes are never written.
     let all: &'static [u8] = unsafe { &*STANDIN.0.get() };
     Bytes::from_static(all.get(..len as usize).unwrap_or_default())
 }

@@ -70,7 +70,8 @@ pub const RAFTCORE_CONF_CHANGE_FORM_V1: raftcore_conf_change_form = 1;
 /// The general form. Its entry is a RAFTCORE_ENTRY_CONF_CHANGE_V2.
 pub const RAFTCORE_CONF_CHANGE_FORM_V2: raftcore_conf_change_form = 2;
 
-/// One step of a membership change. Never grows.
+/// One step of a membership change.
+/// This struct never grows: no fields will be added.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_conf_change_step {

@@ -99,7 +99,7 @@ pub(crate) struct SnapshotView {
 }
 
 impl SnapshotView {
-    /// Returns an empty view.
+    /// Returns an empty C view of a snapshot.
     pub(crate) const fn empty() -> Self {
         Self {
             conf_state: raftcore_conf_state::EMPTY,

@@ -7,7 +7,7 @@
 
 enum { PROPOSERS = 2, PROPOSALS = 200, WORK_MAX = 4096 };
 
-/* A Ready that two threads work on; the second to finish gives it back. */
+/* A Ready that two threads work on; the second to finish releases it. */
 struct work {
     const raftcore_ready *ready;
     int holders;

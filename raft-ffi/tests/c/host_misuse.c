@@ -210,7 +210,7 @@ static void null_is_refused_by_the_calls_of_an_operator(raftcore_group *group)
     CHECK(found == NULL && recovered == NULL);
 }
 
-/* The finalizer is called for every kind of invalid table. */
+/* The finalizer is called for every kind of invalid callback table. */
 static void tables_are_checked(raftcore_host *host)
 {
     struct list list = {.len = 0};

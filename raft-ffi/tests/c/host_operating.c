@@ -207,7 +207,7 @@ static void an_upgrade_tells_the_state_machine_its_version(raftcore_host *host)
     close_group(group);
 }
 
-/* The memory after an older program's shorter table is not read. */
+/* The memory after an older program's shorter callback table is not read. */
 static void the_table_of_an_older_program_has_version_one(raftcore_host *host)
 {
     static struct list list;

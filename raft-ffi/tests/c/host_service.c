@@ -165,7 +165,7 @@ static void bad_options_are_refused(void)
     options.metadata.len = 0;
     options.balance_leaders = 2;
     CHECK_STATUS(raftcore_host_open(folder_of(1), &options, &host, &error), RAFTCORE_ERR_ENUM);
-    /* An older program does not have that field. */
+    /* An older program's options do not have the field `metadata`. */
     options.struct_size = offsetof(raftcore_host_options, metadata);
     OK(raftcore_host_open(folder_of(1), &options, &host, &error));
     OK(raftcore_host_close(host, &error));

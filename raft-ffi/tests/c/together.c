@@ -26,7 +26,7 @@ static void start(struct cluster *cluster)
 /* Whether messages are delivered by raftcore_node_next_among, or by raftcore_node_deliver. */
 static int among;
 
-/* Each call gives back the previous Ready. */
+/* Each call for the next Ready also advances the previous one. */
 static void settle_together(struct cluster *cluster)
 {
     const raftcore_ready *ready[3] = {NULL, NULL, NULL};

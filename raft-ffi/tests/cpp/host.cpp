@@ -202,7 +202,7 @@ static void no_caller_gets_the_result_of_another_command(const temporary &root)
     }
 }
 
-/// A state machine that stores its mark, as a database would.
+/// A state machine that stores the mark given to `persist`, as a database would.
 struct durable : list {
     std::string mark;
     bool is_durable() const override { return true; }
@@ -530,7 +530,7 @@ static void misdeclared_state_machine_gets_a_warning(const temporary &root)
     CHECK(said.find("persist is never called: override is_durable") != std::string::npos);
 }
 
-// Released programs may rely on these.
+// Released programs may rely on the following properties of the API's types.
 static_assert(std::is_same_v<raftcore::event, raftcore_event>);
 static_assert(std::is_member_function_pointer_v<decltype(&host::open_group)>);
 
