@@ -124,7 +124,7 @@ fn a_restore_can_be_repeated_until_a_group_has_run() {
     site.start_with("new", &site.options(1));
     assert_eq!([1, 2, 3].map(|group| site.read(1, group)), ["in 1", "in 2", "in 3"]);
     site.stop(1);
-    site.expect(1, &restore("all")).says("it has run");
+    site.expect(1, &restore("all")).says("the group has run");
 }
 
 #[test]

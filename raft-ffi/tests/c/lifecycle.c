@@ -3,12 +3,19 @@
 
 static void header_and_library_versions_match(void)
 {
-    char text[32];
-    snprintf(text, sizeof text, "%d.%d.%d", RAFTCORE_VERSION_MAJOR, RAFTCORE_VERSION_MINOR,
-             RAFTCORE_VERSION_PATCH);
+    const unsigned header =
+        RAFTCORE_VERSION_MAJOR * 1000000 + RAFTCORE_VERSION_MINOR * 1000 + RAFTCORE_VERSION_PATCH;
+    const unsigned library = raftcore_version_number();
+    char text[48];
+    snprintf(text, sizeof text, "%u.%u.%u", library / 1000000, library / 1000 % 1000,
+             library % 1000);
     CHECK(strcmp(raftcore_version(), text) == 0);
-    CHECK_EQ(raftcore_version_number(), RAFTCORE_VERSION_MAJOR * 1000000 +
-                                            RAFTCORE_VERSION_MINOR * 1000 + RAFTCORE_VERSION_PATCH);
+#ifdef OLDER_HEADER
+    CHECK(library > header);
+    CHECK_EQ(library / 1000000, RAFTCORE_VERSION_MAJOR);
+#else
+    CHECK_EQ(library, header);
+#endif
     CHECK(strcmp(raftcore_status_text(RAFTCORE_OK), "success") == 0);
     CHECK(strcmp(raftcore_status_text(-12345), "unknown status") == 0);
 }

@@ -270,7 +270,7 @@ impl GroupRecords {
                 }
                 CLAIMS => {
                     records.claims =
-                        std::iter::from_fn(|| MemberIdentity::take(&mut from)).collect()
+                        std::iter::from_fn(|| MemberIdentity::take(&mut from)).collect();
                 }
                 IS_NEW => is_new = true,
                 IS_RESTORING => records.is_restoring = true,

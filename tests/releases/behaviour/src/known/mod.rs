@@ -9,8 +9,8 @@ mod field;
 mod founders;
 mod past;
 mod v0_1_0;
-mod v0_1_2;
 mod v0_1_1;
+mod v0_1_2;
 
 pub use case::Case;
 pub use past::Past;

@@ -3,8 +3,8 @@
 
 mod today;
 mod v0_1_0;
-mod v0_1_2;
 mod v0_1_1;
+mod v0_1_2;
 
 use crate::call::Subject;
 
