@@ -141,6 +141,9 @@ class Checks(unittest.TestCase):
         self.check(versions("## 0.2.0\n## 0.1.0\n"), "must be `## 0.1.0`")
         self.check(versions("## 0.1.0\n", HEADER.replace("1", "2")), "raftcore.h")
         self.check(versions("## 0.1.0 (unreleased)\n## 0.0.9\n"))
+        self.check(tidy.check_go_version("go.mod", "raftcore/bindings/go v0.0.9", MANIFEST),
+                   "0.1.0")
+        self.check(tidy.check_go_version("go.mod", "raftcore/bindings/go v0.1.0", MANIFEST))
         self.check(tidy.check_rust_version("x.md", "needs Rust 1.70\n", MANIFEST), "1.88")
         self.check(tidy.check_rust_version("x.md", "needs Rust 1.88\n", MANIFEST))
 

@@ -299,6 +299,14 @@ def check_versions(changelog, manifest, header):
         yield f"include/raftcore.h: its version is not {version}"
 
 
+def check_go_version(name, text, manifest):
+    """Checks that a copied Go example asks for the module version that this tree publishes."""
+    version = re.search(r'^version = "(.*)"', manifest, re.MULTILINE)[1]
+    for found in re.findall(r"raftcore/bindings/go v(\S+)", text):
+        if found != version:
+            yield f"{name}: requires version {found}, but Cargo.toml says {version}"
+
+
 def check_rust_version(name, text, manifest):
     """Checks that a document names the same minimum Rust version as the manifest."""
     needed = re.search(r'^rust-version = "(.*)"', manifest, re.MULTILINE)[1]
@@ -415,6 +423,8 @@ def problems():
         for check in SHAPE:
             yield from check(name, text)
         yield from check_names(name, text, known)
+        if name.startswith("examples/") and name.endswith("go.mod"):
+            yield from check_go_version(name, text, read("Cargo.toml"))
         if is_checked_prose(name):
             yield from check_rust_version(name, text, read("Cargo.toml"))
     yield from check_book(files)
