@@ -140,7 +140,11 @@ class ReentryError(UsageError):
 
 
 class ClosedError(UsageError):
-    """The node, storage, host or simulation is closed."""
+    """The node, storage, host or simulation is closed.
+
+    A call on a group raises StoppedError instead if its host is closed, and UsageError if only the
+    group is closed.
+    """
 
 
 class ForkedError(UsageError):
@@ -179,7 +183,7 @@ class Rejected(RaftError):
     """The state machine rejected a command without changing its state.
 
     Raise it in `StateMachine.apply`. The caller of `propose` gets it with the same `reason`, which
-    is a string or another plain value.
+    is a string, another plain value, or a value that the state machine's codec supports.
     """
 
     def __init__(self, reason: Any = "") -> None:

@@ -12,14 +12,24 @@
  * that most programs need, and the later chapters are reference.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
+ *     const uint64_t ids[] = {1, 2, 3};
+ *     raftcore_conf_state founders = RAFTCORE_CONF_STATE_INIT;
+ *     founders.voters.items = ids;
+ *     founders.voters.count = 3;
  *     raftcore_storage *storage;
- *     if (raftcore_storage_open("data", NULL, &members, &storage, &error) != RAFTCORE_OK)
+ *     if (raftcore_storage_open("data", NULL, &founders, &storage, &error) != RAFTCORE_OK)
  *         return fail(&error);
  *     raftcore_config config;
  *     raftcore_config_init(&config, sizeof config, NULL);
  *     config.id = my_id;
+ *     raftcore_snapshot *stored;
+ *     if (raftcore_storage_snapshot(storage, &stored, &error) != RAFTCORE_OK) return fail(&error);
+ *     if (stored->index > 0) restore(stored);
+ *     config.applied = stored->index;
+ *     raftcore_snapshot_destroy(stored);
  *     raftcore_node *node;
- *     raftcore_node_create(&config, storage, &node, NULL);
+ *     if (raftcore_node_create(&config, storage, &node, &error) != RAFTCORE_OK)
+ *         return fail(&error);
  *     for (;;) {
  *         if (a_tick_has_passed()) raftcore_node_tick(node, NULL);
  *         while (receive(&bytes, &len)) raftcore_node_step(node, bytes, len, NULL);
@@ -33,8 +43,10 @@
  *         if (ready->snapshot != NULL) restore(ready->snapshot);
  *         const raftcore_entry *entry = NULL;
  *         while ((entry = raftcore_entry_next(&ready->committed, entry)) != NULL) {
- *             if (entry->kind == RAFTCORE_ENTRY_NORMAL) apply(entry);
- *             else raftcore_node_apply_conf_change_entry(node, entry, NULL, NULL);
+ *             if (entry->kind != RAFTCORE_ENTRY_NORMAL)
+ *                 raftcore_node_apply_conf_change_entry(node, entry, NULL, NULL);
+ *             else if (entry->data.len > 0)
+ *                 apply(entry);
  *         }
  *         answer_reads(&ready->read_states);
  *         raftcore_node_advance(node, ready, NULL);
@@ -112,7 +124,8 @@ extern "C" {
  * Call the first three at startup, and the others in a loop like the one in the overview. The later
  * chapters declare them; raftcore_ready gives the order of the work in a Ready.
  *
- * 1. raftcore_storage_open opens or creates the durable log in a folder.
+ * 1. raftcore_storage_open opens or creates the durable log in a folder. Give every founder the
+ *    same list of voters; it is stored when the log is created, and ignored afterwards.
  * 2. raftcore_config_init fills a configuration with the defaults. Set its id afterwards.
  * 3. raftcore_node_create starts or restarts a node on the storage.
  * 4. raftcore_node_tick advances the node's clock. Call it at a regular interval.

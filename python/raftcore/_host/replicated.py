@@ -77,9 +77,9 @@ def replicated(method: Callable[_Parameters, _Result]) -> Callable[_Parameters, 
 class ReplicatedObject(StateMachine):
     """A state machine that is changed through its `replicated` methods.
 
-    Its attributes are its state, and must be plain values. Open it with `Host.group`, then call its
-    methods on any member. Reading an attribute directly may return a stale value; `Group.read` is
-    linearizable.
+    Its attributes are its state: plain values, or those of a codec. Open it with `Host.group`, then
+    call its methods on any member. Reading an attribute directly may return a stale value;
+    `Group.read` is linearizable.
 
     A method must depend only on the object and its arguments. To reject a call, raise Rejected
     before changing anything; any other exception stops the member. `self.at.time` is the same on
