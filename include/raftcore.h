@@ -12,14 +12,24 @@
  * that most programs need, and the later chapters are reference.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
+ *     const uint64_t ids[] = {1, 2, 3};
+ *     raftcore_conf_state founders = RAFTCORE_CONF_STATE_INIT;
+ *     founders.voters.items = ids;
+ *     founders.voters.count = 3;
  *     raftcore_storage *storage;
- *     if (raftcore_storage_open("data", NULL, &members, &storage, &error) != RAFTCORE_OK)
+ *     if (raftcore_storage_open("data", NULL, &founders, &storage, &error) != RAFTCORE_OK)
  *         return fail(&error);
  *     raftcore_config config;
  *     raftcore_config_init(&config, sizeof config, NULL);
  *     config.id = my_id;
+ *     raftcore_snapshot *stored;
+ *     if (raftcore_storage_snapshot(storage, &stored, &error) != RAFTCORE_OK) return fail(&error);
+ *     if (stored->index > 0) restore(stored);
+ *     config.applied = stored->index;
+ *     raftcore_snapshot_destroy(stored);
  *     raftcore_node *node;
- *     raftcore_node_create(&config, storage, &node, NULL);
+ *     if (raftcore_node_create(&config, storage, &node, &error) != RAFTCORE_OK)
+ *         return fail(&error);
  *     for (;;) {
  *         if (a_tick_has_passed()) raftcore_node_tick(node, NULL);
  *         while (receive(&bytes, &len)) raftcore_node_step(node, bytes, len, NULL);
@@ -33,8 +43,10 @@
  *         if (ready->snapshot != NULL) restore(ready->snapshot);
  *         const raftcore_entry *entry = NULL;
  *         while ((entry = raftcore_entry_next(&ready->committed, entry)) != NULL) {
- *             if (entry->kind == RAFTCORE_ENTRY_NORMAL) apply(entry);
- *             else raftcore_node_apply_conf_change_entry(node, entry, NULL, NULL);
+ *             if (entry->kind != RAFTCORE_ENTRY_NORMAL)
+ *                 raftcore_node_apply_conf_change_entry(node, entry, NULL, NULL);
+ *             else if (entry->data.len > 0)
+ *                 apply(entry);
  *         }
  *         answer_reads(&ready->read_states);
  *         raftcore_node_advance(node, ready, NULL);
@@ -48,23 +60,24 @@
  * nodes and any storage. A log function may also call its own node.
  *
  * PROCESS. The library installs no signal handler and no atexit function, and prints nothing except
- * a host's warnings. It starts threads only for a host (raftcore_host.h), and for a folder, which
- * may use a short-lived thread to fill its next log file with zeros. If the process runs out of
- * memory, the failing allocation prints a message to standard error and calls abort(). A single
- * length that is too large to allocate gives RAFTCORE_ERR_TOO_LARGE instead. The calls are not
- * async-signal-safe: let a signal handler write to a descriptor of your own. After a fork, only one
- * process may keep using a node; with a folder, it must be the process that opened the folder. The
- * other process may destroy or ignore the node, and must not watch its descriptor, which both
- * share. Fork only while no other thread is inside a call, because its lock would stay locked in
- * the child.
+ * where raftcore_host.h says so, as for a host's warnings. It starts threads only for a host
+ * (raftcore_host.h), and for a folder, which may use a short-lived thread to fill its next log file
+ * with zeros. If the process runs out of memory, the failing allocation prints a message to
+ * standard error and calls abort(). A single length that is too large to allocate gives
+ * RAFTCORE_ERR_TOO_LARGE instead. The calls are not async-signal-safe: let a signal handler write
+ * to a descriptor of your own. After a fork, only one process may keep using a node; with a folder,
+ * it must be the process that opened the folder. The other process may destroy or ignore the node,
+ * and must not watch its descriptor, which both share. Fork only while no other thread is inside a
+ * call, because its lock would stay locked in the child.
  *
  * OWNERSHIP. A function copies its arguments, unless its comment says otherwise. Results are of two
  * kinds. A Ready and everything it points to belongs to the node. It is valid until it is given
  * back successfully (by raftcore_node_advance, raftcore_node_release, raftcore_node_next or
- * raftcore_node_next_among), or the node is destroyed. Every other returned object belongs to the
- * caller, who frees it with the function that the comment names, never with free(). A destroyed
- * object must not be used. A debug build of the library returns RAFTCORE_ERR_MISUSE for such a
- * call, and aborts on a second destroy; a release build cannot detect either.
+ * raftcore_node_next_among), or the node is destroyed. Every other object that a function writes to
+ * an output argument belongs to the caller, unless its comment says otherwise. The caller frees it
+ * with the function that the comment names, never with free(). A destroyed object must not be used.
+ * A debug build of the library returns RAFTCORE_ERR_MISUSE for such a call, and aborts on a second
+ * destroy; a release build cannot detect either.
  *
  * ERRORS. A call returns RAFTCORE_OK or a negative status. Except for the -5xx group, a failed call
  * leaves the node unchanged; "Status codes" lists the two exceptions that Raft requires. A failed
@@ -87,11 +100,11 @@
  *
  * CHAPTERS. The ten functions that most programs need; Version; Status codes; Errors; Bytes; Log
  * entries and hard state; Membership; Snapshots; Messages; Configuration; Storage; Custom storage;
- * Log lines; Durable storage; Records and membership in a folder; Snapshots as streams; Node;
- * Proposals, reads and membership changes; Ready: what to persist, send and apply; Persisting a
- * Ready; Stepping received messages; Payloads that the program keeps; Asynchronous storage writes;
- * Waiting for a Ready; Status and metrics of a node; Logging; Names and descriptions; Initialisers;
- * Iterating over arrays.
+ * Log lines; Durable storage; Application records and membership in a folder; Snapshots as streams;
+ * Node; Proposals, reads and membership changes; Ready: what to persist, send and apply; Persisting
+ * a Ready; Stepping received messages; Payloads that the program keeps; Asynchronous storage
+ * writes; Waiting for a Ready; Status and metrics of a node; Logging; Names and descriptions;
+ * Initialisers; Iterating over arrays.
  */
 
 #ifndef RAFTCORE_H
@@ -117,7 +130,8 @@ extern "C" {
  * Call the first three at startup, and the others in a loop like the one in the overview. The later
  * chapters declare them; raftcore_ready gives the order of the work in a Ready.
  *
- * 1. raftcore_storage_open opens or creates the durable log in a folder.
+ * 1. raftcore_storage_open opens or creates the durable log in a folder. Give every founder the
+ *    same list of voters; it is stored when the log is created, and ignored afterwards.
  * 2. raftcore_config_init fills a configuration with the defaults. Set its id afterwards.
  * 3. raftcore_node_create starts or restarts a node on the storage.
  * 4. raftcore_node_tick advances the node's clock. Call it at a regular interval.
@@ -129,7 +143,9 @@ extern "C" {
  * 10. raftcore_node_advance reports that the Ready is done.
  *
  * At shutdown, call raftcore_node_destroy and raftcore_storage_destroy. A long-running program also
- * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact.
+ * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact. At a
+ * restart it must then restore its state from the stored snapshot and set raftcore_config.applied
+ * before it creates the node: see raftcore_storage_open.
  *
  * The other forms of step and propose are for batches, for members in one process and for bindings.
  * A C program can skip every function whose comment begins with "For bindings only".
@@ -197,7 +213,7 @@ typedef int32_t raftcore_status;
 /// struct's alignment. Or a struct_size is above 4096, which means that it was not set. Or the
 /// struct is larger than this library's and its extra bytes are not zero.
 #define RAFTCORE_ERR_STRUCT_SIZE (-302)
-/// A kind, flag or option has an invalid value, or a reserved field is not zero.
+/// A kind, flag or option has an invalid value, or a field that must be zero is not zero.
 #define RAFTCORE_ERR_ENUM (-303)
 /// The configuration is invalid, or does not match the stored state. The error's detail is one of
 /// the RAFTCORE_CONFIG_ numbers.
@@ -299,8 +315,8 @@ typedef int32_t raftcore_status;
 /// folder nothing is lost: repeat the call later, as after RAFTCORE_ERR_DISK_FULL.
 #define RAFTCORE_ERR_OS (-600)
 
-/// A host's command may have been applied, or may still be applied. Repeat it only with a request
-/// id or in a session.
+/// A host's command may have been applied, or may still be applied. Repeat it only if it was sent
+/// with a request id or in a session, and then with the same id or with raftcore_session_repeat.
 #define RAFTCORE_ERR_OUTCOME_UNKNOWN (-700)
 
 /// A host's state machine rejected the command without changing its state.
@@ -368,8 +384,8 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_DROP_TOO_MUCH_UNCOMMITTED 3
 /// Detail of RAFTCORE_ERR_DROPPED: this node is the leader but was removed from the group.
 #define RAFTCORE_DROP_NOT_A_MEMBER 4
-/// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and proposal forwarding is
-/// disabled.
+/// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and may not forward the proposal:
+/// forwarding is disabled, or the program keeps the payloads in its own memory.
 #define RAFTCORE_DROP_FORWARDING_DISABLED 5
 /// Detail of RAFTCORE_ERR_DROPPED: too many reads are pending.
 #define RAFTCORE_DROP_TOO_MANY_READS 6
@@ -399,7 +415,7 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_CONFIG_STORED_MEMBERSHIP 8
 /// Detail of RAFTCORE_ERR_CONFIG: the stored commit index is outside the stored log.
 #define RAFTCORE_CONFIG_STORED_COMMIT 9
-/// Detail of RAFTCORE_ERR_CONFIG: applied is outside the stored log.
+/// Detail of RAFTCORE_ERR_CONFIG: raftcore_config.applied is outside the stored log.
 #define RAFTCORE_CONFIG_APPLIED 10
 /// Detail of RAFTCORE_ERR_CONFIG: the stored log has a gap, or its terms decrease.
 #define RAFTCORE_CONFIG_STORED_LOG 11
@@ -460,7 +476,8 @@ void raftcore_error_set_message(raftcore_error *error, const char *text);
  * Bytes.
  * --------------------------------------------------------------------------------------------- */
 
-/// Borrowed bytes. The pair (NULL, 0) is an empty slice. Never grows.
+/// Borrowed bytes. The pair (NULL, 0) is an empty slice.
+/// This struct never grows: no fields will be added.
 typedef struct raftcore_slice {
     /// The first byte; may be NULL when len is 0.
     const uint8_t *data;
@@ -468,7 +485,8 @@ typedef struct raftcore_slice {
     size_t len;
 } raftcore_slice;
 
-/// A borrowed array of member ids. Never grows.
+/// A borrowed array of member ids.
+/// This struct never grows: no fields will be added.
 typedef struct raftcore_ids {
     /// The first id; may be NULL when count is 0.
     const uint64_t *items;
@@ -478,7 +496,7 @@ typedef struct raftcore_ids {
 
 /// Bytes that the library allocated. The caller owns them and frees them with raftcore_buffer_free.
 /// They are followed by a NUL that len does not count, so text can be read as a C string.
-/// Never grows.
+/// This struct never grows: no fields will be added.
 typedef struct raftcore_buffer {
     /// The first byte. Not NULL in a buffer that a call filled.
     const uint8_t *data;
@@ -532,7 +550,8 @@ typedef struct raftcore_entries {
     size_t stride;
 } raftcore_entries;
 
-/// The state that must be durable before a message that depends on it is sent. Never grows.
+/// The state that must be durable before a message that depends on it is sent.
+/// This struct never grows: no fields will be added.
 typedef struct raftcore_hard_state {
     /// The latest term this node has seen.
     uint64_t term;
@@ -625,7 +644,8 @@ typedef int32_t raftcore_conf_change_form;
 /// The general form. Its entry is a RAFTCORE_ENTRY_CONF_CHANGE_V2.
 #define RAFTCORE_CONF_CHANGE_FORM_V2 2
 
-/// One step of a membership change. Never grows.
+/// One step of a membership change.
+/// This struct never grows: no fields will be added.
 typedef struct raftcore_conf_change_step {
     /// The member's id. When applying a change, set it to zero to reject the step.
     uint64_t node;
@@ -1015,8 +1035,8 @@ raftcore_status raftcore_config_init(raftcore_config *config,
  * destroy it in either order. Its functions may be called from any thread while a node uses it.
  * Functions that write fail with RAFTCORE_ERR_NOT_MEMORY when it is a table of callbacks. In a
  * folder, raftcore_storage_append, raftcore_storage_set_hard_state and
- * raftcore_storage_apply_snapshot sync before they return, so they can fail and be retried as
- * raftcore_folder_sync can. Other writes are durable after the next sync.
+ * raftcore_storage_apply_snapshot sync before they return. Other writes are durable after the next
+ * sync. A write to a folder can fail as raftcore_folder_sync does, and is retried in the same way.
  * --------------------------------------------------------------------------------------------- */
 
 /// A stored log.
@@ -1279,7 +1299,8 @@ typedef struct raftcore_folder_options {
     /// The size of a log file in bytes. Compaction frees disk space in whole files. Default 16 MiB.
     uint64_t segment_bytes;
     /// Disk space in bytes that is reserved for writes accepted before the disk became full. It
-    /// must cover the proposals of all groups that are not written yet. Default 16 MiB.
+    /// must cover the most that all groups together can have proposed and not yet written. Default
+    /// 16 MiB.
     uint64_t reserve_bytes;
     /// The memory limit for recent entries, in bytes. Older entries are read from disk when a node
     /// needs them. Default 64 MiB.
@@ -1410,7 +1431,7 @@ raftcore_status raftcore_folder_status(const raftcore_folder *folder,
                                        raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
- * Records and membership in a folder.
+ * Application records and membership in a folder.
  *
  * Beside its log, a group in a folder can store small application records, and the membership for
  * a program whose own state is durable. These writes are durable after the next
@@ -1418,7 +1439,8 @@ raftcore_status raftcore_folder_status(const raftcore_folder *folder,
  * RAFTCORE_ERR_NOT_DURABLE when the storage is not in a folder.
  * --------------------------------------------------------------------------------------------- */
 
-/// A small key-value record of the application. Never grows.
+/// A small key-value record of the application.
+/// This struct never grows: no fields will be added.
 typedef struct raftcore_record {
     /// The record's key.
     uint64_t key;
@@ -1558,7 +1580,8 @@ void raftcore_snapshot_reader_destroy(raftcore_snapshot_reader *reader);
 /// A member of a group.
 typedef struct raftcore_node raftcore_node;
 
-/// One member of a group to be bootstrapped. Never grows.
+/// One member of a group to be bootstrapped.
+/// This struct never grows: no fields will be added.
 typedef struct raftcore_peer {
     /// The member's id.
     uint64_t id;
@@ -1669,8 +1692,10 @@ raftcore_status raftcore_node_retry_appends(raftcore_node *node,
 /* ------------------------------------------------------------------------------------------------
  * Proposals, reads and membership changes.
  *
- * Most programs need only raftcore_node_propose, and raftcore_node_propose_conf_change to change
- * the members. The other forms of propose take batches, or changes that are already encoded.
+ * Most programs propose with raftcore_node_propose, and with raftcore_node_propose_conf_change to
+ * change the members. The other forms of propose take batches, or changes that are already
+ * encoded. A committed change takes effect only when the program applies it, usually with
+ * raftcore_node_apply_conf_change_entry.
  * --------------------------------------------------------------------------------------------- */
 
 /// The result of a proposal.
@@ -1917,8 +1942,8 @@ raftcore_status raftcore_node_ready(raftcore_node *node,
 /// Tells the node that the outstanding Ready has been handled completely. After success the Ready's
 /// memory is invalid. Fails with RAFTCORE_ERR_STALE_READY when ready is not the outstanding Ready,
 /// with RAFTCORE_ERR_NOT_PERSISTED when its entries or snapshot are not in the storage, or with the
-/// storage's error when the storage cannot be read. After a failure the Ready stays outstanding and
-/// valid.
+/// storage's error when the storage cannot be read. In the last two cases the Ready stays
+/// outstanding and valid.
 raftcore_status raftcore_node_advance(raftcore_node *node,
                                       const raftcore_ready *ready,
                                       raftcore_error *error);
@@ -2018,7 +2043,8 @@ raftcore_status raftcore_node_write(raftcore_node *node,
  * --------------------------------------------------------------------------------------------- */
 
 /// Passes an encoded message from a peer to the node. The bytes are copied. RAFTCORE_ERR_REFUSED
-/// means that the message is invalid: drop it and continue.
+/// means that the node did not accept the message, and the error's detail gives the reason: drop it
+/// and continue.
 raftcore_status raftcore_node_step(raftcore_node *node,
                                    const void *message,
                                    size_t len,
@@ -2090,10 +2116,10 @@ raftcore_status raftcore_node_deliver(const raftcore_node *from,
  * binding passes only lengths, so nothing is copied. The library counts the lengths against its
  * limits as if it had the bytes. In a Ready or a storage, such an entry has a data.data of NULL
  * and a nonzero data.len; the binding finds the payload by index and term. Only non-empty payloads
- * of RAFTCORE_ENTRY_NORMAL entries can be kept. The library cannot encode or store such an entry,
- * so the node must not have RAFTCORE_FORM_ENCODED in its message_forms, nor a storage in a folder.
- * Any other node rejects kept payloads with RAFTCORE_ERR_MISUSE, also when they come from another
- * node or a memory storage.
+ * of RAFTCORE_ENTRY_NORMAL entries can be kept. The library cannot encode such an entry or write
+ * it to disk, so the node must not have RAFTCORE_FORM_ENCODED in its message_forms, nor a storage
+ * in a folder. Any other node rejects kept payloads with RAFTCORE_ERR_MISUSE, also when they come
+ * from another node or a memory storage.
  * --------------------------------------------------------------------------------------------- */
 
 /// The maximum length of a kept payload. Propose longer payloads with their bytes.
@@ -2148,9 +2174,10 @@ raftcore_status raftcore_node_storage_response(raftcore_node *node,
                                                uint64_t number,
                                                raftcore_error *error);
 
-/// Gives back a Ready of a node with asynchronous storage writes. This frees the Ready's memory,
-/// but does not report its work as done. Fails with RAFTCORE_ERR_STALE_READY when it is not
-/// outstanding, RAFTCORE_ERR_ASYNC_STORAGE_WRITES when async_storage_writes is off.
+/// Gives back a Ready of a node with asynchronous storage writes. After success the Ready's memory
+/// is invalid. The call does not report the Ready's work as done. Fails with
+/// RAFTCORE_ERR_STALE_READY when it is not outstanding, RAFTCORE_ERR_ASYNC_STORAGE_WRITES when
+/// async_storage_writes is off.
 raftcore_status raftcore_node_release(raftcore_node *node,
                                       const raftcore_ready *ready,
                                       raftcore_error *error);
@@ -2332,7 +2359,7 @@ typedef struct raftcore_metrics {
     uint64_t sends_skipped;
     /// Messages stepped, refused ones included, by RAFTCORE_MESSAGE_ kind.
     uint64_t received[RAFTCORE_METRICS_KINDS];
-    /// Messages handed out, by RAFTCORE_MESSAGE_ kind.
+    /// Messages handed to the application for sending, by RAFTCORE_MESSAGE_ kind.
     uint64_t sent[RAFTCORE_METRICS_KINDS];
     /// Messages refused, by RAFTCORE_REFUSAL_ number.
     uint64_t refused[RAFTCORE_METRICS_REFUSALS];
@@ -2486,7 +2513,7 @@ raftcore_status raftcore_conf_change_describe(const raftcore_conf_change *change
  *     for (const raftcore_message *m = NULL; (m = raftcore_message_next(messages, m));)
  *
  * These functions are inline: the library does not export them. Through an FFI, compute the address
- * of element i as items + i * stride.
+ * of element i as items + i * stride, counted in bytes.
  * --------------------------------------------------------------------------------------------- */
 
 static inline const void *raftcore_array_at(const void *items, size_t stride, size_t i)

@@ -114,7 +114,7 @@ typedef struct raftcore_command {
     /// The time at which the leader accepted the command, in microseconds since 1970. It never
     /// decreases.
     uint64_t time_us;
-    /// The command.
+    /// The command's bytes.
     raftcore_slice data;
 } raftcore_command;
 
@@ -128,7 +128,8 @@ typedef struct raftcore_commands {
     size_t stride;
 } raftcore_commands;
 
-/// The result of one command in apply_many. Never grows.
+/// The result of one command in apply_many.
+/// This struct never grows: no fields will be added.
 typedef struct raftcore_applied {
     /// RAFTCORE_OK or RAFTCORE_ERR_REJECTED; any other status stops this member. It is preset to
     /// RAFTCORE_OK.
@@ -214,8 +215,8 @@ typedef struct raftcore_state_machine {
     raftcore_apply_many_fn apply_many;
     /// Returns a point-in-time copy of the state, which save_frozen writes.
     raftcore_freeze_fn freeze;
-    /// Writes a copy that freeze returned, on another thread and concurrently with the other
-    /// functions. Its user_data is the copy.
+    /// Writes a state copy that freeze returned, on another thread and concurrently with the other
+    /// functions. Its user_data is that copy.
     raftcore_save_fn save_frozen;
     /// Frees a copy that freeze returned. Its user_data is the copy.
     raftcore_finalizer_fn free_frozen;
@@ -270,14 +271,14 @@ raftcore_status raftcore_state_machine_fail(const char *reason,
 typedef int32_t raftcore_event_kind;
 /// An event that has no specific kind.
 #define RAFTCORE_EVENT_OTHER 0
-/// The group's leader has changed; host is zero if there is no leader. The leader itself gets this
+/// The group's leader has changed; host is zero if no leader is known. The leader itself gets this
 /// event once its state is up to date.
 #define RAFTCORE_EVENT_LEADER 1
 /// The members of a group have changed.
 #define RAFTCORE_EVENT_MEMBERS 2
 /// A snapshot was created, sent or received.
 #define RAFTCORE_EVENT_SNAPSHOT 3
-/// A new group is waiting for its founders.
+/// A new group is waiting for its founders (its initial members).
 #define RAFTCORE_EVENT_WAITS_FOR_FOUNDERS 4
 /// A host has become unreachable, or reachable again.
 #define RAFTCORE_EVENT_CONNECTION 5
@@ -321,7 +322,8 @@ typedef void (*raftcore_event_fn)(void *user_data, const raftcore_event *event);
  * Options of a host.
  * --------------------------------------------------------------------------------------------- */
 
-/// A host's id and network address. Never grows.
+/// A host's id and network address.
+/// This struct never grows: no fields will be added.
 typedef struct raftcore_address {
     /// The id of the host.
     uint64_t id;
@@ -513,7 +515,7 @@ typedef struct raftcore_metric_values {
     uint64_t log_segments;
     /// The memory that recent entries occupy, in bytes.
     uint64_t log_bytes_in_memory;
-    /// 1: only the reserve is left of the disk, so writes are refused.
+    /// 1: only the reserved space (reserve_bytes) is left on the disk, so writes are refused.
     uint32_t is_space_short;
     /// Reserved; always zero.
     uint32_t reserved;
@@ -532,7 +534,7 @@ raftcore_status raftcore_host_metric_values(const raftcore_host *host,
 
 /// A group that was recovered with a single member.
 typedef struct raftcore_recovered {
-    /// The group.
+    /// The group's id.
     uint64_t group;
     /// The index in folders of the surviving member's folder, counted from zero.
     uint64_t folder;
@@ -550,7 +552,7 @@ typedef struct raftcore_recoveries {
     size_t stride;
 } raftcore_recoveries;
 
-/// Recovers groups that have lost their quorum from the surviving hosts' folders, and writes the
+/// Uses the surviving hosts' folders to recover groups that have lost their quorum, and writes the
 /// list of recovered groups to out. The surviving hosts must be stopped, and the lost hosts must
 /// never run again.
 ///
@@ -1166,7 +1168,7 @@ raftcore_status raftcore_group_backup_async(raftcore_group *group,
 typedef struct raftcore_restored {
     /// sizeof(raftcore_restored), set by the caller.
     size_t struct_size;
-    /// The group.
+    /// The group's id.
     uint64_t group;
     /// The index of the last command in the backup.
     uint64_t index;
@@ -1439,7 +1441,7 @@ typedef int32_t raftcore_health;
 #define RAFTCORE_HEALTH_SLOW_DISK 2
 /// The member lacks entries, or its state machine has a backlog.
 #define RAFTCORE_HEALTH_BEHIND 3
-/// The member's disk has only the reserve and the space for a snapshot left.
+/// The member's disk has only the reserved space (reserve_bytes) and the space for a snapshot left.
 #define RAFTCORE_HEALTH_DISK_FULL 4
 /// The member's host is connected, but the group is not open there or has stopped.
 #define RAFTCORE_HEALTH_NOT_RUNNING 5
@@ -1497,13 +1499,13 @@ typedef struct raftcore_members {
 typedef struct raftcore_group_state {
     /// sizeof(raftcore_group_state) in the library.
     size_t struct_size;
-    /// The group.
+    /// The group's id.
     uint64_t group;
-    /// This host.
+    /// This host's id.
     uint64_t host;
     /// This host's member number in the group; zero before it is a member.
     uint64_t number;
-    /// The id of the leader's host, or zero if there is no leader.
+    /// The id of the leader's host, or zero if this host knows no leader.
     uint64_t leader;
     /// The term.
     uint64_t term;
@@ -1519,7 +1521,7 @@ typedef struct raftcore_group_state {
     raftcore_members members;
     /// Before the first start: the founders that have not answered yet.
     raftcore_ids waits_for;
-    /// The reason why the group has stopped on this host; NULL while it runs.
+    /// The reason why the group has stopped on this host; NULL if it has not stopped.
     const char *stopped;
     /// 1: this member has caught up and sees a leader, so it can serve clients.
     uint32_t is_ready;
