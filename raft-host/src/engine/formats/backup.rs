@@ -303,7 +303,7 @@ mod tests {
             flipped[bit / 8] ^= 1 << (bit % 8);
             match read(&flipped) {
                 Err(Defect::Damaged { from, to }) => {
-                    assert!((from..to).contains(&(bit as u64 / 8)))
+                    assert!((from..to).contains(&(bit as u64 / 8)));
                 }
                 other => assert!(other == Err(Defect::NoBackup) && bit / 8 < MAGIC.len(), "{bit}"),
             }
