@@ -1,0 +1,98 @@
+/* Runs the Ready loop from the overview of raftcore.h, which `run` extracts into loop.inc.
+ *
+ * The application counts the commands that it has applied. Each start applies ten more commands,
+ * compacts the log after the fifth, prints the count and exits. The next start must therefore
+ * restore the stored snapshot and replay only the entries after it. */
+#include "check.h"
+
+#define COMMANDS_PER_START 10
+#define COMMANDS_BEFORE_COMPACTION 5
+
+static const uint64_t my_id = 1;
+/* The application's state: the number of commands that it has applied over all starts. */
+static uint64_t applied_commands;
+/* The log index of the newest command that this start has proposed, and how many it proposed. */
+static uint64_t proposed_index, proposed_commands;
+static int is_command_pending;
+
+static int fail(const raftcore_error *error)
+{
+    fprintf(stderr, "%s\n", error->message);
+    return 1;
+}
+
+/* The group has one member, so there is no network. */
+static int receive(const void **bytes, size_t *len)
+{
+    *bytes = NULL;
+    *len = 0;
+    return 0;
+}
+
+static void send_all(const raftcore_messages *messages)
+{
+    CHECK(raftcore_message_next(messages, NULL) == NULL);
+}
+
+static void answer_reads(const raftcore_read_states *reads)
+{
+    CHECK_EQ(reads->count, 0);
+}
+
+static void restore(const raftcore_snapshot *snapshot)
+{
+    CHECK_EQ(snapshot->data.len, sizeof applied_commands);
+    memcpy(&applied_commands, snapshot->data.data, sizeof applied_commands);
+}
+
+/* Proposes one command at a time. The node drops proposals until it has elected itself. */
+static void propose_next(raftcore_node *node)
+{
+    if (is_command_pending) return;
+    raftcore_proposed proposed = RAFTCORE_PROPOSED_INIT;
+    if (raftcore_node_propose(node, "+1", 2, &proposed, NULL) == RAFTCORE_OK) {
+        proposed_index = proposed.last;
+        proposed_commands++;
+        is_command_pending = 1;
+    }
+}
+
+static void count_command(raftcore_storage *storage, const raftcore_entry *entry)
+{
+    applied_commands++;
+    if (entry->index != proposed_index) return; /* a command of an earlier start */
+    is_command_pending = 0;
+    if (proposed_commands == COMMANDS_BEFORE_COMPACTION) {
+        OK(raftcore_storage_create_snapshot(storage, entry->index, NULL, &applied_commands,
+                                            sizeof applied_commands, NULL, &error));
+        OK(raftcore_storage_compact(storage, entry->index, &error));
+    }
+    if (proposed_commands == COMMANDS_PER_START) {
+        printf("%llu\n", (unsigned long long)applied_commands);
+        exit(0);
+    }
+}
+
+/* These macros give the functions above the `node` and `storage` variables of the loop. */
+#define a_tick_has_passed() (propose_next(node), 1)
+#define ms_to_next_tick() 0
+#define apply(entry) count_command(storage, entry)
+
+/* Creates the log with one voter. The loop's list of three voters is ignored once a log exists. */
+static void create_group_of_one(void)
+{
+    raftcore_conf_state founders = RAFTCORE_CONF_STATE_INIT;
+    founders.voters.items = &my_id;
+    founders.voters.count = 1;
+    raftcore_storage *storage;
+    OK(raftcore_storage_open("data", NULL, &founders, &storage, &error));
+    raftcore_storage_destroy(storage);
+}
+
+int main(void)
+{
+    const void *bytes;
+    size_t len;
+    create_group_of_one();
+#include "loop.inc"
+}
