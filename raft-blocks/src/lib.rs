@@ -5,8 +5,8 @@
 //! does the same for any type: a [`Writer`] appends values to a block of fixed capacity, and a
 //! [`Shared`] is a reference-counted slice of the block. A block is one allocation.
 //!
-//! raftcore keeps its log in such blocks, because an `Arc<[T]>` would cost an allocation for each
-//! proposal. The blocks are a separate crate so that the core has no unsafe code.
+//! raftcore keeps its log entries in this crate's blocks, because an `Arc<[T]>` would cost an
+//! allocation for each proposal. This is a separate crate so that the core has no unsafe code.
 //!
 //! ```
 //! use raftcore_blocks::Writer;
@@ -43,17 +43,20 @@ const MAX_COUNT: usize = usize::MAX / 2;
 /// Invariants: `count` is the number of handles, the writer included. A slot that a handle refers
 /// to is initialised, and is not written again before the block is freed.
 ///
-/// Only references to single fields are created, never to the whole struct, because its trailing
-/// padding may overlap the slots.
+/// The code takes references only to individual fields of a `Block`, never to the whole struct,
+/// because the struct's trailing padding may overlap the value slots.
 #[repr(C)]
 struct Block<T> {
     count: AtomicUsize,
-    /// The number of initialised slots. The writer sets it when it is dropped.
+    /// The number of initialised slots. The block's `Writer` sets this field when the `Writer` is
+    /// dropped.
     len: AtomicU32,
     capacity: u32,
-    /// The type of the values, if the block has no writer and readers may fill its free slots. A
-    /// reader of a supertype must not write, because another reader could drop that value as the
-    /// subtype.
+    /// If `Some`, a `Shared<T>` handle may append to the block's free slots, but only if `T` is
+    /// exactly this type. `None` forbids such appends, and is always the value while the block has
+    /// a `Writer`. The type must match because `Shared` is covariant, so a handle's `T` may be a
+    /// supertype of the values' type. Without the check, that handle could append a supertype
+    /// value, which another handle would then drop as the subtype.
     grows_by: Option<fn() -> TypeId>,
     slots: [MaybeUninit<T>; 0],
 }
@@ -68,8 +71,9 @@ impl<T> Block<T> {
 
 /// A reference-counted slice of a block. An empty `Shared` refers to no block.
 ///
-/// `Shared` is covariant in `T`. `Writer` is invariant, because it could otherwise push a value
-/// that does not live long enough for the readers:
+/// `Shared` is covariant in `T`, so the first example compiles. `Writer` is invariant, so the
+/// second does not. A covariant `Writer` could push a short-lived value into a block whose readers
+/// expect a longer lifetime.
 ///
 /// ```
 /// fn shorter<'a>(it: raftcore_blocks::Shared<&'static str>) -> raftcore_blocks::Shared<&'a str> {
@@ -98,13 +102,15 @@ pub struct Writer<T> {
     invariant: PhantomData<*mut T>,
 }
 
-// SAFETY: handles share `&T` between threads, and the last handle drops the values, so the bounds
-// are those of `Arc`. All other shared state is atomic.
+// SAFETY: handles share `&T` between threads, and the last handle drops the values, so `T` must be
+// `Send + Sync`, as for `Arc`. All other shared state is atomic.
 unsafe impl<T: Send + Sync> Send for Shared<T> {}
-// SAFETY: the bounds are those of `Send`, because `&Shared` can be cloned into a `Shared`.
+// SAFETY: `Sync` needs the same bounds on `T` as `Send` does, because a `&Shared` can be cloned
+// into a `Shared`.
 unsafe impl<T: Send + Sync> Sync for Shared<T> {}
-// SAFETY: like `Shared`, except that it also moves values into the block. There is only one writer,
-// and it writes through `&mut`.
+// SAFETY: a `Writer` shares and drops values as a `Shared` does, so it needs the same bounds on
+// `T`. A `Writer` also moves values into the block. These writes cannot race, because a block has
+// only one `Writer`, and writing needs `&mut`.
 unsafe impl<T: Send + Sync> Send for Writer<T> {}
 // SAFETY: `&Writer` exposes only `&T` and integers.
 unsafe impl<T: Send + Sync> Sync for Writer<T> {}
@@ -128,10 +134,10 @@ impl<T> Writer<T> {
         unsafe { self.block.byte_add(offset_of!(Block<T>, slots)) }.cast()
     }
 
-    /// Appends a value, or returns it when the block is full.
+    /// Appends a value.
     ///
     /// # Errors
-    /// Returns the value as the error when the block is full.
+    /// If the block is full, nothing is appended, and the caller gets `value` back in `Err`.
     pub fn push(&mut self, value: T) -> Result<(), T> {
         if self.len == self.capacity {
             return Err(value);
@@ -181,8 +187,8 @@ impl<T: fmt::Debug> fmt::Debug for Writer<T> {
 
 impl<T> Drop for Writer<T> {
     fn drop(&mut self) {
-        // SAFETY: the block is alive, and no other handle reads `len` before the last one is
-        // dropped.
+        // SAFETY: this handle keeps the block alive. The write cannot race, because no other code
+        // accesses the block's `len` field while the writer exists.
         unsafe { (*self.block.as_ptr()).len = AtomicU32::new(self.len) };
         // SAFETY: this handle is not used again.
         unsafe { drop_handle(self.block) };
@@ -210,7 +216,8 @@ impl<T> Shared<T> {
 
     /// The block of this handle. Valid only if the handle is not empty.
     fn block(&self) -> NonNull<Block<T>> {
-        // SAFETY: the block's header is `start` slots plus the header size before the first value.
+        // SAFETY: `first` points to slot number `start` of the block. Going back `start` slots, and
+        // then the header size, gives the block's address.
         unsafe { self.first.sub(self.start as usize).byte_sub(offset_of!(Block<T>, slots)).cast() }
     }
 
@@ -224,17 +231,17 @@ impl<T> Shared<T> {
         let mut part = self.clone();
         // SAFETY: the slot is within the allocation, because `from < len`.
         part.first = unsafe { self.first.add(from) };
-        // Both values fit in a `u32`, because they are at most `len`.
+        // The casts cannot truncate: `from` and `to - from` are at most `len`, which is a `u32`.
         part.start += from as u32;
         part.len = (to - from) as u32;
         part
     }
 
-    /// Extends this handle with the values of `next` if they directly follow in the same block.
-    /// Returns whether it did.
+    /// Extends this handle to cover the values of `next`, if they directly follow this handle's
+    /// values in the same block. Returns whether the handle was extended.
     pub fn join(&mut self, next: &Self) -> bool {
-        // Adjacent slots are always in the same block, because another block's slots begin after
-        // its header.
+        // If `next` starts at the address where this handle ends, both handles use the same block.
+        // Values in different blocks are never adjacent, because every block starts with a header.
         let end = self.first.as_ptr().wrapping_add(self.len as usize);
         let follows = end == next.first.as_ptr() && self.start + self.len == next.start;
         if follows {
@@ -253,9 +260,11 @@ impl<T> Shared<T> {
 impl<T: Clone + 'static> Shared<T> {
     /// Appends clones of these values. Other handles are not affected.
     ///
-    /// Like a `Vec`, this moves to a larger block when necessary, so the amortised cost is linear
-    /// in the new values. A move is necessary when the block is full or the next slot is already in
-    /// use.
+    /// The handle appends in place if the slot after its last value is free. Otherwise it copies
+    /// its values to a new block. It also copies them if a [`Writer`] created the block, even if
+    /// that block has room. Each new block reserves spare room in proportion to the handle's
+    /// length, as a `Vec` does. So repeated appends to one handle take amortised constant time per
+    /// value.
     ///
     /// # Panics
     /// Panics if the handle would have 2^32 values or more.
@@ -274,8 +283,8 @@ impl<T: Clone + 'static> Shared<T> {
             return Err(value);
         }
         let (block, end) = (self.block().as_ptr(), self.start + self.len);
-        // SAFETY: this handle keeps the block alive. These fields are not written once the block is
-        // shared.
+        // SAFETY: this handle keeps the block alive. `grows_by` and `capacity` are not written once
+        // the block is shared.
         let (grows_by, capacity) = unsafe { ((*block).grows_by, (*block).capacity) };
         if grows_by.is_none_or(|id| id() != TypeId::of::<T>()) || end == capacity {
             return Err(value);
@@ -283,13 +292,14 @@ impl<T: Clone + 'static> Shared<T> {
         // SAFETY: the block is alive and has no writer, so `len` is only accessed through shared
         // references.
         let len = unsafe { &(*block).len };
-        // Relaxed ordering is enough: the compare-exchange only claims the slot. Other threads see
-        // the value only through a new handle.
+        // Relaxed ordering is enough, because the compare-exchange only reserves the slot and does
+        // not publish its value. Another thread can read the value only through a handle that it
+        // receives after the write below.
         if len.compare_exchange(end, end + 1, Ordering::Relaxed, Ordering::Relaxed).is_err() {
             return Err(value);
         }
-        // SAFETY: the slot is within the allocation, because `end < capacity`. The exchange gave it
-        // to this handle alone, which keeps the block alive.
+        // SAFETY: the slot is within the allocation, because `end < capacity`. The compare-exchange
+        // reserved the slot for this handle alone, and this handle keeps the block alive.
         unsafe { self.first.add(self.len as usize).write(value) };
         self.len += 1;
         Ok(())
@@ -300,7 +310,8 @@ impl<T: Clone + 'static> Shared<T> {
         let needed = needed.unwrap_or_else(|_| panic!("the block is too large"));
         let mut writer = Writer::new(needed.saturating_add(self.len / 2));
         self.iter().chain(values).for_each(|value| drop(writer.push(value.clone())));
-        // SAFETY: the block is not shared yet. The writer is dropped before the new handle is used.
+        // SAFETY: only `writer` refers to the block so far, so this write cannot race. `writer` is
+        // dropped before the new handle, `larger`, is used.
         unsafe { (*writer.block.as_ptr()).grows_by = Some(TypeId::of::<T>) };
         let larger = writer.share(0);
         drop(writer);

@@ -21,7 +21,7 @@ fn a_shared_handle_sees_only_the_values_it_was_created_with() {
     assert_eq!((&second[..], second.start()), (&[3, 4][..], 2));
     assert!(first.join(&second));
     assert_eq!(first[..], [1, 2, 3, 4]);
-    assert_eq!(first[..].as_ptr(), start, "values stay where they are");
+    assert_eq!(first[..].as_ptr(), start, "the values must not move in memory");
     assert_eq!(writer.share(4)[..], []);
 }
 
@@ -37,7 +37,7 @@ fn join_accepts_only_adjacent_ranges_of_the_same_block() {
 }
 
 #[test]
-fn part_clamps_its_range_to_the_length() {
+fn slicing_a_handle_past_its_end_stops_at_the_last_value() {
     let all = filled(&[1, 2, 3], 8).share(0);
     for from in 0..5 {
         for to in 0..5 {
@@ -65,10 +65,10 @@ fn blocks_work_for_all_value_sizes_and_alignments() {
     assert_eq!(size_of::<Option<Shared<String>>>(), 16);
 }
 
-/// Calls a writer and its readers in random order. Each reader must see its values, and the values
-/// must be dropped with the last handle.
+/// Makes random calls on a writer and its `Shared` handles. Each handle must keep seeing the values
+/// it was created with, and the values must be dropped when the last handle is.
 #[test]
-fn values_live_as_long_as_a_handle_in_any_order_of_calls() {
+fn values_live_until_the_last_handle_is_dropped() {
     for seed in 1..=300u64 {
         let mut random = fastrand::Rng::with_seed(seed);
         let life = Rc::new(());
@@ -108,7 +108,7 @@ fn values_live_as_long_as_a_handle_in_any_order_of_calls() {
 }
 
 #[test]
-fn extending_leaves_other_handles_as_they_are() {
+fn extending_one_handle_does_not_change_other_handles() {
     let mut writer = filled(&[1, 2], 8);
     let mut list = writer.share(0);
     list.extend_from_slice(&[3]);
@@ -123,7 +123,7 @@ fn extending_leaves_other_handles_as_they_are() {
 }
 
 #[test]
-fn extending_rarely_reallocates_and_drops_every_value() {
+fn extend_from_slice_rarely_reallocates_and_leaks_no_values() {
     let value = Rc::new(());
     let (mut list, mut moves) = (Shared::new(), 0);
     for _ in 0..100 {
@@ -138,7 +138,7 @@ fn extending_rarely_reallocates_and_drops_every_value() {
 }
 
 #[test]
-fn a_reader_of_a_supertype_does_not_write_to_the_block() {
+fn appending_copies_the_block_if_lifetime_coercion_changed_the_element_type() {
     let general: fn(&u8) = |_| ();
     let mut list = Shared::new();
     list.extend_from_slice(&[general; 4]);

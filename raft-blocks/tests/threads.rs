@@ -1,6 +1,6 @@
-//! Tests readers in other threads, synchronised only by the handles. This is a plain program
-//! without Rust's test harness, because the thread sanitizer understands neither the harness's
-//! locks nor `Arc`.
+//! Tests `Shared` handles in several threads, with no synchronisation other than the handles' own.
+//! This is a plain program without Rust's test harness, because ThreadSanitizer understands neither
+//! the harness's locks nor `Arc`.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::spawn;
@@ -49,7 +49,7 @@ struct Freed(Box<u8>);
 
 impl Drop for Freed {
     fn drop(&mut self) {
-        *self.0 += 1; // a write, which must come after all reads
+        *self.0 += 1; // this write must not race with any thread's reads
         FREED.fetch_add(1, Ordering::Relaxed);
     }
 }

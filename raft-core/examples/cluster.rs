@@ -1,9 +1,10 @@
-//! A group of three in one process: the smallest complete program that uses this crate.
+//! A Raft group of three members in one process: the smallest complete program that uses this
+//! crate.
 //!
-//! Run it with `cargo run -p raftcore --example cluster`, and copy what you need. A real program
-//! differs in two ways. It uses sockets instead of a queue, so messages may be lost, duplicated and
-//! reordered. And it persists its state, as the example `durable` of the crate `raftcore-log`
-//! shows.
+//! Run this example with `cargo run -p raftcore --example cluster`, and copy what you need. A real
+//! application differs in two ways. First, it uses sockets instead of a queue, so messages may be
+//! lost, duplicated and reordered. Second, it persists its state, as the example `durable` of the
+//! crate `raftcore-log` shows.
 //!
 //! The ANCHOR lines mark the excerpts that the guide in `docs` includes.
 
@@ -27,13 +28,14 @@ fn main() -> Result<(), Error> {
     cluster.run()?;
     println!("{follower} proposed colour=green");
 
-    // Any member can read. The result is never older than the start of the read.
+    // Any member can serve a read. The result includes every write that completed before the read
+    // started.
     for id in [1, 2, 3].map(id) {
         println!("{id} reads colour={}", cluster.read(id, "colour")?);
     }
 
-    // The leader stops. The others notice that its heartbeats are missing, and no committed entry
-    // is lost.
+    // Stop the leader. The other members stop receiving heartbeats and elect a new leader. No
+    // committed entry is lost.
     cluster.stop(first);
     let second = cluster.elect()?;
     println!("{first} is gone, {second} leads");
@@ -46,17 +48,19 @@ fn main() -> Result<(), Error> {
     cluster.restart(first)?;
     cluster.tick()?;
     assert_eq!(cluster.read(first, "shape")?, "round");
-    println!("{first} is back and reads shape=round");
+    println!("{first} has restarted and reads shape=round");
     Ok(())
 }
 
-/// One member: a node, and the replicated state, here a map of strings.
+/// One member of the group: its Raft node and its replicated state, which in this example is a map
+/// of strings.
 pub struct Member {
     /// The Raft node.
     pub node: Node<MemoryStorage>,
-    /// The state after the applied entries.
+    /// The key-value state that results from the entries applied so far.
     pub store: BTreeMap<String, String>,
-    /// The membership after the applied entries. A snapshot must include it.
+    /// The membership that results from the entries applied so far. A snapshot must include this
+    /// membership.
     pub conf_state: ConfState,
     /// The index of the last entry that was applied.
     pub applied: raftcore::Index,
@@ -80,8 +84,8 @@ impl Member {
             // The standard library has no random number API, so use the hasher's random key.
             next_read: RandomState::new().build_hasher().finish(),
         };
-        // After a restart the node returns the entries after the snapshot for applying again, so
-        // the application starts with the snapshot's state.
+        // Restore the application's state from the stored snapshot. After a restart, the node
+        // returns the entries that follow the snapshot, and the application applies them again.
         let snapshot = raftcore::Storage::snapshot(member.node.storage())?;
         if !snapshot.is_empty() {
             member.restore(&snapshot);
@@ -97,14 +101,17 @@ impl Member {
         // 1. Send `messages`. They need not wait for the disk.
         let mut sent: Vec<Message> = ready.messages.drain(..).collect();
 
-        // 2. Write the snapshot, the entries and the hard state to disk, and sync if the Ready
-        //    says `must_sync`. Then give the same to the node's storage. Here there is only memory.
+        // 2. Write the snapshot, the entries and the hard state to disk, and sync if `must_sync` is
+        //    set. Then add them to the node's storage. This example has no disk, so it only updates
+        //    the in-memory storage.
         self.node.storage_mut().persist(&ready)?;
 
-        // 3. Send `messages_after_sync`. They tell peers that the writes of step 2 are durable.
+        // 3. Send `messages_after_sync`. These messages tell peers that the Ready's entries and
+        //    hard state are durable.
         sent.append(&mut ready.messages_after_sync);
 
-        // 4. Restore the application from a snapshot, then apply what is committed.
+        // 4. If the Ready has a snapshot, restore the application's state from it. Then apply the
+        //    committed entries.
         if let Some(snapshot) = &ready.snapshot {
             self.restore(snapshot);
         }
@@ -131,7 +138,8 @@ impl Member {
         Ok(())
     }
 
-    /// Applies `key=value`. An entry without data is a new leader's first one and changes nothing.
+    /// Applies an entry of the form `key=value`. The empty entry that a new leader appends changes
+    /// nothing.
     fn apply_write(&mut self, entry: &Entry) {
         let text = String::from_utf8_lossy(&entry.data);
         if let Some((key, value)) = text.split_once('=') {
@@ -143,7 +151,7 @@ impl Member {
     /// Handles a message from the network. Invalid bytes cannot harm the node.
     pub fn receive(&mut self, bytes: Bytes) -> Result<(), Error> {
         match self.node.step_encoded(bytes) {
-            // The fault of a peer or of the network: log it and continue.
+            // A peer or the network caused this error, so log the error and continue.
             Err(Error::Refused(why)) => {
                 eprintln!("{} refused a message: {why}", self.node.id());
                 Ok(())
@@ -157,9 +165,10 @@ impl Member {
     // ANCHOR_END: receive
 
     // ANCHOR: read
-    /// Asks for an index at which a read is linearizable. The context identifies the request. A
-    /// response to an earlier request may arrive late, even after a restart, and its index is too
-    /// old: so no context is used twice. Each start begins to count at a random number.
+    /// Requests a read index for a linearizable read, and returns the context that identifies the
+    /// request. A context must never be reused: a response to an earlier request may arrive late,
+    /// even after a restart, and its index would be stale. Therefore the context counter begins at
+    /// a random number on each start.
     pub fn ask(&mut self) -> Result<Bytes, Error> {
         self.next_read = self.next_read.wrapping_add(1);
         let context = Bytes::from(format!("{}-{}", self.node.id(), self.next_read));
@@ -167,7 +176,8 @@ impl Member {
         Ok(context)
     }
 
-    /// Whether the read request with this context has its read index, and that index is applied.
+    /// Whether the read request identified by `context` has received its read index, and the
+    /// entries up to that index are applied.
     fn may_read(&mut self, context: &Bytes) -> bool {
         let before = self.reads.len();
         self.reads.retain(|read| read.context != *context || read.index > self.applied);
@@ -176,7 +186,7 @@ impl Member {
     // ANCHOR_END: read
 
     // ANCHOR: snapshot
-    /// Puts the state into a snapshot and drops the entries that it contains.
+    /// Saves the state in a snapshot and drops the log entries that the snapshot covers.
     pub fn compact(&mut self) -> Result<(), Error> {
         let lines = self.store.iter().map(|(key, value)| format!("{key}={value}\n"));
         let (data, members) = (lines.collect::<String>(), self.conf_state.clone());
@@ -186,7 +196,7 @@ impl Member {
         Ok(())
     }
 
-    /// Continues from a snapshot, which replaces the whole state.
+    /// Replaces the application's whole state with the contents of `snapshot`.
     fn restore(&mut self, snapshot: &raftcore::Snapshot) {
         let text = String::from_utf8_lossy(&snapshot.data);
         let pairs = text.lines().filter_map(|line| line.split_once('='));
@@ -231,7 +241,7 @@ impl Cluster {
         self.members.get_mut(&id).expect("the member runs")
     }
 
-    /// The running members except this one.
+    /// Returns the ids of all running members except `one`.
     pub fn others(&self, one: NodeId) -> Vec<NodeId> {
         self.members.keys().copied().filter(|id| *id != one).collect()
     }
@@ -244,7 +254,7 @@ impl Cluster {
         self.run()
     }
 
-    /// Runs the driver loop until no member has a Ready and no message is left.
+    /// Handles Readys and delivers messages until no member has a Ready and no message is queued.
     pub fn run(&mut self) -> Result<(), Error> {
         loop {
             let mut idle = true;
@@ -265,8 +275,9 @@ impl Cluster {
         }
     }
 
-    /// Delivers one message. The sender must learn when that fails, and whether a snapshot arrived:
-    /// until then, the leader sends no entries to that member.
+    /// Delivers one message. A failed delivery must be reported to the sender, and so must the
+    /// outcome of sending a snapshot. Until the snapshot's outcome is reported, the leader sends no
+    /// entries to the receiver.
     fn deliver(&mut self, from: NodeId, to: NodeId, bytes: Bytes) -> Result<(), Error> {
         let is_snapshot = wire::decode(bytes.clone())
             .is_ok_and(|m| matches!(m.body, raftcore::Body::Snapshot(_)));
@@ -286,7 +297,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Ticks until there is a leader.
+    /// Advances the clock until a leader is elected, and returns the leader's id.
     pub fn elect(&mut self) -> Result<NodeId, Error> {
         for _ in 0..1_000 {
             let leads = |m: &&Member| m.node.soft_state().role == RoleKind::Leader;
@@ -295,11 +306,14 @@ impl Cluster {
             }
             self.tick()?;
         }
-        panic!("a running majority elects a leader within a few timeouts");
+        panic!(
+            "no leader was elected, although a running majority should elect one within a few \
+             timeouts"
+        );
     }
 
-    /// A linearizable read from this member. If there is no response, the request or the
-    /// response was lost: repeat it with another context.
+    /// Performs a linearizable read of `key` on `member`. If no response arrives, the request or
+    /// the response was lost, so the request is repeated with a new context.
     pub fn read(&mut self, member: NodeId, key: &str) -> Result<String, Error> {
         for _ in 0..1_000 {
             if let Ok(context) = self.member(member).ask() {
@@ -311,7 +325,7 @@ impl Cluster {
             }
             self.tick()?;
         }
-        panic!("a running majority answers");
+        panic!("the read got no response, although a running majority should confirm it");
     }
 
     /// Stops a member. Its storage is kept; messages to it are lost.
@@ -330,7 +344,8 @@ impl Cluster {
     }
 }
 
-/// The id with this number. Zero, which means "none", and the two highest are not valid.
+/// Converts a number to a node id. Zero, which means "none", and the two highest `u64` values are
+/// not valid ids.
 pub fn id(number: u64) -> NodeId {
     NodeId::new(number).expect("a valid node id")
 }

@@ -1,7 +1,7 @@
 //! Membership changes: a learner joins through a snapshot, is promoted, and replaces a voter.
 //!
-//! Run it with `cargo run -p raftcore --example membership`. It uses the group from `cluster.rs`.
-//! The ANCHOR lines mark the excerpts that the guide in `docs` includes.
+//! Run this example with `cargo run -p raftcore --example membership`. It reuses the `Cluster` type
+//! from `cluster.rs`. The ANCHOR lines mark the excerpts that the guide in `docs` includes.
 
 use cluster::{Cluster, id};
 use raftcore::{
@@ -10,7 +10,7 @@ use raftcore::{
 };
 
 #[path = "cluster.rs"]
-#[allow(dead_code, unreachable_pub, reason = "an example of its own, with its own main")]
+#[allow(dead_code, unreachable_pub, reason = "cluster.rs is also an example with its own main")]
 mod cluster;
 
 fn main() -> Result<(), Error> {
@@ -23,15 +23,16 @@ fn main() -> Result<(), Error> {
     let newcomer = id(4);
     add(&mut cluster, leader, newcomer, ConfChangeKind::AddLearner)?;
     // ANCHOR: newcomer
-    // The change is applied, so this snapshot names the new member. A member ignores a snapshot
-    // that does not name it, so after a compaction each new member needs a new snapshot.
+    // A new member ignores a snapshot that does not list it. Once the log is compacted, each new
+    // member therefore needs a new snapshot. Take that snapshot after the membership change is
+    // applied, so that it lists the new member.
     cluster.member(leader).compact()?;
     cluster.join(newcomer)?;
     // ANCHOR_END: newcomer
     while !cluster.member(newcomer).store.contains_key("colour") {
         cluster.tick()?;
     }
-    println!("{newcomer} learned by a snapshot, colour=green included");
+    println!("{newcomer} caught up from a snapshot that includes colour=green");
 
     let retired = cluster.others(leader)[0];
     replace(&mut cluster, leader, retired, newcomer)?;
@@ -54,12 +55,13 @@ fn add(
     newcomer: NodeId,
     kind: ConfChangeKind,
 ) -> Result<(), Error> {
-    // The context is replicated with the change. A service puts the new member's address there.
+    // The `context` field is replicated with the membership change. A real service puts the new
+    // member's address in it.
     let context = "http://localhost:2384".into();
     let change = ConfChange { kind, node: newcomer.get(), context, ..ConfChange::default() };
     let outcome = cluster.member(leader).node.propose_conf_change(&change.into())?;
-    // The outcome `Replaced` is not an error: it means that another membership change was not
-    // applied yet. Propose again after that change is applied.
+    // The outcome can also be `Replaced`, if an earlier membership change has not been applied yet.
+    // That is not an error: an application should propose again once the earlier change is applied.
     assert!(matches!(outcome, ConfChangeOutcome::Appended(_)), "{outcome:?}");
     cluster.run()
 }
@@ -67,7 +69,7 @@ fn add(
 
 // ANCHOR: joint
 /// Replaces one voter with another through a joint configuration. Until the change is complete, a
-/// majority of both the old and the new voters must agree.
+/// majority of the old voters and a majority of the new voters must agree.
 fn replace(
     cluster: &mut Cluster,
     leader: NodeId,

@@ -15,18 +15,20 @@ pub enum ReadOnly {
     /// A round of heartbeats confirms that the node is still the leader. Does not depend on clocks.
     #[default]
     Safe = 0,
-    /// The leader skips the heartbeat round while it holds a lease: a quorum has acknowledged
-    /// heartbeats that were sent less than an election timeout ago, and each of those members
-    /// grants no vote for that long, even after a restart. Reads are linearizable as long as the
-    /// tick lengths of any two members differ by at most 10 %; a paused process counts as a stopped
-    /// clock. Reads fall back to a heartbeat round when there is no lease, and for the rest of the
-    /// term once the leader has told a transfer target to campaign. A lease needs an election
-    /// timeout of at least four ticks.
+    /// The leader serves reads without a heartbeat round while it holds a lease. It holds a lease
+    /// if a quorum has acknowledged heartbeats that were sent less than an election timeout ago.
+    /// After receiving a heartbeat, a member grants no vote for an election timeout, even if it
+    /// restarts. Reads are linearizable as long as the tick lengths of any two members differ by at
+    /// most 10%. A paused process breaks this condition, because its clock has in effect stopped.
+    /// Without a lease, reads fall back to a heartbeat round. Once the leader has told a transfer
+    /// target to campaign, reads use heartbeat rounds for the rest of the term. A lease needs an
+    /// election timeout of at least four ticks.
     LeaseBased = 1,
-    /// The lease reads of etcd's raft: no heartbeat round as long as the node believes that it is
-    /// the leader. That can last up to two election timeouts after its last contact with a quorum,
-    /// while the other members can elect a new leader after one: **reads can be stale even with
-    /// perfect clocks**. For groups that include etcd raft nodes with this setting.
+    /// The lease reads of etcd's raft: a node skips the heartbeat round as long as it believes that
+    /// it is the leader. It can believe so for up to two election timeouts after its last contact
+    /// with a quorum. The other members can elect a new leader after only one timeout, so **reads
+    /// can be stale even with perfect clocks**. This mode exists for groups that include etcd raft
+    /// nodes with lease reads.
     LeaseUnverified = 2,
 }
 
@@ -40,8 +42,8 @@ pub enum ReadOnly {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Config {
-    /// This node's id. It must not be zero, one of the two highest numbers, or an id that was used
-    /// before.
+    /// This node's id. It must not be zero, one of the two highest `u64` values, or the id of an
+    /// earlier member.
     pub id: u64,
     /// Seeds the randomized election timeouts. Give each node its own seed from the operating
     /// system's random source. A simulation uses fixed seeds to make runs repeatable.
@@ -51,21 +53,25 @@ pub struct Config {
     pub election_timeout_ticks: u32,
     /// Ticks between a leader's heartbeats. Default 1.
     pub heartbeat_interval_ticks: u32,
-    /// The index of the last entry that the application has applied before a restart, according to
-    /// its own stored state or the snapshot that it restored. Entries up to this index are not
-    /// returned for applying again, and count as committed even if the stored hard state has a
-    /// lower commit index. Zero: the node returns every entry that is still in the log, including
-    /// those that the stored snapshot covers.
+    /// The index of the last entry that the application applied before a restart. Take it from the
+    /// application's own stored state, or from the snapshot that the application restored. The node
+    /// does not return entries up to this index to be applied again. These entries count as
+    /// committed even if the stored hard state has a lower commit index. If `applied` is zero, the
+    /// node returns every entry that is still in the log, including those that the stored snapshot
+    /// covers.
     pub applied: Index,
-    /// The index up to which the stored membership is current: the last entry whose membership
-    /// change it contains, or whose change the application rejected. Store this index together with
-    /// the membership. The node replays later changes up to `applied` from the log. `None` means
-    /// the index of the snapshot that the membership comes from. Without such a snapshot, the node
-    /// refuses to start unless the membership is the result of the changes up to `applied`, or up
-    /// to a later committed entry. Default `None`.
+    /// Tells a restarting node which membership changes the stored membership already covers. Set
+    /// it to the log index of the last change that the application has applied or rejected. Store
+    /// this index together with the membership. At startup, the node replays the later changes from
+    /// the log, up to `applied`. With `None`, the node works out the index itself. If the stored
+    /// membership came from a snapshot, the node uses that snapshot's index. Failing that, the node
+    /// compares the stored membership with the changes in the log. The membership must be the
+    /// result of all changes up to `applied`, or up to a later committed entry. The node refuses to
+    /// start if this comparison fails. Default `None`.
     pub membership_index: Option<Index>,
-    /// Whether writes go as messages to an append thread and an apply thread, instead of through
-    /// Ready and advance. Default off.
+    /// Whether the node sends its storage work as messages to the application's append thread and
+    /// apply thread. If off, the application does that work for each Ready and then calls
+    /// `advance`. Default off.
     pub async_storage_writes: bool,
     /// The maximum size in bytes of the entries in one append message. A message can always carry
     /// one entry, however large. Zero: one entry per message. Default 1 MiB.
@@ -79,7 +85,8 @@ pub struct Config {
     pub max_uncommitted_bytes: u64,
     /// The maximum number of unacknowledged append messages to one member. Default 256.
     pub max_inflight_messages: usize,
-    /// The maximum number of unacknowledged payload bytes to one member; at least
+    /// The number of unacknowledged payload bytes to one member at which the leader stops sending
+    /// it more entries. The last message sent can exceed this limit. Must be at least
     /// `max_message_bytes`. Zero: no limit. Default 0.
     pub max_inflight_bytes: u64,
     /// Whether a leader steps down after an election timeout without contact with a quorum, and
@@ -96,37 +103,43 @@ pub struct Config {
     pub max_pending_reads: usize,
     /// Whether a follower forwards proposals to the leader. Default on.
     pub forward_proposals: bool,
-    /// Whether a leader replaces a membership change with an empty entry if another change is
-    /// pending, or if the change does not fit the joint state. Turn it off only if the application
-    /// checks this itself. Default on.
+    /// Whether a leader validates a proposed membership change. When on, the leader replaces a
+    /// badly timed change with an empty entry. This happens in three cases. First, an earlier
+    /// change may still be pending. Second, the configuration is joint, and the change is not a
+    /// request to exit it. Third, the change is such a request, but the configuration is not joint.
+    /// The leader rejects any other change that cannot be applied to the current configuration.
+    /// Turn this option off only if the application makes these checks itself. Default on.
     pub validate_conf_changes: bool,
     /// Whether a leader that is removed or demoted steps down when it applies the change. Keep the
     /// node running until the other members have elected a leader: they may need its vote. When
     /// off, as in etcd's raft, a removed leader drops every proposal, and its heartbeats prevent an
-    /// election until the program stops it. Default on.
+    /// election until the application stops the node. Default on.
     pub step_down_on_removal: bool,
     /// Whether vote requests are sent only after the candidate's term, vote and log are durable.
-    /// When off, as in etcd's raft, a candidate that crashes before its write can restart in the
-    /// same term with a shorter log, and count a vote that was granted for the longer log. Default
-    /// on.
+    /// When off, as in etcd's raft, a candidate can crash after sending the requests but before
+    /// these writes. It can then campaign in the same term with a shorter log, and count a vote
+    /// that was granted for the longer log. Default on.
     pub votes_wait_for_sync: bool,
-    /// Whether a leader builds its appends when the Ready is taken: one per member, with everything
-    /// that was proposed, acknowledged and committed since the last Ready. It also sends only one
-    /// heartbeat per member, which all new reads share. A follower does not acknowledge an append
-    /// that only raises the commit index over entries that it has acknowledged before. When off, as
-    /// in etcd's raft, every proposal, commit, read and heartbeat causes a separate message.
+    /// Whether messages are batched per Ready. When on, a leader builds its messages at the time
+    /// the application takes the Ready. Each member gets one append, which covers all proposals,
+    /// acknowledgements and commits since the last Ready. Each member also gets at most one
+    /// heartbeat, which all new reads share. A follower does not respond to an append that only
+    /// advances the commit index over entries that the follower has already acknowledged. When off,
+    /// as in etcd's raft, every proposal, commit, read and heartbeat causes a separate message.
     /// Default on.
     pub coalesce_appends: bool,
     /// Whether a request with a stale term always gets a response with the current term (paper,
-    /// figure 2: "Reply false if term < currentTerm"). When off, as in etcd's raft, a stale leader
-    /// gets a response only with `check_quorum` or `pre_vote`, and a stale candidate never. Without
-    /// both options, a leader, or the only candidate that can win, may never learn the current
-    /// term, and the group makes no progress. Default on.
+    /// figure 2: "Reply false if term < currentTerm"). When off, as in etcd's raft, a stale
+    /// candidate gets no response, and a stale leader gets one only if `check_quorum` or `pre_vote`
+    /// is on. If this option, `check_quorum` and `pre_vote` are all off, the group can stall. A
+    /// leader, or the only candidate that can win, may then never learn the current term. Default
+    /// on.
     pub answer_stale_requests: bool,
-    /// Ticks after which a leader resends a snapshot if the outcome was not reported and the member
-    /// still lacks the snapshot. The timeout doubles with each attempt. While a transfer takes
-    /// longer, call [`report_snapshot_sending`](crate::Node::report_snapshot_sending). Zero: the
-    /// leader waits forever, as in etcd's raft. Default 500.
+    /// Ticks after which a leader resends a snapshot, if the application has not reported the
+    /// transfer's outcome and the member still needs the snapshot. The timeout doubles with each
+    /// attempt. During a transfer that takes longer than the timeout, call
+    /// [`report_snapshot_sending`](crate::Node::report_snapshot_sending). Zero: the leader waits
+    /// forever, as in etcd's raft. Default 500.
     pub snapshot_timeout_ticks: u32,
 }
 
@@ -161,10 +174,12 @@ impl Config {
         }
     }
 
-    /// The maximum size of the committed entries that may be outstanding for applying.
+    /// The maximum total size in bytes of the committed entries that were returned to the
+    /// application but are not yet applied.
     pub(crate) fn max_applying_bytes(&self) -> u64 {
         match self.max_committed_bytes_per_ready {
-            // A limit of zero would block all applying. A limit of one byte allows one entry.
+            // Use at least 1, because `max_message_bytes` may be zero, and a limit of zero would
+            // block all applying. A limit of one byte allows one entry at a time.
             0 => self.max_message_bytes.max(1),
             bytes => bytes,
         }
@@ -231,8 +246,8 @@ impl Deref for Settings {
 }
 
 impl Settings {
-    /// Whether a heartbeat response from this node is a binding promise not to vote, as lease reads
-    /// require.
+    /// Whether this node promises, with each heartbeat response, not to vote while the leader's
+    /// lease lasts. Lease-based reads rely on that promise.
     pub(crate) fn keeps_leases(&self) -> bool {
         self.read_only == ReadOnly::LeaseBased
     }

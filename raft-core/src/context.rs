@@ -1,7 +1,8 @@
 //! The opaque context that is attached to a read or a heartbeat and echoed in the response.
 //!
-//! A context is nearly always one or two integers, and passes through four messages and four
-//! queues. It is stored inline because a heap allocation would dominate the cost of a read.
+//! A context is nearly always one or two integers, and a follower's read passes it through four
+//! messages and four queues. Short contexts are stored inline because a heap allocation would cost
+//! more than the rest of that work.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -37,8 +38,8 @@ enum Form {
 }
 
 impl Context {
-    /// The maximum length of a context that is stored inline. On 64-bit systems a `Context` has the
-    /// size of `Bytes`.
+    /// The maximum length in bytes of a context that is stored inline. With this limit, a `Context`
+    /// is the same size as a `Bytes` on 64-bit systems.
     pub const IN_PLACE_MAX: usize = 16;
 
     /// Creates an empty context.
@@ -47,8 +48,8 @@ impl Context {
         Self(Form::Short { bytes: [0; Self::IN_PLACE_MAX], len: 0 })
     }
 
-    /// Returns the length and the bytes as two zero-padded integers, or `None` if the context is
-    /// not stored inline.
+    /// Returns the context's length, and its bytes zero-padded and packed into two `u64` values.
+    /// Returns `None` if the context is not stored inline.
     pub(crate) fn numbers(&self) -> Option<(usize, [u64; 2])> {
         let Form::Short { bytes, len } = self.0 else { return None };
         let both = u128::from_le_bytes(bytes);

@@ -38,10 +38,12 @@ pub(crate) struct Core<S> {
     /// Ticks since the last message from the leader. On a leader: ticks since the last quorum
     /// check.
     pub(crate) election_elapsed: u32,
-    /// Ticks since the last message from any leader. A term change does not reset this counter,
-    /// because the promise not to vote outlasts the term (see `ReadOnly::LeaseBased`).
+    /// Ticks since the last message from any leader. With `ReadOnly::LeaseBased`, a node that
+    /// receives such a message promises not to vote until an election timeout has passed. The
+    /// promise still holds after a term change, so a term change does not reset this counter.
     pub(crate) since_leader: u32,
-    /// This node's election timeout until its role or term changes (paper, section 5.2).
+    /// This node's randomized election timeout in ticks (paper, section 5.2). A new value is drawn
+    /// when the role or the term changes.
     pub(crate) randomized_timeout: u32,
     random: Random,
     pub(crate) pending: Pending,
@@ -60,7 +62,8 @@ pub(crate) struct Core<S> {
     observer: Option<Box<ObserverSlot>>,
 }
 
-/// Holds the observer, or an event from the node's start that waits for the first observer.
+/// Holds the event observer. An event may occur while the node starts, before any observer is set.
+/// The slot then holds that event until the first observer is set.
 enum ObserverSlot {
     Set(Observer),
     Awaited(Box<Event>),
@@ -68,8 +71,8 @@ enum ObserverSlot {
 
 impl<S: Storage> Core<S> {
     pub(crate) fn new(settings: Settings, seed: u64, log: Log<S>, membership: Membership) -> Self {
-        // Mix the node id into the seed: otherwise members with the same seed that start together
-        // would split every vote.
+        // Mix the node id into the seed. Otherwise members that start together with the same seed
+        // would draw the same election timeouts, and every election would end in a split vote.
         let random = Random(seed ^ Random(settings.id.get()).next());
         let mut core = Self {
             settings,
@@ -126,17 +129,19 @@ impl<S: Storage> Core<S> {
             && self.log.unstable_snapshot().is_none()
     }
 
-    /// The term of the next election. It is at least the term of the last log entry, because a node
-    /// that was initialised from a snapshot alone may have no stored term.
+    /// The term for the next election: the current term plus one, but at least the term of the last
+    /// log entry. The log's term can be higher if the node was initialised from a snapshot alone,
+    /// without a stored term.
     pub(crate) fn next_term(&self) -> Term {
         self.term.next().max(self.log.last().term)
     }
 
     /// Restores the term and the vote from the stored hard state.
     ///
-    /// A Ready's entries are written before its hard state, so a crash in between leaves entries
-    /// with a higher term. The node adopts that term without a vote. This is safe because a vote is
-    /// sent only after the whole Ready is durable.
+    /// A Ready's entries are written before its hard state, so a crash in between can leave entries
+    /// with a higher term than the stored hard state. The node then adopts the term of the last
+    /// entry and clears its vote. This is safe because a vote is sent only after the whole Ready is
+    /// durable.
     pub(crate) fn recover(&mut self, hard_state: &HardState) {
         let last = self.log.last().term;
         let is_newer = last > hard_state.term && self.log.last_index() > self.log.base();
@@ -193,19 +198,21 @@ impl<S: Storage> Core<S> {
 
     /// Puts a message into the next Ready.
     ///
-    /// Votes and acknowledgements wait until everything in that Ready is durable. If they were sent
-    /// earlier, a crash could make this node vote twice in a term, or be counted for entries that
-    /// it has lost (thesis, section 3.8).
-    #[inline(always)] // Callers pass a known message kind, so the `match` folds away.
+    /// Votes and acknowledgements are held back until everything in their Ready is durable. If they
+    /// were sent earlier, a crash could make this node vote twice in a term, or count towards the
+    /// quorum for entries that it has lost (thesis, section 3.8).
+    #[inline(always)] // Once inlined, the `match` on the message kind is optimised away.
     pub(crate) fn send_as(&mut self, message: Message) {
         debug_assert!(message.to != self.id(), "messages to this node must use `send_own`");
         self.metrics.count_sent(message.body.kind());
         let waits_for_sync = match message.body {
             Body::AppendResponse(_) | Body::VoteResponse(_) | Body::PreVoteResponse(_) => true,
-            // With lease reads, a heartbeat response is a promise not to vote for an election
-            // timeout, so it waits for the sync like a vote.
+            // With lease reads, a heartbeat response promises that this node will not vote during
+            // the next election timeout. Like a vote, that promise is held back until the log is
+            // synced.
             Body::HeartbeatResponse { .. } => self.settings.keeps_leases(),
-            // A vote request implies that this node has voted for itself in this term.
+            // A candidate votes for itself before it requests votes. With `votes_wait_for_sync`,
+            // its requests are held back until that vote is durable.
             Body::Vote(_) => self.settings.votes_wait_for_sync,
             _ => false,
         };
@@ -232,9 +239,9 @@ impl<S: Storage> Core<S> {
         Ok(leader)
     }
 
-    /// Sends a message to this node itself, to be handled once the next Ready is durable. The
-    /// node's own vote and acknowledgement must be durable before they count, like those of its
-    /// peers.
+    /// Queues a message from this node to itself, which is handled once the next Ready is durable.
+    /// This keeps the node from counting its own vote or its own acknowledgement of entries before
+    /// they are stored.
     pub(crate) fn send_own(&mut self, term: Term, body: Body) {
         let own = self.id();
         let message = Message { to: own, from: own, term, body };
@@ -246,9 +253,10 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Queues the leader's acknowledgement of its own entries, which counts towards the commit
-    /// index once they are durable (thesis, section 10.2.1). With synchronous writes `advance` does
-    /// this without a message: see `Raft::on_written`.
+    /// With asynchronous storage writes, queues a message in which the leader acknowledges its own
+    /// entries to itself. The acknowledgement counts towards the commit index once the entries are
+    /// durable (thesis, section 10.2.1). With synchronous writes this function does nothing,
+    /// because `advance` records the acknowledgement directly: see `Raft::on_written`.
     pub(crate) fn acknowledge_own(&mut self, index: Index) {
         if self.settings.async_storage_writes {
             let response = AppendResponse { index, rejection: None };
@@ -301,7 +309,8 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Stores an event from the node's start until the first observer is set.
+    /// Stores an event that occurred while the node started, so that the first observer receives it
+    /// later.
     pub(crate) fn keep_for_observer(&mut self, event: Event) {
         self.observer = Some(Box::new(ObserverSlot::Awaited(Box::new(event))));
     }
@@ -333,7 +342,8 @@ impl Random {
 
     /// Returns a number in `[0, bound)`, or zero if `bound` is zero.
     pub(crate) fn below(&mut self, bound: u32) -> u32 {
-        // The high half of a 32 x 32 bit product is below `bound`, so it fits in a `u32`.
+        // Multiplying a 32-bit random number by `bound` and dividing by 2^32 gives a result below
+        // `bound`, so the cast to `u32` loses nothing.
         (((self.next() >> 32).wrapping_mul(u64::from(bound))) >> 32) as u32
     }
 }

@@ -1,9 +1,11 @@
-//! Formats messages, entries and node state as text, for scenarios, tests and debugging.
+//! Formats messages, entries and node state as text, for scripted test scenarios, other tests and
+//! debugging.
 //!
-//! The formats are those of etcd's raft, so that its scenario output and ours can be compared byte
-//! for byte. They are stable: scenarios depend on them. Messages are passed as `schema::Message`,
-//! so that storage thread messages can be printed too. Nothing is validated and nothing fails: an
-//! unknown enum value prints as its number. Errors are formatted by their own types.
+//! The text formats are those of etcd's raft, so that both implementations' output for a scripted
+//! test scenario can be compared byte for byte. The formats are stable because the scenarios depend
+//! on them. Messages are passed as `schema::Message`, so that storage thread messages can be
+//! printed too. Nothing is validated and nothing fails: an unknown enum value prints as its number.
+//! Errors are formatted by their own types.
 
 use std::fmt;
 
@@ -14,8 +16,9 @@ use crate::message::MessageKind;
 use crate::state::{ConfState, HardState, ReadState, RoleKind, Snapshot, SoftState};
 use crate::wire::{Decode, schema};
 
-/// A message, for example `1->2 MsgApp Term:1 Log:1/3 Commit:3 Entries:[1/4 EntryNormal "x"]`.
-/// Responses of a storage message follow on lines of their own, indented by two spaces.
+/// Formats a message, for example
+/// `1->2 MsgApp Term:1 Log:1/3 Commit:3 Entries:[1/4 EntryNormal "x"]`. The responses nested in a
+/// storage thread message follow on separate lines, indented by two spaces.
 #[must_use]
 pub fn message(m: &schema::Message) -> String {
     indented_message(m, "")
@@ -138,15 +141,17 @@ pub fn conf_state(state: &ConfState) -> String {
     )
 }
 
-/// A snapshot without its data: `Index:11 Term:1 ConfState:` and the membership.
+/// Formats a snapshot without its data, for example `Index:11 Term:1 ConfState:` followed by the
+/// membership.
 #[must_use]
 pub fn snapshot(s: &Snapshot) -> String {
     format!("Index:{} Term:{} ConfState:{}", s.index(), s.term(), conf_state(&s.conf_state))
 }
 
-/// Formats a membership change in full; a `ConfChange` prints as the equivalent `ConfChangeV2`:
-/// `transition:ConfChangeTransitionAuto changes:{type:ConfChangeAddNode node_id:2}`, then `
-/// context:"…"` if there is one.
+/// Formats a membership change in full, for example
+/// `transition:ConfChangeTransitionAuto changes:{type:ConfChangeAddNode node_id:2}`. If the change
+/// has a context, a space and `context:"…"` follow. A `ConfChange` prints as the equivalent
+/// `ConfChangeV2`.
 #[must_use]
 pub fn conf_change(change: &AnyConfChange) -> String {
     let change = ConfChangeV2::from(change.clone());
@@ -173,7 +178,8 @@ pub fn changes(steps: &[ConfChangeSingle]) -> String {
     joined(steps.iter().map(|change| step(change.kind as i32, change.node)))
 }
 
-/// Formats one step. `kind` is the numeric value of a [`ConfChangeKind`].
+/// Formats one step of a membership change, for example `v3`. `kind` is the numeric value of a
+/// [`ConfChangeKind`].
 fn step(kind: i32, node: u64) -> String {
     let token = match kind {
         0 => "v",
@@ -230,8 +236,9 @@ fn escaped(c: char) -> String {
 
 /// Whether a non-ASCII character is printed unescaped.
 ///
-/// The standard library exposes this only through its debug escaping. A letter is put in front
-/// because combining marks are escaped only at the start of a string.
+/// The standard library reveals whether a character is printable only through its debug escaping.
+/// This function puts a letter in front of the character, because combining marks are escaped only
+/// at the start of a string.
 fn is_printable(c: char) -> bool {
     let pair: String = ['a', c].iter().collect();
     pair.escape_debug().eq(pair.chars())
@@ -255,8 +262,8 @@ pub struct ReadyParts<'a> {
     pub committed: &'a Entries,
     /// Messages to send, including those for the storage threads.
     pub messages: &'a [schema::Message],
-    /// Whether the writes must be synced before messages are sent. This flag alone does not make a
-    /// Ready non-empty.
+    /// Whether the writes must be synced before messages are sent. If all other fields are empty,
+    /// `Display` prints `<empty Ready>` regardless of this flag.
     pub must_sync: bool,
 }
 

@@ -17,7 +17,8 @@ use crate::step::check_limit;
 /// The kind of a campaign.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Campaign {
-    /// A pre-vote, which checks whether the node could win without raising its term.
+    /// A pre-vote: the node checks whether it could win an election, but does not raise its term
+    /// yet.
     PreVote,
     /// A normal election.
     Election,
@@ -34,7 +35,7 @@ impl<S: Storage> Core<S> {
         self.settings.check_quorum && (follows || self.is_bound_by_lease())
     }
 
-    /// Whether a leader may still hold a read lease that relies on this node's response.
+    /// Whether a leader may still hold a read lease that relies on this node's promise not to vote.
     fn is_bound_by_lease(&self) -> bool {
         self.settings.keeps_leases() && self.since_leader < self.settings.election_timeout_ticks
     }
@@ -106,7 +107,8 @@ impl<S: Storage> Raft<S> {
         } else if self.core.founding.is_mixed() {
             Some("this node's bootstrap does not match the log of its group")
         } else if campaign != Campaign::Transfer && self.core.is_bound_by_lease() {
-            // Voting for itself would break this node's promise not to vote during the lease.
+            // Do not campaign: this node promised not to vote during the leader's read lease, and a
+            // candidate votes for itself.
             Some("the leader's lease has not expired")
         } else if self.core.log.has_unapplied_conf_change()? {
             // Do not campaign: the votes would be counted with an outdated configuration (thesis,
@@ -151,9 +153,10 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Grants the vote to the first candidate of a term whose log is at least as up to date (paper,
-    /// figure 2, RequestVote). Learners vote too: the candidate may know of a promotion that this
-    /// node has not applied yet, and then it needs this vote.
+    /// Handles a vote request. Grants the vote to the first candidate in a term whose log is at
+    /// least as up to date as this node's log (paper, figure 2, RequestVote). Learners vote too:
+    /// the candidate may already know that this learner was promoted to a voter, and then it needs
+    /// this node's vote.
     ///
     /// A pre-vote request gets a response but changes neither term, vote nor election timer
     /// (thesis, section 9.6).
@@ -169,8 +172,8 @@ impl<S: Storage> Raft<S> {
         self.learn_commit(term, request.committed);
         self.core.founding.on_candidate(from);
         let core = &mut self.core;
-        // The promise not to vote during a lease still holds after another message has raised the
-        // term.
+        // This node promised not to vote during the leader's read lease. The promise still holds
+        // after another message has raised this node's term.
         let is_bound = core.is_bound_by_lease() && !request.transfer && !is_pre_vote;
         let may_vote = (core.vote().is_none() && core.leader().is_none() && !is_bound)
             || core.vote() == Some(from)
@@ -180,21 +183,23 @@ impl<S: Storage> Raft<S> {
             core.election_elapsed = 0;
             core.vote_for(from);
         }
-        // A granted vote carries the term of the request. With this node's lower term, the
-        // candidate would ignore a pre-vote response as stale.
+        // When granting, respond with the term of the request. In a pre-vote, this node's own term
+        // may be lower, and the candidate would ignore a response with that term as stale.
         let answer_term = if granted { term } else { core.term() };
         core.answer_vote(from, answer_term, !granted, is_pre_vote);
         Ok(())
     }
 
-    /// Adopts the commit index from a vote message if this log has the same entry at that index,
-    /// and therefore the same prefix (paper, section 5.3, Log Matching). Elections after a
-    /// membership change can depend on this: without it, members that disagree on whether the
-    /// change is committed count votes with different configurations, and none may reach a quorum.
+    /// Adopts the commit index from a vote message if this node's log has the same entry at that
+    /// index, and therefore the same prefix (paper, section 5.3, Log Matching). This step keeps
+    /// elections from stalling after a membership change. Members may disagree on whether the
+    /// change is committed, and then count votes with different configurations. Without this step,
+    /// every candidate might fail to reach a quorum.
     ///
-    /// A leader ignores the commit index in a vote message: it commits only by counting
-    /// acknowledgements. A candidate steps down if the new commit index covers a membership change
-    /// that it has not applied, because it counts votes with the old configuration.
+    /// A leader ignores the commit index in a vote message, because it commits only by counting
+    /// acknowledgements. On a candidate, the new commit index may cover a membership change that is
+    /// not applied yet. The candidate then steps down, because it has been counting votes with an
+    /// outdated configuration.
     #[cold]
     pub(crate) fn learn_commit(&mut self, term: Term, committed: CommitPoint) {
         let Some(at) = committed.position() else { return };
@@ -207,7 +212,8 @@ impl<S: Storage> Raft<S> {
             return;
         }
         core.commit_to(at.index);
-        // If the log cannot be read, assume that it has an unapplied membership change.
+        // A candidate steps down if a committed membership change is not applied yet. If the log
+        // cannot be read, assume that there is such a change.
         if !self.role.is_follower() && core.log.has_unapplied_conf_change().unwrap_or(true) {
             self.become_follower(self.core.term(), None);
         }

@@ -1,8 +1,9 @@
 //! Log entries, and reference-counted lists of entries.
 //!
-//! The same entry is held by the in-memory log, a message to every peer, the Ready that persists
-//! it, the storage, and the Ready that applies it. [`Entries`] is a reference-counted range of an
-//! immutable block, so each holder costs one reference per list and no copy.
+//! One entry is held in several places: the in-memory log, a message to every peer, the Ready that
+//! persists it, the storage, and the Ready that applies it. To avoid copies, [`Entries`] is a
+//! reference-counted range of an immutable memory block. Each holder needs only one reference for a
+//! whole list.
 
 use std::{fmt, slice};
 
@@ -87,8 +88,8 @@ pub(crate) const fn field_bytes(n: u64) -> u64 {
     varint_bytes(n).wrapping_add(1)
 }
 
-/// The length of a protobuf varint: one byte per seven bits, and one byte for zero. The
-/// multiplication replaces a division by seven and is exact for up to 64 bits.
+/// Returns the length of `n` as a protobuf varint: one byte per seven bits, and at least one byte.
+/// Multiplying by 9/64 avoids a division by seven, and gives the exact length for every `u64`.
 const fn varint_bytes(n: u64) -> u64 {
     let highest = 63u32.wrapping_sub((n | 1).leading_zeros());
     highest.wrapping_mul(9).wrapping_add(73).wrapping_shr(6) as u64
@@ -97,8 +98,8 @@ const fn varint_bytes(n: u64) -> u64 {
 /// A list of entries in shared, immutable memory. Cloning or slicing the list increments a
 /// reference count and copies no entry.
 ///
-/// The entries of a list that the core returns are consecutive. A list from a peer is unvalidated
-/// until `step` has checked it.
+/// In a list that the Raft core returns, the entries have consecutive indexes. A list received from
+/// a peer is unvalidated until `step` has checked it.
 #[derive(Clone, Default)]
 pub struct Entries(Shared<Entry>);
 
@@ -169,7 +170,8 @@ impl Entries {
         self.0.iter()
     }
 
-    /// The entries as contiguous slices, in order. There is one, or none for an empty list.
+    /// Returns the entries as contiguous slices, in order. A non-empty list yields exactly one
+    /// slice, and an empty list yields none.
     pub fn slices(&self) -> impl DoubleEndedIterator<Item = &[Entry]> + '_ {
         Some(&*self.0).filter(|slice| !slice.is_empty()).into_iter()
     }
@@ -205,7 +207,8 @@ impl Entries {
         if max_bytes == u64::MAX || self.len() <= 1 {
             return;
         }
-        // Fast path: the payload sizes plus the maximum header size are usually within the limit.
+        // Fast path: skip computing the exact sizes if an upper bound (payload sizes plus maximum
+        // header sizes) is within `max_bytes`, which is the usual case.
         let headers = Entry::MAX_HEADER_BYTES.saturating_mul(self.len() as u64);
         if self.payload_bytes().saturating_add(headers) > max_bytes {
             self.truncate(fitting(&*self, max_bytes).count());
@@ -232,8 +235,8 @@ impl Entries {
         }
     }
 
-    /// Copies the entries to a new memory block if most of their current block holds entries that
-    /// precede this list.
+    /// Copies this list to a new memory block if its current block holds more entries before the
+    /// list than in the list. Otherwise a short list would keep a large block allocated.
     #[inline]
     pub(crate) fn shrink(&mut self) {
         if self.0.start() > self.len() {
@@ -332,7 +335,8 @@ mod tests {
         let kind = EntryKind::ConfChangeV2;
         let entry = Entry { term: Term(u64::MAX), index: Index(u64::MAX), kind, data: data.into() };
         let header = entry.encoded_bytes() - entry.payload_bytes();
-        // The varint for the payload length takes four bytes here, and at most ten.
+        // Add 6 bytes, because the varint for the payload length takes four bytes in this test but
+        // can take up to ten.
         assert_eq!(header + 6, Entry::MAX_HEADER_BYTES);
     }
 

@@ -1,4 +1,5 @@
-//! Errors, grouped by which side caused them, because that decides what the caller does next:
+//! The errors of a node. They are grouped by cause (peer, node or group state, caller, storage),
+//! because the cause decides what the caller should do next:
 //!
 //! | error | cause | what to do |
 //! |---|---|---|
@@ -8,8 +9,8 @@
 //! | [`Error::Storage`] | the storage | fix the storage and call again |
 //! | [`Error::Faulted`] | the storage or a bug in raftcore | create a new node from the stored state |
 //!
-//! A failed call leaves the node unchanged, unless the error is `Faulted`. Expected and actual
-//! values are fields, so that a program can act on them.
+//! A failed call leaves the node unchanged, unless the error is `Faulted`. Errors carry the
+//! expected and actual values as fields, so that an application can act on them.
 
 use std::error::Error as StdError;
 use std::mem;
@@ -63,7 +64,7 @@ pub enum Refusal {
         to: NodeId,
     },
     /// The message has no term. Only proposals, read requests, and a pre-vote rejection from a node
-    /// that is still in term 0 may lack one.
+    /// that is still in term 0 may omit the term.
     #[error("{} must have a term", .0.wire_name())]
     MissingTerm(MessageKind),
     /// A proposal or read request that carries a term.
@@ -83,9 +84,9 @@ pub enum Refusal {
     /// The entries are not consecutive, or do not directly follow the append's previous index.
     #[error("gap in the entries: expected index {expected}, got {got}")]
     EntryGap {
-        /// The index that the entry should have.
+        /// The index that the out-of-sequence entry should have.
         expected: Index,
-        /// The index that the entry has.
+        /// The actual index of the out-of-sequence entry.
         got: Index,
     },
     /// An entry has a lower term than the entry before it, or term zero.
@@ -150,8 +151,8 @@ pub enum Refusal {
         /// The message's term.
         message: Term,
     },
-    /// A snapshot has an invalid membership. The membership is empty if the leader created the
-    /// snapshot while it was still joining the group.
+    /// A snapshot has an invalid membership. For example, a node that is still joining the group
+    /// may create a snapshot with an empty membership, and send it after becoming the leader.
     #[error(
         "the snapshot's membership is invalid ({0}): create a new snapshot on the leader and pass \
          the membership"
@@ -177,9 +178,10 @@ pub enum Refusal {
         /// The value of `Config::max_pending_reads`.
         limit: usize,
     },
-    /// This node was bootstrapped, but the leader's group was not, or was bootstrapped with
-    /// different members. From now on the node refuses appends and heartbeats from all leaders and
-    /// does not campaign. Metrics count this as [`RefusalKind::ConflictWithCommitted`].
+    /// This node was bootstrapped, but the leader's group was either not bootstrapped or
+    /// bootstrapped with different members. After this error the node refuses appends and
+    /// heartbeats from all leaders and does not campaign. Metrics count this error as
+    /// [`RefusalKind::ConflictWithCommitted`].
     #[error(
         "this node's bootstrap does not match the leader's log: delete this node's storage. Start \
          all founders in the same way with the same list, and do not bootstrap a member that joins"
@@ -187,8 +189,8 @@ pub enum Refusal {
     MixedFounding,
 }
 
-/// The error text of [`Refusal::SnapshotAboveMessage`], which also covers a snapshot without a
-/// term.
+/// Returns the error text of [`Refusal::SnapshotAboveMessage`]. That refusal is also used for a
+/// snapshot without a term, which needs a different text.
 fn describe_snapshot_term(snapshot: Term, message: Term) -> String {
     if snapshot == Term::ZERO {
         return "the snapshot has no term".into();
@@ -203,7 +205,7 @@ macro_rules! refusal_kinds {
         /// kind.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         #[repr(i32)]
-        #[allow(missing_docs, reason = "each is the variant of `Refusal` with the same name")]
+        #[allow(missing_docs, reason = "each variant is documented at its namesake in `Refusal`")]
         pub enum RefusalKind { $($kind = $number,)* }
 
         impl RefusalKind {
@@ -220,8 +222,8 @@ macro_rules! refusal_kinds {
             pub const fn kind(&self) -> RefusalKind {
                 match self {
                     $(Self::$kind { .. } => RefusalKind::$kind,)*
-                    // Reuse an existing kind: programs match exhaustively on `RefusalKind`, so it
-                    // cannot get a new variant.
+                    // `MixedFounding` has no `RefusalKind` of its own, because a new variant would
+                    // break applications that match exhaustively on `RefusalKind`.
                     Self::MixedFounding => RefusalKind::ConflictWithCommitted,
                 }
             }
@@ -271,7 +273,7 @@ pub enum DecodeError {
     /// The kind of a membership change is unknown.
     #[error("unknown membership change kind {0}")]
     UnknownChangeKind(i32),
-    /// The transition of a membership change is unknown.
+    /// The `transition` field of a membership change has an unknown value.
     #[error("unknown membership transition {0}")]
     UnknownTransition(i32),
     /// The sender or receiver id is zero or reserved.
@@ -307,7 +309,8 @@ pub enum DropReason {
         /// The target of the transfer.
         to: NodeId,
     },
-    /// Too many bytes are proposed and not yet applied (`Config::max_uncommitted_bytes`).
+    /// The proposal would take the leader over `Config::max_uncommitted_bytes`. Despite that name,
+    /// a proposal counts towards the limit until it is applied.
     #[error("{waiting} proposed bytes are not applied yet, and max_uncommitted_bytes is {limit}")]
     TooMuchUncommitted {
         /// The payload bytes that are proposed and not yet applied.
@@ -339,12 +342,14 @@ pub enum ReplaceReason {
     /// The log may contain an earlier membership change that is not applied yet.
     #[error("an earlier change may be pending at index {at} (applied index {applied})")]
     Pending {
-        /// The highest log index that the unapplied membership change may have.
+        /// An upper bound on the log index of the pending change. The change, if there is one, is
+        /// at this index or earlier.
         at: Index,
         /// The applied index.
         applied: Index,
     },
-    /// The configuration is joint and must be left first.
+    /// The current configuration is joint, and the group must leave it before any other membership
+    /// change.
     #[error("the joint configuration must be left first")]
     AlreadyJoint,
     /// The change asks to leave a joint configuration, but the current configuration is not joint.
@@ -373,7 +378,7 @@ pub enum Misuse {
         .expected.term
     )]
     NotPersisted {
-        /// The last entry of the Ready.
+        /// The term and index of the Ready's last entry.
         expected: Position,
         /// The storage's last index.
         last: Index,
@@ -488,8 +493,8 @@ pub enum ConfigError {
         /// The highest applied index that the stored log allows.
         commit: Index,
     },
-    /// `membership_index` is outside the stored log, so the membership changes after it may be
-    /// compacted.
+    /// `membership_index` is outside the stored log, so the membership changes after that index may
+    /// have been compacted away.
     #[error(
         "membership_index {index} is outside {first}..={last}: if the stored membership is \
          current as of the applied entry, pass the applied index"
@@ -502,8 +507,9 @@ pub enum ConfigError {
         /// The highest valid value of `membership_index`.
         last: Index,
     },
-    /// The stored membership lacks a change at or below the applied index. The node cannot tell
-    /// whether the membership is outdated or the application rejected the change.
+    /// The log has a membership change at or below the applied index, but the stored membership
+    /// does not reflect that change. The node cannot tell whether the stored membership is outdated
+    /// or the application rejected the change.
     #[error(
         "the stored membership lacks a change up to the applied index {applied}, because it is \
          outdated or the application vetoed the change: store the membership after that entry, and \
@@ -513,11 +519,11 @@ pub enum ConfigError {
         /// The applied index.
         applied: Index,
     },
-    /// The stored log is invalid: its first and last index are inconsistent or reach 2^63, or its
-    /// terms decrease or exceed the stored term.
+    /// The stored log is invalid. Its first and last index contradict each other or reach 2^63, or
+    /// its entries' terms decrease or exceed the hard state's term.
     #[error("the stored log is inconsistent at index {at}")]
     StoredLog {
-        /// The index of the inconsistency.
+        /// The log index at which the stored log was found to be invalid.
         at: Index,
     },
 }
@@ -544,18 +550,18 @@ pub enum StorageError {
     /// Entries would leave a gap in the log.
     #[error("gap in the entries: expected index {expected}, got {got}")]
     Gap {
-        /// The index that the entry should have.
+        /// The index that the out-of-sequence entry should have.
         expected: Index,
-        /// The index that the entry has.
+        /// The actual index of the out-of-sequence entry.
         got: Index,
     },
     /// The storage itself failed.
     #[error("{0}")]
     Failed(#[source] Arc<dyn StdError + Send + Sync>),
-    /// The storage returned a result that contradicts an earlier one.
+    /// The storage returned a result that contradicts an earlier result.
     #[error("inconsistent results at index {at}")]
     Inconsistent {
-        /// The index of the inconsistency.
+        /// The log index at which the storage's results contradict each other.
         at: Index,
     },
 }

@@ -60,7 +60,7 @@ pub enum Event {
         /// Whether the request was a pre-vote.
         pre_vote: bool,
     },
-    /// The node was due to campaign but could not.
+    /// The node should have started a campaign but could not.
     CannotCampaign {
         /// Why the node could not campaign.
         why: &'static str,
@@ -70,8 +70,8 @@ pub enum Event {
         /// The leader's term.
         term: Term,
     },
-    /// A leader's append thread has pending writes but has completed none for an election timeout.
-    /// The leader transfers leadership or steps down.
+    /// With asynchronous storage writes, a leader's append thread has pending writes but has
+    /// completed none for an election timeout. The leader transfers leadership or steps down.
     StorageHangs {
         /// The leader's term.
         term: Term,
@@ -108,8 +108,9 @@ pub enum Event {
         /// The position of the last entry that the snapshot covers.
         at: Position,
     },
-    /// A member needs a snapshot, but the storage has none that includes the member and is newer
-    /// than the member's log. Create a new snapshot: the member cannot catch up until then.
+    /// A member needs a snapshot, but the storage has no usable one. A usable snapshot lists the
+    /// member and is newer than the member's log. Create a new snapshot: the member cannot catch up
+    /// until then.
     SnapshotMissing {
         /// The member that needs the snapshot.
         to: NodeId,
@@ -148,16 +149,19 @@ pub enum Event {
         /// The resulting membership, as text.
         membership: String,
     },
-    /// The node does not know up to which log index the stored membership is current, and cannot
-    /// derive that index from the log with certainty, because a change was invalid or a later
-    /// committed change undid it. The node started with the stored membership.
+    /// The node had to guess which of the log's membership changes its stored membership already
+    /// includes. Without `Config::membership_index`, a starting node may have to compare that
+    /// membership with the log. The comparison can be inconclusive. An invalid change leaves no
+    /// trace in the membership. Neither does a change that a later committed change undid. The node
+    /// has started with the stored membership anyway.
     #[non_exhaustive]
     MembershipAssumed {
-        /// The index that the node assumes for the stored membership.
+        /// The log index up to which the node assumes that the stored membership is current.
         index: Index,
     },
-    /// A snapshot was created without an explicit membership, so the storage replayed membership
-    /// changes from the log. The result is wrong if the application vetoed one of them.
+    /// A snapshot was created without an explicit membership, so the storage derived one by
+    /// replaying the membership changes in the log. The derived membership is wrong if the
+    /// application vetoed one of those changes.
     #[non_exhaustive]
     SnapshotMembershipFromLog {
         /// The index of the snapshot.
@@ -165,26 +169,29 @@ pub enum Event {
         /// The snapshot's membership, as text.
         membership: String,
     },
-    /// A snapshot was created without an explicit membership and got the stored one, which may
-    /// contain a change after the snapshot's index. A member that restores the snapshot would apply
-    /// that change twice.
+    /// A snapshot was created without an explicit membership, so it took the storage's current
+    /// membership. That membership may already include a change that comes after the snapshot's
+    /// index. A member that restores the snapshot would then apply the change twice: once through
+    /// the snapshot, and again from the log.
     #[non_exhaustive]
     SnapshotMembershipTooNew {
         /// The index of the snapshot.
         index: Index,
-        /// The index of the later change.
+        /// The log index of the last change that the stored membership may already include. This
+        /// change comes after the snapshot, so it does not belong in the snapshot's membership.
         change: Index,
     },
-    /// This node has joined a group whose log does not list the founders (the initial members), so
-    /// it does not know the membership. It votes and replicates, but does not campaign. The event's
-    /// message lists the remedies.
+    /// This node has joined a group but does not know its membership, because the log does not list
+    /// the founders (the initial members). The node votes and replicates, but does not campaign.
+    /// The text of the event lists the remedies.
     MembershipUnknown,
-    /// This leader is sending a member the log from index 1, and the log does not list the founders
-    /// (the initial members). The member knows the membership only if it was started with the list
-    /// of founders.
+    /// Warns that a member may be unable to learn the membership from this leader's log. A new
+    /// member learns who is in the group by replaying the log from index 1. But this log has no
+    /// entry that adds one of the founders (the initial members). So the receiver knows the
+    /// membership only if it was started with the list of founders.
     #[non_exhaustive]
     LogLacksFounders {
-        /// The member that receives the log.
+        /// The member to which this node sends its log.
         to: NodeId,
     },
     /// After a membership change, this node's membership differs from that of the leader that
@@ -201,8 +208,12 @@ pub enum Event {
 }
 
 impl Event {
-    /// For bindings: returns a warning if the snapshot's membership (`made`) differs from the
-    /// `stored` one, or if the stored one may contain a change after the snapshot's index.
+    /// For bindings: returns a warning event if the membership of a new snapshot at `index` may be
+    /// wrong. Use it when the application passed no membership for the snapshot. The storage then
+    /// derives `made` by replaying the log's changes on its own membership, `stored`. If the two
+    /// differ, the replay may have included a change that the application vetoed. That causes a
+    /// warning. `later_change` is the index of a change after the snapshot that `stored` may
+    /// already include. Such a change also causes a warning.
     #[doc(hidden)]
     #[must_use]
     pub fn of_snapshot_members(
@@ -246,10 +257,10 @@ impl Event {
 }
 
 const MEMBERSHIP_UNKNOWN: &str = "this node does not know the members and cannot lead, because \
-    its log does not list the founders (the initial members): propose an update of any member \
-    (not from Go, and not in encoded form), or restart it with the founders' list in its storage \
-    (membership_index 0), or, if it has compacted its log, replace it with a member that starts \
-    with that list";
+    its log does not list the founders (the initial members). Either propose an update of any \
+    member (not from Go, and not in encoded form), or restart this node with the founders' list in \
+    its storage (membership_index 0). If this node has compacted its log, replace it with a member \
+    that starts with that list";
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -306,8 +317,9 @@ impl fmt::Display for Event {
             }
             Self::SnapshotMembershipFromLog { index, membership } => write!(
                 f,
-                "the snapshot at index {index} took membership changes from the log and has \
-                 {membership}: if the application vetoed one, pass the membership with the snapshot"
+                "the snapshot at index {index} took membership changes from the log, so its \
+                 membership is {membership}: if the application vetoed one of those changes, \
+                 pass the correct membership when creating the snapshot"
             ),
             Self::SnapshotMembershipTooNew { index, change } => write_too_new(f, *index, *change),
             Self::MembershipAssumed { index } => write_assumed(f, *index),
@@ -320,7 +332,8 @@ impl fmt::Display for Event {
     }
 }
 
-/// Suppresses repeated log lines. Public for the bindings, which log events.
+/// Suppresses repeated log lines. This type is public only because the language bindings use it
+/// when they log events.
 #[doc(hidden)]
 #[derive(Default, Debug)]
 pub struct RepeatFilter {
@@ -329,9 +342,9 @@ pub struct RepeatFilter {
 }
 
 impl RepeatFilter {
-    /// Whether the event repeats an earlier one. A leader emits [`Event::SnapshotMissing`] with
-    /// each heartbeat, so that a program that misses the event gets another chance to create a
-    /// snapshot.
+    /// Whether the event repeats an [`Event::SnapshotMissing`] for the same member. A leader
+    /// repeats that event with each heartbeat, in case the application overlooked it and has not
+    /// created a snapshot.
     pub fn is_repeat(&mut self, event: &Event) -> bool {
         match event {
             Event::SnapshotMissing { to } if self.waiting.contains(to) => return true,
@@ -365,16 +378,16 @@ fn write_beyond_log(f: &mut fmt::Formatter<'_>, commit: Index, last: Index) -> f
 fn write_too_new(f: &mut fmt::Formatter<'_>, index: Index, change: Index) -> fmt::Result {
     write!(
         f,
-        "the snapshot at index {index} took the stored membership, which may contain the \
-         later change at index {change}: pass the membership with the snapshot"
+        "the snapshot at index {index} uses the stored membership, which may contain the later \
+         change at index {change}: pass the membership when creating the snapshot"
     )
 }
 
 fn write_assumed(f: &mut fmt::Formatter<'_>, index: Index) -> fmt::Result {
     write!(
         f,
-        "assuming that the stored membership is current as of index {index}: store its \
-         index as membership_index to be sure"
+        "assuming that the stored membership is current as of index {index}: to avoid this \
+         guess, store the membership's log index with it and pass that index as membership_index"
     )
 }
 
@@ -382,9 +395,9 @@ fn write_from_log(f: &mut fmt::Formatter<'_>, indexes: &[Index], membership: &st
     let indexes: Vec<String> = indexes.iter().map(Index::to_string).collect();
     write!(
         f,
-        "took the membership changes at index {} from the log and starts with {membership}: if the \
-         application vetoed one, store the membership after the applied entry, and its index as \
-         membership_index",
+        "took the membership changes at index {} from the log and starts with {membership}: if \
+         the application vetoed one of those changes, store the membership as of the last \
+         applied entry, and pass that entry's index as membership_index",
         indexes.join(", ")
     )
 }
@@ -397,9 +410,9 @@ fn write_difference(
 ) -> fmt::Result {
     write!(
         f,
-        "this node has {own} after the change at index {index}, but the leader had {leaders}: the \
-         group can split. Compare the membership of all members, and replace those that are \
-         wrong"
+        "this node has {own} after the membership change at index {index}, but the leader had \
+         {leaders}: the group can split. Compare the membership on all members, and replace each \
+         member whose membership is wrong"
     )
 }
 
@@ -414,7 +427,7 @@ fn write_snapshot_missing(f: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result
 fn write_lacks_founders(f: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {
     write!(
         f,
-        "the log sent to node {to} does not list the founders: make sure that this member was \
-         started with the founders' list in its storage"
+        "the log sent to node {to} does not list the founders (the initial members): make sure \
+         that node {to} was started with the founders' list in its storage"
     )
 }

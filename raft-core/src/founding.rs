@@ -2,19 +2,22 @@
 //!
 //! A bootstrap writes the founders into the log. If the founders instead take their membership from
 //! the storage, the log does not list them, and a joining member cannot tell who they are. Two
-//! rules close that gap:
+//! rules handle this case:
 //!
-//! * A leader stores the prior membership (the one before a change) in each change entry
-//!   (`wire::prior_membership`), unless it knows that the log begins with a bootstrap.
+//! * In each membership change entry, a leader also stores the membership from before that change
+//!   (`wire::prior_membership`). The leader omits it if the log is known to begin with a bootstrap.
 //! * A node that has no membership yet (`membership::Joiner`) votes and replicates, but does not
 //!   campaign.
 //!
-//! The leader does not add the prior membership to a change that is proposed as an encoded entry.
-//! In that case the joining node learns from its leader that the log lacks a founder: either the
-//! leader is such a founder, or it sends a founder's id in a heartbeat.
+//! A leader cannot always help in this way. It stores no prior membership in a change that was
+//! proposed as an already encoded entry. A joining node must then build its membership from the
+//! changes alone, and may miss founders. The node has two ways to notice that. It may see that no
+//! log entry adds its leader, so the leader is a missing founder. Or the leader may name a missing
+//! founder in a heartbeat.
 //!
-//! A group must not mix bootstrapped founders with founders that were not bootstrapped: both use
-//! term 1, for different entries.
+//! A group must start in one way only: bootstrap all founders, or none of them. A bootstrap writes
+//! membership changes into term 1. Without a bootstrap, an elected leader can write its own entries
+//! in term 1. Mixing the two could give different entries the same index and term.
 
 use std::collections::BTreeSet;
 
@@ -35,8 +38,8 @@ use crate::wire::prior_membership;
 /// The term of the bootstrap entries. A bootstrapped group never has a leader in this term.
 pub(crate) const BOOTSTRAP_TERM: Term = Term(1);
 
-/// The prefix of a heartbeat context that carries the id of a founder (an initial member). Other
-/// Raft implementations echo it like any other context.
+/// Marks a heartbeat context that carries the id of a founder (an initial member): the id follows
+/// this prefix. Other Raft implementations simply echo such a context.
 const FOUNDER_CONTEXT: &[u8] = b"founder:";
 
 /// Parses the id of a founder (an initial member) from a heartbeat context, if the context carries
@@ -50,31 +53,33 @@ pub(crate) fn founder_in(context: &[u8]) -> Option<NodeId> {
 pub(crate) struct Founding {
     /// The state of a joining node; `None` once the membership is known.
     joiner: Option<Box<Joiner>>,
-    /// Whether the node derived its whole membership from bootstrap entries and later changes. If
-    /// so, a joining member can do the same.
+    /// Whether this node's whole membership came from log entries, namely the bootstrap entries and
+    /// later membership changes. If so, a joining member can learn the membership by replaying the
+    /// log.
     is_in_log: bool,
-    /// Whether the node has, since it started, applied a membership change whose entry also carries
-    /// the membership before that change.
+    /// Whether the node has applied a membership change entry that carries the prior membership
+    /// (the membership from before the change). Only entries applied since the node started count.
     has_seen_prior: bool,
     bootstrap: Bootstrap,
 }
 
-/// Whether and how this node was bootstrapped. The node checks this against the log of its first
-/// leader.
+/// Whether and how this node was bootstrapped. When the node first has a leader, it checks that the
+/// leader's log agrees with the node's own bootstrap entries.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 enum Bootstrap {
     #[default]
     None,
-    /// At startup the log had only bootstrap entries. The last of them may be missing.
+    /// The node was bootstrapped before its last restart, and found the entries in its log. The
+    /// node cannot tell whether all bootstrap entries reached the storage.
     Stored,
-    /// `bootstrap` was called on this node since it started.
+    /// `bootstrap` was called during the current run, so the node has all of its bootstrap entries.
     Complete,
-    /// A leader's log shows that the group was initialised differently.
+    /// This node was bootstrapped, but a leader's log begins with different entries.
     Contradicted,
 }
 
 impl Founding {
-    /// Derives from the storage, at startup, how the group was initialised.
+    /// At startup, determines from the stored state how the group was initialised.
     pub(crate) fn at_start<S: Storage>(
         own: NodeId,
         stored: &Membership,
@@ -82,7 +87,9 @@ impl Founding {
         log: &mut Log<S>,
     ) -> Self {
         let is_compacted = log.base() > Index::ZERO;
-        // Only a log that ends in the bootstrap term must be checked for a bootstrap mismatch.
+        // Bootstrap entries have the term `BOOTSTRAP_TERM`. `check_founding` compares them with a
+        // leader's log, but only while this log ends in that term. A later term means that this
+        // node has already accepted or written newer entries.
         let is_first_term = log.last().term == BOOTSTRAP_TERM;
         let is_bootstrapped = (is_first_term || stored.is_empty()) && is_bootstrap(log);
         let joiner = stored.is_empty().then(|| {
@@ -111,19 +118,22 @@ impl Founding {
         self.joiner.as_deref()
     }
 
-    /// Whether the log lists the initial members, so that membership change entries need not carry
-    /// the membership before the change.
+    /// Whether the log lists the initial members. If so, membership change entries need not record
+    /// the previous membership.
     pub(crate) const fn is_in_log(&self) -> bool {
         self.is_in_log
     }
 
-    /// Whether this node's bootstrap contradicts the log of a leader.
+    /// Whether the group's members were started in conflicting ways. That is so if this node was
+    /// bootstrapped, but a leader's log begins with different entries.
     pub(crate) fn is_mixed(&self) -> bool {
         self.bootstrap == Bootstrap::Contradicted
     }
 
-    /// Records the id of a founder (an initial member) if the leader's heartbeat context carries
-    /// one.
+    /// Checks whether a heartbeat names a missing founder. A joining node builds its membership
+    /// from the log's changes. If no entry adds some founder, the leader may put that founder's id
+    /// in the heartbeat's context. The id tells the joining node that its membership would be
+    /// incomplete.
     #[inline]
     pub(crate) fn on_heartbeat(&mut self, context: &[u8], term: Term) {
         if let Some(joiner) = &mut self.joiner
@@ -150,8 +160,9 @@ impl Founding {
         }
     }
 
-    /// Returns the membership after a change, and the error if the change is skipped. `entry` is
-    /// the change's log entry, if the program passed it.
+    /// Applies a membership change, and returns the resulting membership. If the change is invalid,
+    /// it is skipped and its error is returned as well. `entry` is the change's log entry, if the
+    /// application passed it.
     pub(crate) fn apply(
         &mut self,
         own: NodeId,
@@ -160,16 +171,18 @@ impl Founding {
         entry: Option<&Entry>,
     ) -> (Membership, Option<ChangeError>) {
         let Some(joiner) = &mut self.joiner else {
-            // For changes from before this node joined, trust the previous membership that the
-            // leader stored in the entry: the member list that this node was started with may be
-            // from a later time.
+            // The entry may carry the membership from before the change (`prior`). If this node is
+            // not in `prior`, the change predates this node's joining. The node may have been
+            // started with a member list that is newer than the change. So apply the change to
+            // `prior`, not to the node's current membership (`now`).
             let prior = entry.and_then(prior_membership::read);
             self.has_seen_prior |= prior.is_some();
             let prior = prior.filter(|prior| !prior.contains(own));
             return prior.as_ref().unwrap_or(now).apply_or_skip(change);
         };
-        // Prefer the node's own copy of the entry: a program that re-encodes an entry loses the
-        // previous membership that the leader stored in it.
+        // Prefer this node's own copy of the entry to the application's. The leader may have stored
+        // the prior membership in an extra field of the entry. That field is lost if the
+        // application decodes the change and encodes it again.
         let handed_out = joiner.take_entry(change, entry.map(|entry| entry.index));
         let prior = match handed_out.as_ref().or(entry) {
             Some(entry) if begins_bootstrap(entry) => Some(Membership::default()),
@@ -181,24 +194,28 @@ impl Founding {
             self.joiner = None;
             return applied;
         }
-        // A node that does not know the membership cannot tell whether its peers skip this
-        // membership change as invalid.
+        // Decide whether to tell the caller that the change failed. With an incomplete membership,
+        // a change from the log can fail here but succeed on other nodes. Such a failure means
+        // nothing, so it is not reported.
         let is_logged = handed_out.is_some();
         let skipped = joiner.apply(change).err().filter(|_| joiner.has_members() || !is_logged);
         (joiner.membership(), skipped)
     }
 }
 
-/// Whether entry 1 is readable and is the first entry of a bootstrap.
+/// Whether the log begins with a bootstrap entry. Returns false if entry 1 is compacted or cannot
+/// be read.
 fn is_bootstrap<S: Storage>(log: &mut Log<S>) -> bool {
     log.base() == Index::ZERO
         && log.term(Index(1)) == Some(BOOTSTRAP_TERM)
         && log.slice(Index(1), Index(2), 0).is_ok_and(|first| first.iter().any(begins_bootstrap))
 }
 
-/// At startup, checks whether any log entry adds the node that this node voted for; if not, the log
-/// does not list all initial members. This must be known before the first membership change is
-/// applied. If the log cannot be read, the check happens while entries are applied.
+/// At startup, finds out whether the log omits a founder. The node must know before it applies a
+/// change, or it could adopt an incomplete membership. The clue is the stored vote. Suppose that
+/// the node voted for node 2 in term 5, and its log reaches term 5. Had node 2 joined later, an
+/// entry would add it. So if no entry adds it, node 2 counts as an omitted founder. If the log
+/// cannot be read now, the check happens later, while entries are applied.
 fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &mut Log<S>) {
     if let Some(candidate) = hard_state.vote {
         joiner.on_leader(candidate, hard_state.term);
@@ -209,24 +226,28 @@ fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &
 }
 
 impl<S: Storage> Core<S> {
-    /// Called before the leader sends a member its log from entry 1 on. If the log adds the leader
-    /// but not all founders (initial members), the member would assume that the log lists every
-    /// member. So the leader first sends a missing founder's id in a heartbeat.
+    /// Tells member `to`, in a heartbeat, about a founder that no log entry adds. Called before the
+    /// leader sends its log from entry 1. A joining node assumes that the log lists every member if
+    /// an entry adds its leader. But a leader that joined later has such an entry even when the
+    /// founders have none. The heartbeat corrects that assumption.
     #[cold]
     pub(crate) fn name_missing_founder(&mut self, to: NodeId) {
         let Some(founder) = self.founder_missing_in_log(to) else { return };
         let context = [FOUNDER_CONTEXT, &founder.get().to_le_bytes()].concat().into();
         self.send(to, Body::Heartbeat(Heartbeat { commit: Index::ZERO, context }));
-        // Also emit a warning, because the heartbeat can be lost and earlier releases ignore the
-        // founder id in its context.
+        // Also emit a warning, because the heartbeat may have no effect. The heartbeat can be lost,
+        // and members on earlier releases ignore the initial member's id that it carries.
         self.emit(|| Event::LogLacksFounders { to });
     }
 
-    /// Returns a member that no log entry adds, provided that log entries add both this node and
-    /// the joining node `joiner`.
+    /// Returns a founder to name to the joining node `joiner`: a current member that no log entry
+    /// adds. Returns `None` if no entry adds this leader, because `joiner` can then notice the gap
+    /// itself. Also returns `None` if no entry adds `joiner`, because that node may itself be a
+    /// founder.
     fn founder_missing_in_log(&mut self, joiner: NodeId) -> Option<NodeId> {
-        // Do not scan the log if it is known to tell a joining node the membership, or if it is
-        // compacted.
+        // Avoid searching the log for a missing founder where that is pointless. A bootstrap entry
+        // or a recorded prior membership already tells a joining node all members. In a compacted
+        // log, the entry that adds a member may simply be gone.
         let Founding { is_in_log, has_seen_prior, .. } = self.founding;
         if is_in_log
             || has_seen_prior
@@ -255,8 +276,10 @@ impl<S: Storage> Core<S> {
         is_stuck
     }
 
-    /// Refuses a message from a leader whose log contradicts this node's bootstrap. Otherwise Raft
-    /// would treat the first entries of both logs as equal, because their indexes and terms match.
+    /// Refuses a leader's message if the leader's log contradicts this node's bootstrap entries. In
+    /// that case, the first entries of the two logs have equal indexes and terms, but different
+    /// contents. Raft compares only indexes and terms, so without this check it would consider the
+    /// logs to match.
     #[inline]
     pub(crate) fn check_founding(&mut self, append: Option<&Append>) -> Result<(), Refusal> {
         if self.founding.bootstrap == Bootstrap::None || self.log.last().term != BOOTSTRAP_TERM {
@@ -264,14 +287,16 @@ impl<S: Storage> Core<S> {
         }
         let mut entries = append.into_iter().flat_map(|append| &append.entries);
         if self.term() == BOOTSTRAP_TERM || entries.any(|it| self.contradicts_bootstrap(it)) {
-            // Remember that this node's bootstrap contradicts the leader's log, because not every
-            // message from that leader reveals the mismatch.
+            // The leader's log contradicts this node's bootstrap entries. Not every message from
+            // the leader reveals the contradiction. So record it, in order to refuse the leader's
+            // later messages as well.
             self.founding.bootstrap = Bootstrap::Contradicted;
         }
         if self.founding.is_mixed() { Err(Refusal::MixedFounding) } else { Ok(()) }
     }
 
-    /// Whether this entry is impossible in a group that was bootstrapped like this node.
+    /// Whether `entry`, which came from the leader, proves that the leader's group was bootstrapped
+    /// differently from this node.
     #[cold]
     fn contradicts_bootstrap(&self, entry: &Entry) -> bool {
         if entry.term != BOOTSTRAP_TERM {
@@ -285,7 +310,9 @@ impl<S: Storage> Core<S> {
 }
 
 impl<S: Storage> Raft<S> {
-    /// Inspects committed entries that go to the application while the membership is still unknown.
+    /// Called when a joining node hands committed entries to the application. The node keeps a copy
+    /// of each membership change, to use when the application applies it. The entries also show
+    /// which nodes the log adds. So the node decides again whether the log lists all members.
     #[cold]
     pub(crate) fn on_handed_out_to_joiner(&mut self, committed: &Entries) {
         let founding = &mut self.core.founding;
@@ -298,8 +325,11 @@ impl<S: Storage> Raft<S> {
         self.reconsider_membership();
     }
 
-    /// While the membership is unknown, checks the membership derived from the log against the
-    /// current leader, and then drops or reinstates that membership.
+    /// Decides again whether a joining node can trust the membership that it built from its log.
+    /// For example, the node may find that no entry adds its leader. The membership is then
+    /// incomplete, and the node switches to an empty one. This keeps the node from campaigning, and
+    /// the application from storing an incomplete membership. Does nothing once the node knows its
+    /// membership for certain.
     #[cold]
     pub(crate) fn reconsider_membership(&mut self) {
         let core = &mut self.core;
@@ -310,9 +340,12 @@ impl<S: Storage> Raft<S> {
         }
         let is_changed = joiner.has_members() == core.membership.is_empty();
         let membership = is_changed.then(|| joiner.membership());
-        // Persist what the node has learned about the initial members as its vote, the only field
-        // that every storage keeps over a restart. That is safe because the term already has a
-        // leader.
+        // Use the vote to remember across a restart whether the log lists the founders. The vote
+        // names a missing founder if one is known. Otherwise it names the leader, provided that a
+        // log entry adds the leader. After a restart, the node looks for an entry that adds the
+        // named node. If there is none, the log omits a founder. The vote is the only field that
+        // can hold the id in every storage. Setting it cannot affect an election, because the term
+        // already has a leader.
         if let Some(vote) = leader.and_then(|leader| joiner.vote_to_store(leader))
             && core.vote().is_none()
         {

@@ -1,7 +1,7 @@
 //! Distinct types for node ids, terms and indexes, so that the compiler catches a mix-up.
 //!
-//! All arithmetic on these types is in this module and saturates. Values near the 64-bit limit are
-//! rejected on input, so a real log never saturates and a forged value cannot wrap.
+//! All arithmetic on terms and indexes is in this module and saturates. Values near the 64-bit
+//! limit are rejected on input, so a real log never saturates and a forged value cannot wrap.
 
 use std::fmt;
 use std::num::NonZeroU64;
@@ -13,7 +13,7 @@ pub(crate) const LIMIT: u64 = u64::MAX >> 1;
 /// The id of a member: any 64-bit number except zero, which means "none" on the wire, and the two
 /// highest, which address a node's storage threads.
 ///
-/// Ids are never reused: a node that lost its disk comes back under a new id.
+/// Node ids are never reused: a node that lost its disk rejoins under a new id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(transparent)]
 pub struct NodeId(NonZeroU64);

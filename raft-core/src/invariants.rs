@@ -1,5 +1,5 @@
 //! The invariants of a whole node. Debug builds check them at the end of every public call, so that
-//! the simulator and the tests stop at the call that breaks one.
+//! the simulator and the tests stop at the call that violates an invariant.
 
 use crate::ids::NodeId;
 use crate::log::Storage;

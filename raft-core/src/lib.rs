@@ -39,14 +39,15 @@
 //!
 //! **The contract**: do all the work of a Ready, in the documented order, before you advance it,
 //! and never send `messages_after_sync` before the writes are durable. Any other misuse, and any
-//! invalid input, returns an [`Error`] that tells which side caused it.
+//! invalid input, returns an [`Error`] whose variant identifies the cause, such as a peer, the
+//! caller or the storage.
 //!
 //! # The modules
 //!
-//! A message enters through `wire` and `step`. It is handled in `election`, `replication`,
-//! `snapshot`, `proposal`, `reconfiguration`, `read_index` or `transfer`, and the output leaves
-//! through [`Ready`]. [`quorum`], [`membership`] and [`progress`] are pure computations that do not
-//! depend on the node.
+//! An incoming message passes through the modules `wire` and `step`. It is then handled in
+//! `election`, `replication`, `snapshot`, `proposal`, `reconfiguration`, `read_index` or
+//! `transfer`, and the output leaves through [`Ready`]. The modules [`quorum`], [`membership`] and
+//! [`progress`] are pure computations that do not depend on the node.
 #![forbid(unsafe_code)]
 #![cfg_attr(
     not(test),

@@ -1,7 +1,7 @@
 //! Messages between members: [`Message`] is the envelope, and [`Body`] has a variant for each kind.
 //!
-//! Each kind has only the fields that it uses. etcd's flat message struct exists only in `wire`.
-//! Names like `MsgApp` are etcd's.
+//! Each message kind has only the fields that it uses. etcd's single message struct with all fields
+//! exists only in the `wire` module. Names like `MsgApp` are etcd's names for the kinds.
 
 use std::fmt;
 use std::sync::Arc;
@@ -90,8 +90,8 @@ pub struct Append {
 /// A member's response to an append or a snapshot.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct AppendResponse {
-    /// If accepted, the index up to which the log matches the leader's. If rejected, the
-    /// `prev.index` that did not match.
+    /// If the append was accepted, the index up to which the follower's log matches the leader's.
+    /// If it was rejected, the append's `prev.index`, which did not match.
     pub index: Index,
     /// Present when the append was rejected.
     pub rejection: Option<Rejection>,
@@ -100,9 +100,11 @@ pub struct AppendResponse {
 /// A hint that tells the leader where to retry after a rejected append.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Rejection {
-    /// The highest index at which the logs could match, according to the follower.
+    /// The highest index at which the follower's log could match the leader's, according to the
+    /// follower.
     pub hint: Index,
-    /// The follower's term at that index; zero if it has none.
+    /// The term of the follower's entry at index `hint`; zero if the follower has no term for that
+    /// index.
     pub hint_term: Term,
 }
 
@@ -114,8 +116,9 @@ pub struct VoteRequest {
     pub last: Position,
     /// Whether the election is part of a leadership transfer, which overrides the receiver's lease.
     pub transfer: bool,
-    /// The candidate's last committed entry. Not sent when `transfer` is set, because both use the
-    /// message's context field.
+    /// The position of the candidate's last committed entry. It is sent in the message's context
+    /// field. When `transfer` is set, that field holds the transfer marker instead, and this
+    /// position is not sent.
     pub committed: CommitPoint,
 }
 
@@ -130,7 +133,8 @@ impl VoteRequest {
         if self.transfer { Self::TRANSFER } else { self.committed.as_bytes() }
     }
 
-    /// Builds a request from its last position and the context field of its message.
+    /// Builds a vote request from the position of the candidate's last entry and the message's
+    /// context field.
     pub(crate) fn from_context(last: Position, context: &[u8]) -> Self {
         let committed = CommitPoint::from_bytes(context);
         Self { last, transfer: context == Self::TRANSFER, committed }
@@ -142,30 +146,34 @@ impl VoteRequest {
 pub struct VoteResponse {
     /// Whether the vote was rejected.
     pub rejected: bool,
-    /// The voter's last committed entry.
+    /// The last committed entry of the node that sends this response.
     pub committed: CommitPoint,
 }
 
-/// The position of the last committed entry of a vote message's sender. May be empty.
+/// The term and index of the sender's last committed entry, as carried in a vote message. May be
+/// empty.
 ///
-/// After a membership change, members may disagree on whether the change is committed, and so count
-/// votes with different configurations, none of which reaches a quorum. A receiver that has this
-/// entry marks it as committed, and the group can elect a leader again.
+/// Vote messages carry a commit point so that elections do not stall after a membership change.
+/// Members may disagree on whether the change is committed, and so count votes with different
+/// configurations, with no candidate reaching a quorum. A receiver whose log has the entry at the
+/// commit point marks it as committed, and the group can elect a leader again.
 ///
-/// The position is sent in the message's context field, which etcd's raft ignores in vote messages.
-/// The encoding has 16 bytes: the index with its highest bit set, then the term, both
-/// little-endian. The high bit distinguishes it from the context "CampaignTransfer", which also has
-/// 16 bytes.
+/// The commit point is sent in the message's context field, which etcd's raft ignores in vote
+/// messages. The encoding has 16 bytes: the index with its highest bit set, then the term, both
+/// little-endian. The high bit distinguishes a commit point from the context "CampaignTransfer",
+/// which also has 16 bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub struct CommitPoint {
-    /// All zeros if the commit point is empty.
+    /// The index and term of the sender's last committed entry, encoded. All zeros means that no
+    /// entry is named.
     bytes: [u8; 16],
 }
 
 impl CommitPoint {
     const MARK: u64 = 1 << 63;
 
-    /// Creates a commit point for this entry. Index zero gives an empty commit point.
+    /// Creates a value that tells a receiver that the entry at `at` is committed. With index zero,
+    /// the value is empty: it names no entry.
     #[must_use]
     pub const fn new(at: Position) -> Self {
         if at.index.0 == 0 || at.index.0 > LIMIT {
@@ -186,14 +194,15 @@ impl CommitPoint {
         Some(Position { term: Term(term), index: Index(index & !Self::MARK) })
     }
 
-    /// The bytes for the message's context field; none if the commit point is empty.
+    /// Returns this commit point encoded for a vote message's context field. An empty commit point
+    /// gives an empty slice.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         if self.position().is_some() { &self.bytes } else { &[] }
     }
 
-    /// Parses a vote message's context field. Bytes that are not an encoded commit point give an
-    /// empty commit point.
+    /// Reads the position of the sender's last committed entry from a vote message's context field.
+    /// If the field holds anything else, the result is empty: it names no entry.
     #[must_use]
     pub fn from_bytes(context: &[u8]) -> Self {
         match context.try_into() {

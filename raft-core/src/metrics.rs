@@ -110,7 +110,8 @@ impl Metrics {
         count_of(kind, &self.sent, &(**self).sent)
     }
 
-    /// Messages of this kind that were stepped, refused ones included. Wraps at 2^32.
+    /// The number of messages of this kind that were passed to `step`, including refused messages.
+    /// Wraps at 2^32.
     #[must_use]
     pub fn received(&self, kind: MessageKind) -> u32 {
         count_of(kind, &self.received, &(**self).received)
@@ -140,7 +141,8 @@ impl Metrics {
         self.count_rare(|rare| rare.refused.get_mut(kind as usize));
     }
 
-    /// Increments a rare counter, and allocates the rare counters on first use.
+    /// Increments the `RareMetrics` counter that `which` selects. `RareMetrics` is allocated on
+    /// first use.
     pub(crate) fn count_rare(&mut self, which: impl FnOnce(&mut RareMetrics) -> Option<&mut u64>) {
         if let Some(count) = which(self.rare()) {
             *count = count.saturating_add(1);

@@ -1,5 +1,6 @@
-//! The public API of a node: its calls, the checks on the caller, taking and advancing a Ready, and
-//! the faulted state. The rules of the protocol are in the other modules.
+//! The public API of a node. This module checks that the caller uses the API correctly, returns and
+//! advances Readies, and stops the node after an unrecoverable fault. The rules of the protocol are
+//! in the other modules.
 
 mod backlog;
 mod ready;
@@ -39,18 +40,20 @@ const MAX_PAYLOAD_BYTES: usize = (i32::MAX as usize) - (1 << 16);
 /// A node does no I/O, reads no clock and starts no thread. The application drives it from one
 /// thread at a time:
 ///
-/// 1. create it with [`new`](Self::new), and call [`bootstrap`](Self::bootstrap) for a new group;
-/// 2. feed it input: [`tick`](Self::tick) at a steady rate, [`step`](Self::step) for every message
-///    from a peer, [`propose`](Self::propose) and the application's other requests;
+/// 1. create the node with [`new`](Self::new), and call [`bootstrap`](Self::bootstrap) for a new
+///    group;
+/// 2. feed the node its input: [`tick`](Self::tick) at a steady rate, [`step`](Self::step) for
+///    every message from a peer, [`propose`](Self::propose) and the application's other requests;
 /// 3. whenever [`has_ready`](Self::has_ready) is true, take the [`ready`](Self::ready), handle it
 ///    in the documented order, and call [`advance`](Self::advance);
-/// 4. monitor it with [`status`](Self::status), [`metrics`](Self::metrics), and an
+/// 4. monitor the node with [`status`](Self::status), [`metrics`](Self::metrics), and an
 ///    [observer](Self::set_observer) for events.
 ///
-/// No call panics. A call that returns an error leaves the node unchanged, with three exceptions: a
-/// message with a higher term still raises the node's term, a heartbeat whose commit index is
-/// beyond the log still resets the election timer, and the node remembers a
-/// [`Refusal::MixedFounding`]. Only [`Error::Faulted`] stops the node.
+/// No call panics. A call that returns an error leaves the node unchanged, with three exceptions. A
+/// message with a higher term still raises the node's term. A heartbeat whose commit index is
+/// beyond the log still resets the election timer. And the node remembers a mismatch between its
+/// bootstrap and the leader's log ([`Refusal::MixedFounding`]). Only [`Error::Faulted`] stops the
+/// node.
 pub struct Node<S: Storage> {
     raft: Raft<S>,
     fault: Option<Box<Fault>>,
@@ -83,7 +86,8 @@ enum ReadyState {
     Faulted,
 }
 
-/// The state changes to make when the outstanding Ready is advanced.
+/// What the node remembers about the outstanding Ready: the writes to check and the state changes
+/// to make when the application calls `advance`.
 #[derive(Debug, Default)]
 struct Outstanding {
     /// The term in which the Ready was created.
@@ -93,13 +97,14 @@ struct Outstanding {
     written: Position,
     /// The snapshot that must be in the storage before `advance`.
     snapshot: Option<Position>,
-    /// The share of the leader's `uncommitted_bytes` that the Ready's committed entries account
-    /// for.
+    /// The number of bytes to subtract from the leader's `uncommitted_bytes` counter once this
+    /// Ready's committed entries are applied.
     uncommitted_bytes: u64,
     /// This node's messages to itself, such as its own vote. They are handled when the Ready is
     /// advanced.
     own_messages: Vec<Message>,
-    /// The Ready itself, after a failed `advance`, until `ready` returns it again.
+    /// The Ready that the application passed to an `advance` call that failed. It is still
+    /// outstanding, and the next `ready` call returns it.
     returned: Option<Ready>,
 }
 
@@ -129,12 +134,14 @@ impl<S: Storage> Node<S> {
         if let Some(warning) = start.warning {
             core.keep_for_observer(warning);
         }
-        // Unapplied membership changes up to this index are returned for applying again, but must
-        // not take effect twice.
+        // The starting membership already includes the changes up to `start.index`. A later Ready
+        // may still return some of those changes as committed entries. Record the index, so that
+        // they do not take effect twice.
         core.restored = start.index;
         if !hard_state.is_empty() {
-            // The node may have responded to a heartbeat just before it stopped, so it must keep
-            // its promise not to vote during the leader's lease.
+            // Treat the restart as recent contact with a leader. The node may have responded to a
+            // heartbeat just before it stopped. That response was a promise not to vote during the
+            // leader's lease, and the promise must outlast the restart.
             core.since_leader = 0;
         }
         let raft = Raft { core, role: Role::Follower };
@@ -157,11 +164,15 @@ impl<S: Storage> Node<S> {
 
     /// Creates a new group on an empty storage. The log begins with one committed membership change
     /// for each member. Bootstrap every initial member with the same list, and do not bootstrap a
-    /// member that joins later. If the other initial members take their membership from the storage
-    /// instead, this node refuses their leader with [`Refusal::MixedFounding`].
+    /// member that joins later. A group can also start without this call, from a membership placed
+    /// in each member's storage. Do not mix the two ways in one group. If an initial member skips
+    /// the bootstrap and becomes the leader, bootstrapped nodes refuse its messages with
+    /// [`Refusal::MixedFounding`].
     ///
     /// # Errors
-    /// [`Misuse::AlreadyBootstrapped`], [`Misuse::NoPeers`], or [`Misuse::DuplicatePeer`].
+    /// [`Misuse::AlreadyBootstrapped`] when the node already has entries or a snapshot,
+    /// [`Misuse::NoPeers`] when `peers` is empty, [`Misuse::DuplicatePeer`] when an id is listed
+    /// twice.
     pub fn bootstrap(&mut self, peers: &[Peer]) -> Result<(), Error> {
         self.check_fault()?;
         if self.raft.core.log.last_index() != Index::ZERO {
@@ -175,8 +186,9 @@ impl<S: Storage> Node<S> {
             return Err(Misuse::DuplicatePeer(twice.id.get()).into());
         }
         let raft = &mut self.raft;
-        // If the storage has members that are not in `peers`, the first bootstrap entry also
-        // records the stored membership.
+        // The storage may already list members that are not in `peers`. No bootstrap entry adds
+        // those members, so in that case the first bootstrap entry also records the stored
+        // membership.
         let stored = &raft.core.membership;
         let mut prior = stored.members().any(|id| !ids.contains(&id)).then(|| stored.clone());
         raft.core.founding.on_bootstrap();
@@ -212,7 +224,8 @@ impl<S: Storage> Node<S> {
             Role::Leader(_) => self.raft.tick_leader(),
             _ => self.raft.tick_election()?,
         };
-        // Nearly all ticks of an idle group only advance the timers.
+        // Skip the invariant check if the tick only advanced the timers, as nearly all ticks of an
+        // idle group do.
         if something_happened {
             self.debug_check();
         }
@@ -228,7 +241,9 @@ impl<S: Storage> Node<S> {
         if core.settings.keeps_leases()
             && let Role::Leader(leader) = &mut self.raft.role
         {
-            // The lease keeps ageing: the followers' promises expire by their own clocks.
+            // Advance the leader's lease clock even while the group is idle. The lease relies on
+            // the followers' promises not to vote, and those promises expire as the followers' own
+            // clocks advance.
             leader.reads.tick();
         }
     }
@@ -245,8 +260,8 @@ impl<S: Storage> Node<S> {
     /// Decodes and handles a message from a peer.
     ///
     /// # Errors
-    /// The errors of [`step`](Self::step), and [`Refusal::Malformed`] when the bytes cannot be
-    /// decoded.
+    /// Fails with the same errors as [`step`](Self::step), and with [`Refusal::Malformed`] when the
+    /// bytes cannot be decoded.
     pub fn step_encoded(&mut self, bytes: impl Into<Bytes>) -> Result<(), Error> {
         self.check_fault()?;
         match wire::decode(bytes) {
@@ -267,9 +282,9 @@ impl<S: Storage> Node<S> {
         self.call(Raft::campaign)
     }
 
-    /// Makes a leader step down and campaign, like a leadership transfer to itself. For
-    /// raftcore-host, which starts leader-only tasks once per term and so needs a new term to
-    /// restart them. Does nothing on a node that is not the leader.
+    /// Makes a leader step down and campaign, like a leadership transfer to itself. The
+    /// raftcore-host crate starts a leader-only task only once per term, so it calls this to get a
+    /// new term in which to restart the task. Does nothing on a node that is not the leader.
     #[doc(hidden)]
     pub fn renew_term(&mut self) -> Result<(), Error> {
         self.call(|raft| {
@@ -295,8 +310,8 @@ impl<S: Storage> Node<S> {
     /// Proposes payloads as consecutive entries. Either all are accepted or none.
     ///
     /// # Errors
-    /// The errors of [`propose`](Self::propose), and [`Refusal::NoEntries`] when `payloads` is
-    /// empty.
+    /// Fails with the same errors as [`propose`](Self::propose), and with [`Refusal::NoEntries`]
+    /// when `payloads` is empty.
     pub fn propose_many(&mut self, payloads: Vec<Bytes>) -> Result<Proposed, Error> {
         if payloads.is_empty() {
             return Err(Refusal::NoEntries.into());
@@ -309,9 +324,9 @@ impl<S: Storage> Node<S> {
         self.propose_checked(payloads.into_iter(), bytes)
     }
 
-    /// Like [`propose_many`](Self::propose_many), but creates each payload lazily. There must be at
-    /// least one payload, and `bytes` is their total size. For the C library, which has checked
-    /// each payload against [`MAX_PAYLOAD_BYTES`].
+    /// For the C library: like [`propose_many`](Self::propose_many), but creates each payload
+    /// lazily. The caller must pass at least one payload, and must have checked each payload
+    /// against [`MAX_PAYLOAD_BYTES`]. `bytes` is the total size of the payloads.
     #[doc(hidden)]
     pub fn propose_checked(
         &mut self,
@@ -321,14 +336,17 @@ impl<S: Storage> Node<S> {
         self.call(|raft| raft.propose(payloads, bytes))
     }
 
-    /// Proposes a membership change, which takes effect when the application applies it. The leader
-    /// may add the current membership to the entry, as an extra field for joining members.
+    /// Proposes a membership change. The change takes effect when the application applies its log
+    /// entry. The leader may record the current membership in an extra field of that entry, so that
+    /// joining members can learn it.
     ///
     /// # Errors
-    /// [`Error::Dropped`] with the reason for the drop, or [`Misuse::BadConfChange`] when no node
-    /// could apply the change, for example because it removes all voters. It is not an error if
-    /// another change is pending, or if the change does not fit the joint state: see
-    /// [`ConfChangeOutcome::Replaced`].
+    /// Fails with [`Error::Dropped`] if the proposal is dropped. Fails with
+    /// [`Misuse::BadConfChange`] if no node could apply the change, for example because it removes
+    /// all voters. A badly timed change is not an error. The leader appends an empty entry in its
+    /// place, and the call returns [`ConfChangeOutcome::Replaced`]. This happens if another change
+    /// is pending, or if a joint configuration must be exited first. It also happens if the change
+    /// asks to exit a joint configuration and there is none.
     pub fn propose_conf_change(
         &mut self,
         change: &AnyConfChange,
@@ -341,7 +359,8 @@ impl<S: Storage> Node<S> {
     }
 
     /// Like [`propose_conf_change`](Self::propose_conf_change), but takes the encoded entry data.
-    /// For the C library, which has checked that `kind` is a membership change kind.
+    /// This method is meant for the C library. The caller has already checked that `kind` is a
+    /// membership change kind.
     #[doc(hidden)]
     pub fn propose_encoded_conf_change(
         &mut self,
@@ -355,8 +374,9 @@ impl<S: Storage> Node<S> {
     /// `committed`, at any time before `advance`. To veto a change, omit the call on every node.
     /// Applying a change twice is harmless.
     ///
-    /// A change is ignored if a later snapshot already contains it. With asynchronous storage
-    /// writes, only [`apply_conf_change_entry`](Self::apply_conf_change_entry) always detects that,
+    /// The node ignores an outdated membership change, that is, one that a later snapshot already
+    /// contains. With asynchronous storage writes, this method may fail to detect that a change is
+    /// outdated. [`apply_conf_change_entry`](Self::apply_conf_change_entry) always detects it,
     /// because it knows the entry's index.
     ///
     /// # Errors
@@ -380,7 +400,8 @@ impl<S: Storage> Node<S> {
     /// old response may still be in flight.
     ///
     /// # Errors
-    /// [`DropReason::NoLeader`], [`DropReason::TooManyReads`], [`Misuse::TooLarge`].
+    /// [`DropReason::NoLeader`] when no leader is known, [`DropReason::TooManyReads`] when too many
+    /// reads are unconfirmed, [`Misuse::TooLarge`] when the context does not fit into a message.
     ///
     /// [`DropReason::NoLeader`]: crate::DropReason::NoLeader
     /// [`DropReason::TooManyReads`]: crate::DropReason::TooManyReads
@@ -393,7 +414,8 @@ impl<S: Storage> Node<S> {
     /// Transfers leadership to a voter. A follower forwards the request to the leader.
     ///
     /// # Errors
-    /// [`DropReason::NoLeader`]; on a leader, [`Misuse::UnknownPeer`] when `to` is not a voter.
+    /// [`DropReason::NoLeader`] when no leader is known. On a leader, [`Misuse::UnknownPeer`] when
+    /// `to` is not a voter.
     ///
     /// [`DropReason::NoLeader`]: crate::DropReason::NoLeader
     pub fn transfer_leader(&mut self, to: NodeId) -> Result<(), Error> {
@@ -438,8 +460,9 @@ impl<S: Storage> Node<S> {
         self.call_leader(|leader, _| leader.on_snapshot_status(member, status))
     }
 
-    /// Reports that a snapshot transfer to this member is still in progress. This restarts
-    /// `Config::snapshot_timeout_ticks`, so that the leader does not resend the snapshot.
+    /// Reports that a snapshot transfer to this member is still in progress. This restarts the
+    /// timeout after which the leader may resend the snapshot (see
+    /// `Config::snapshot_timeout_ticks`).
     ///
     /// # Errors
     /// Fails only with [`Error::Faulted`], on a node that has stopped.
@@ -495,8 +518,8 @@ impl<S: Storage> Node<S> {
         filled.map(|_| None)
     }
 
-    /// Handles `ready` while a Ready is outstanding: returns that Ready again if its `advance`
-    /// failed.
+    /// Handles a call to `ready` while a Ready is outstanding. Returns the outstanding Ready again
+    /// if its `advance` failed, and an error otherwise.
     #[cold]
     fn hand_out_again(&mut self) -> Result<Option<Ready>, Error> {
         self.check_fault()?;
@@ -508,10 +531,12 @@ impl<S: Storage> Node<S> {
     /// Tells the node that all work of this Ready is done: persisted, sent and applied.
     ///
     /// # Errors
-    /// [`Misuse::StaleReady`], [`Misuse::NotPersisted`], [`Misuse::SnapshotNotPersisted`], or
-    /// [`Error::Storage`] when the storage could not be checked; [`ready`](Self::ready) then
-    /// returns the outstanding Ready again. [`Misuse::AsyncStorageWrites`] with asynchronous
-    /// storage writes.
+    /// Fails with [`Misuse::StaleReady`] if `ready` is not the outstanding Ready, and with
+    /// [`Misuse::AsyncStorageWrites`] if the node uses asynchronous storage writes. Three further
+    /// errors leave the Ready outstanding, so that [`ready`](Self::ready) returns it again.
+    /// [`Misuse::NotPersisted`] and [`Misuse::SnapshotNotPersisted`] mean that the Ready's entries
+    /// or snapshot are not in the storage. [`Error::Storage`] means that the storage could not be
+    /// checked.
     pub fn advance(&mut self, ready: Ready) -> Result<(), Error> {
         self.check_fault()?;
         if self.is_async() {
@@ -527,8 +552,8 @@ impl<S: Storage> Node<S> {
         }
         self.ready_state = ReadyState::Free;
         if self.finish_outstanding().is_err() {
-            // Handling the node's messages to itself should never fail. If it does, the advance is
-            // half done and only a restart can recover.
+            // The node failed to handle one of its messages to itself, which should never happen.
+            // `advance` is now half done, and only a restart can recover the node.
             self.fault_with(Fault::Invariant("a node refused its own message"));
             return self.check_fault();
         }
@@ -537,12 +562,13 @@ impl<S: Storage> Node<S> {
         Ok(())
     }
 
-    /// Lends the node a Ready whose buffers it uses for the next one. By default each node keeps
-    /// its last advanced Ready. A program with thousands of nodes can share one instead, which
-    /// saves memory and cache misses: lend it before [`ready`](Self::ready), and take it back after
-    /// [`advance`](Self::advance). The Ready must be empty: new, or as `give_back` returned it.
-    /// With asynchronous storage writes, which have no `advance`, it may be the last Ready that was
-    /// returned; its remaining contents are dropped.
+    /// Gives the node a spare Ready, whose buffers the node reuses for its next Ready. By default
+    /// each node keeps its last advanced Ready for this purpose. An application with thousands of
+    /// nodes can share one spare Ready instead, which saves memory and cache misses. Call `lend`
+    /// before [`ready`](Self::ready), and `give_back` after [`advance`](Self::advance). `buffers`
+    /// must be empty: either a new Ready, or an unchanged one from `give_back`. Asynchronous
+    /// storage writes have no `advance`. In that mode, `buffers` may also be the last Ready that
+    /// `ready` returned, and `lend` drops its remaining contents.
     ///
     /// ```
     /// # use raftcore::{ConfState, Config, MemoryStorage, Node, Ready};
@@ -568,16 +594,17 @@ impl<S: Storage> Node<S> {
         if self.is_async() {
             buffers.clear();
         }
-        // Reuse only an empty Ready (number zero). One that a node returned and that was never
-        // advanced still has contents.
+        // The node builds its next Ready in these buffers, so they must hold no old work. A cleared
+        // Ready has the number zero. Any other Ready was never advanced, and is dropped here.
         if buffers.number == 0 {
             self.spare = Some(buffers);
         }
     }
 
-    /// Returns the empty Ready that the node keeps for reuse, whether the program lent it or the
-    /// node allocated it. The node then keeps no buffers. Returns `None` while a Ready is
-    /// outstanding.
+    /// Takes the node's spare buffers away, so that the caller can lend them to another node. A
+    /// node builds each Ready in such buffers, which it allocates itself or gets through `lend`.
+    /// They are returned in the form of an empty Ready. Returns `None` if there are none to spare,
+    /// for example because the outstanding Ready is using them.
     pub fn give_back(&mut self) -> Option<Ready> {
         let buffers = self.spare.take()?;
         self.raft.core.messages.shrink_to_fit();
@@ -586,8 +613,8 @@ impl<S: Storage> Node<S> {
         Some(buffers)
     }
 
-    /// Records that the outstanding Ready's work is done, after handling this node's messages to
-    /// itself.
+    /// Steps the messages that this node has sent to itself. Then records that the outstanding
+    /// Ready's snapshot and entries are written, and that its committed entries are applied.
     fn finish_outstanding(&mut self) -> Result<(), Error> {
         if !self.outstanding.own_messages.is_empty() {
             let own_messages = std::mem::take(&mut self.outstanding.own_messages);
@@ -601,8 +628,8 @@ impl<S: Storage> Node<S> {
         if let Some(snapshot) = outstanding.snapshot.take() {
             self.raft.on_snapshot_written(snapshot.index);
         }
-        // Only one Ready is outstanding at a time, so every entry returned for applying is now
-        // applied.
+        // The application has now applied every entry that the node has handed to it, because no
+        // other Ready can be outstanding.
         let applied = self.raft.core.log.applying();
         if applied > self.raft.core.log.applied() {
             self.raft.on_applied(applied, u64::MAX, outstanding.uncommitted_bytes);
@@ -655,7 +682,8 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// Stops this node permanently. For bindings that caught a panic in a call on the node.
+    /// Stops this node permanently with `fault`. A language binding calls this after it has caught
+    /// a panic in a call on the node.
     pub fn fault_with(&mut self, fault: Fault) {
         self.fault.get_or_insert_with(|| Box::new(fault));
         self.ready_state = ReadyState::Faulted;
@@ -673,9 +701,10 @@ impl<S: Storage> Node<S> {
         &mut self.raft.core.log.storage
     }
 
-    /// Sets the callback that receives the node's events, from within the calls on this node. The
-    /// first observer immediately receives any warning about the membership that the node assumed
-    /// at startup.
+    /// Sets the callback that receives the node's events. The callback runs inside calls on this
+    /// node. A node may have a warning from startup, when no observer was set yet. For example, it
+    /// may have guessed which log entries its stored membership covers. The first observer receives
+    /// that warning immediately.
     pub fn set_observer(&mut self, observer: Option<Observer>) {
         self.raft.core.set_observer(observer);
     }
@@ -701,7 +730,8 @@ impl<S: Storage> Node<S> {
         self.raft.core.log.term(index)
     }
 
-    /// Overrides the randomized election timeout until the role or term changes. For scenarios.
+    /// Overrides the randomized election timeout until the role or term changes. For scripted test
+    /// scenarios.
     #[doc(hidden)]
     pub const fn set_randomized_election_timeout(&mut self, ticks: u32) {
         self.raft.core.randomized_timeout = ticks;
@@ -743,7 +773,7 @@ impl<S: Storage> Node<S> {
         })
     }
 
-    /// Keeps the buffers of a Ready for the next one.
+    /// Clears a Ready and keeps its buffers for reuse by the next Ready.
     fn recycle(&mut self, mut ready: Ready) {
         ready.clear();
         self.spare = Some(ready);

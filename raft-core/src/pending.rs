@@ -1,8 +1,9 @@
 //! Flags for the work that the next Ready must contain.
 //!
-//! `has_ready` is called several times per entry, and for thousands of idle groups. These flags
-//! spare it from comparing the whole state with the last Ready. Pending log entries have no flag,
-//! because the log's own indexes show them.
+//! With these flags, `has_ready` does not have to compare the node's whole state with the last
+//! Ready. That matters because `has_ready` is called several times per entry, and for thousands of
+//! idle groups. Pending log entries have no flag, because the log's own indexes show whether there
+//! are any.
 
 /// Bit flags for the kinds of work that the next Ready must contain.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -13,14 +14,15 @@ impl Pending {
     /// The term or the vote has changed.
     pub(crate) const VOTE: Self = Self(1);
     pub(crate) const COMMIT: Self = Self(1 << 1);
-    /// The role or the leader was set, possibly back to its old value.
+    /// The node's role or known leader may have changed since the last Ready. The flag stays set
+    /// even if both are back at their earlier values.
     pub(crate) const SOFT_STATE: Self = Self(1 << 2);
     pub(crate) const SNAPSHOT: Self = Self(1 << 3);
     pub(crate) const READS: Self = Self(1 << 4);
     pub(crate) const MESSAGES: Self = Self(1 << 5);
-    /// An append is due for each member whose `Progress` has `has_pending_append` set.
+    /// The leader must send an append to each member whose `Progress` has `has_pending_append` set.
     pub(crate) const APPENDS: Self = Self(1 << 6);
-    /// A heartbeat is due for every member.
+    /// The leader must send a heartbeat to every other member.
     pub(crate) const HEARTBEAT: Self = Self(1 << 7);
     /// Appends and heartbeats, which `Config::coalesce_appends` defers until the Ready is taken.
     pub(crate) const COALESCED: Self = Self(Self::APPENDS.0 | Self::HEARTBEAT.0);

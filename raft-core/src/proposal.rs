@@ -1,5 +1,5 @@
-//! Proposals: a leader appends or drops them, and a follower forwards them. Membership changes are
-//! applied in `reconfiguration`.
+//! Proposals: a leader appends or drops them, and a follower forwards them to the leader. Committed
+//! membership changes are applied in the `reconfiguration` module.
 
 use bytes::Bytes;
 
@@ -18,14 +18,14 @@ use crate::wire::{self, prior_membership};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Proposed {
     /// The proposal is in this leader's log, but not committed yet. It will be applied unless
-    /// another leader overwrites it. The entry that is applied at its index is this proposal if and
-    /// only if it has this term.
+    /// another leader overwrites it. To detect an overwrite, check the entry that is later applied
+    /// at the proposal's index: it is this proposal if and only if its term equals `term`.
     Appended {
         /// The leader's term.
         term: Term,
-        /// The index of the first payload.
+        /// The log index of the first proposed entry.
         first: Index,
-        /// The index of the last payload.
+        /// The log index of the last proposed entry.
         last: Index,
     },
     /// The proposal was forwarded to the leader. Its outcome is unknown.
@@ -40,12 +40,13 @@ pub enum Proposed {
 pub enum ConfChangeOutcome {
     /// The change is in this leader's log, but not committed yet.
     Appended(Position),
-    /// Another change may be pending, or this change does not fit the joint state, so the leader
-    /// appended an empty entry instead.
+    /// The leader appended an empty entry in place of the membership change. This happens if
+    /// another change may be pending, if a joint configuration must be left first, or if the change
+    /// tries to leave a joint configuration when there is none.
     Replaced {
-        /// The position of the empty entry.
+        /// The log position of the empty entry that replaced the membership change.
         position: Position,
-        /// The reason for the replacement.
+        /// Why the leader replaced the membership change with an empty entry.
         reason: ReplaceReason,
     },
     /// The change was forwarded to the leader.
@@ -71,15 +72,18 @@ fn check_decodable(entries: &Entries) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Removes from a membership change entry the marker that asks the leader to add the current
-/// membership. A bootstrapped group does not need that field.
+/// Returns a copy of `entry` with any empty prior-membership field removed. A proposer adds that
+/// empty field to ask the leader to record the current membership. A bootstrapped group needs no
+/// such record, because its log already lists the initial members.
 fn without_request(entry: &Entry) -> Entry {
     let change = prior_membership::without_request(&entry.data).filter(|_| entry.is_conf_change());
     Entry { data: change.unwrap_or_else(|| entry.data.clone()), ..*entry }
 }
 
-/// Adds the current membership to the encoded change for the entry at `index`, if the proposer
-/// requested that. A change that the program encoded itself is not modified.
+/// Records the current membership in an encoded change, if the proposer asked for that.
+/// `Node::propose_conf_change` asks by adding an empty prior-membership field. A change that the
+/// application encoded itself lacks this field, and so stays as it is. `index` is the index of the
+/// change's entry.
 fn with_prior_membership<S: Storage>(
     core: &Core<S>,
     change: Bytes,
@@ -87,8 +91,8 @@ fn with_prior_membership<S: Storage>(
     pending: Index,
 ) -> Bytes {
     let Some(change) = prior_membership::without_request(&change) else { return change };
-    // With `validate_conf_changes` off, an earlier membership change may be pending, and the
-    // membership after it is not known yet.
+    // With `validate_conf_changes` off, an earlier membership change may still be pending. The
+    // membership before this change is then not known yet, so do not record it in the entry.
     if pending > core.log.applied() {
         return change;
     }
@@ -127,7 +131,8 @@ impl<S: Storage> Raft<S> {
         let own = self.core.id();
         let proposed = self.on_proposal(own, Entry { kind, data, ..Entry::default() }.into());
         proposed.map_err(|error| match error {
-            // The change comes from the caller, not from a peer, so the error is a misuse.
+            // Report an invalid membership change as API misuse, because it comes from the
+            // application and not from a peer.
             Error::Refused(Refusal::BadConfChange(error)) => Misuse::BadConfChange(error).into(),
             error => self.core.count_failed(own, MessageKind::Propose, error),
         })
@@ -154,8 +159,8 @@ impl<S: Storage> Raft<S> {
 }
 
 impl Leader {
-    /// Appends and replicates entries of any kind; on error nothing changes. Returns the outcome
-    /// for the last entry.
+    /// Appends and replicates proposed entries, which may be normal entries or membership changes.
+    /// On error nothing changes. The returned outcome describes the last entry.
     pub(crate) fn on_proposal<S: Storage>(
         &mut self,
         core: &mut Core<S>,
@@ -234,8 +239,9 @@ impl Leader {
         if let Some(to) = self.transferee {
             return Err(DropReason::Transferring { to });
         }
-        // A proposal of any size is allowed if nothing is uncommitted. Empty entries are always
-        // allowed: a new leader's first entry, and the change that leaves a joint configuration.
+        // There are two exceptions to the limit. A proposal of any size is allowed if nothing is
+        // uncommitted. Entries without a payload are always allowed, such as a new leader's first
+        // entry or the change that leaves a joint configuration.
         let (waiting, limit) = (self.uncommitted_bytes, core.settings.max_uncommitted_bytes);
         let sum = waiting.saturating_add(bytes);
         if sum > limit && waiting > 0 && bytes > 0 {
@@ -250,8 +256,9 @@ impl Leader {
         Ok((first, last))
     }
 
-    /// Adds the uncommitted entries of earlier leaders to `uncommitted_bytes`, so that the limit
-    /// holds across elections. They are usually in memory, and reading stops at the limit.
+    /// Adds the uncommitted entries of earlier leaders to `uncommitted_bytes`, so that
+    /// `max_uncommitted_bytes` holds across elections. This is cheap: those entries are usually in
+    /// memory, and counting stops once the limit is reached.
     pub(crate) fn count_inherited<S: Storage>(&mut self, core: &mut Core<S>) {
         let limit = core.settings.max_uncommitted_bytes;
         if limit != u64::MAX {
@@ -260,7 +267,8 @@ impl Leader {
         }
     }
 
-    /// The share of `uncommitted_bytes` that these entries account for.
+    /// Returns how many payload bytes of the `committed` entries are counted in
+    /// `uncommitted_bytes`.
     pub(crate) fn uncommitted_bytes_of(&self, committed: &Entries) -> u64 {
         let counted = committed.iter().filter(|entry| entry.index > self.uncounted);
         counted.map(Entry::payload_bytes).sum()

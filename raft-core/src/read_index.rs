@@ -1,14 +1,16 @@
 //! Linearizable reads without writing to the log (thesis, section 6.4).
 //!
-//! A read is safe at the commit index of the time of its request, once the leader knows that it was
-//! still the leader after that time. Reads wait in a queue, and every heartbeat carries the queue
-//! position of the last read. A member that echoes a position confirms all reads up to it. An echo
-//! never confirms a read that arrived after the heartbeat was sent, so a retried request or a late
-//! response cannot confirm a read too early.
+//! The leader records its commit index when a read request arrives. The read is safe at that index
+//! once a quorum confirms that the node was still the leader afterwards. Reads wait in a queue, and
+//! every heartbeat carries the queue position of the last read. A member echoes that position in
+//! its response, which confirms all reads up to that position. A response never confirms a read
+//! that arrived after the heartbeat was sent, so a retried request or a late response cannot
+//! confirm a read too early.
 //!
-//! With leases, heartbeats also carry the leader's tick count. The tick count that a quorum has
-//! echoed shows when that quorum last promised not to vote. While that is recent enough, reads are
-//! served without waiting.
+//! With lease reads (`ReadOnly::LeaseBased`), heartbeats also carry the leader's tick count, and
+//! members echo it in their responses. By responding, a member promises not to vote for another
+//! node for a while. The echoed tick counts let the leader determine when a quorum last made that
+//! promise. While the promise is recent enough, the leader serves reads without waiting.
 
 use std::collections::VecDeque;
 
@@ -34,20 +36,22 @@ struct WaitingRead {
     index: Index,
 }
 
-/// The highest read queue position and leader tick count that a member has echoed in a heartbeat
-/// response; zero if none.
+/// The highest read queue position and tick count that one member has echoed to the leader, or zero
+/// if it has echoed none. The leader puts both values into its heartbeats, and members copy them
+/// into their responses.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct ReadEcho {
-    /// The position in the leader's read queue that the member has echoed. Never beyond the end of
-    /// the queue.
+    /// How far into the leader's read queue this member's heartbeat responses reach. Each response
+    /// repeats the queue position that its heartbeat carried. Never beyond the end of the queue.
     position: u64,
-    /// The leader's tick count that the member has echoed; zero without lease reads.
+    /// The latest leader tick count that the member has echoed. Zero if lease reads are off.
     tick: u64,
 }
 
 impl ReadEcho {
-    /// The echo that the leader counts for itself. It has the maximum values, so it supports every
-    /// read and every lease.
+    /// Stands in for the leader's own heartbeat response when responses are counted towards a
+    /// quorum. Both fields have the maximum value, so the leader counts as having acknowledged
+    /// every read and every lease tick.
     const OWN: Self = Self { position: u64::MAX, tick: u64::MAX };
 
     pub(crate) fn raise_to(&mut self, echo: Self) {
@@ -62,18 +66,21 @@ pub(crate) struct ReadQueue {
     /// The unconfirmed reads in arrival order. The first one has the queue position
     /// `confirmed + 1`.
     waiting: VecDeque<WaitingRead>,
-    /// The number of reads that were confirmed from this queue.
+    /// The number of reads that have been confirmed and removed from `waiting`.
     confirmed: u64,
     /// Reads that arrived before this leader committed an entry in its term.
     postponed: VecDeque<(NodeId, Context)>,
-    /// The leader's tick count; zero without lease reads. It starts so high that the echo value
-    /// zero, which stands for a member that has not responded, is always too old to support a
+    /// The leader's tick count; zero without lease reads. Heartbeats carry this count, and
+    /// responses echo it. A member that has not responded is treated as if it had echoed zero. The
+    /// count starts at twice the election timeout, so that zero is always too old to support a
     /// lease.
     clock: u64,
-    /// The highest tick count that a quorum, including the leader, has echoed. Used only with
-    /// leases.
+    /// Used only with lease reads. Each heartbeat carries the leader's tick count (`clock`), and
+    /// the response echoes it. This is the highest tick count that a quorum, including the leader,
+    /// has echoed.
     promised: u64,
-    /// Set when another node may win an election despite the lease.
+    /// Whether the leader has given up its lease, which disables lease reads for the rest of the
+    /// term. It does so when another node could win an election before the lease expires.
     lease_is_over: bool,
     /// Whether this leader has committed an entry of its own term. Until then its commit index may
     /// be behind that of an earlier leader (thesis, section 6.4, step 1).
@@ -116,9 +123,9 @@ impl ReadQueue {
         self.waiting.len().saturating_add(self.postponed.len())
     }
 
-    /// The context that the leader puts into heartbeats. Without lease reads it is the queue
-    /// position of the last read, or empty if no read waits. With lease reads it is always that
-    /// position and the leader's tick count.
+    /// Returns the context that the leader puts into heartbeats. Without lease reads, it holds the
+    /// position of the newest read in the read queue, and is empty if no read is waiting. With
+    /// lease reads, it always holds that position and the leader's tick count.
     pub(crate) fn heartbeat_context(&self) -> Context {
         let position = self.end();
         if self.keeps_leases() {
@@ -131,29 +138,32 @@ impl ReadQueue {
         position.to_le_bytes().into()
     }
 
-    /// Parses the context of a heartbeat response. Returns `None` if this leader cannot have sent
-    /// it.
+    /// Parses the context that a member echoed in a heartbeat response. Returns `None` if this
+    /// leader cannot have sent that context.
     pub(crate) fn echo_in(&self, context: &Context) -> Option<ReadEcho> {
         let (len, [position, tick]) = context.numbers()?;
         if len == 0 {
             return Some(ReadEcho::default());
         }
-        // Without lease reads, a heartbeat context holds only a read queue position, and is sent
-        // only while a read waits.
+        // With lease reads, a valid context has 16 bytes: a read queue position and a tick. Without
+        // lease reads, it has just the 8-byte position. In that mode, the leader sends a position
+        // only for a waiting read. Reads are numbered from one, so zero is invalid.
         let is_whole = if self.keeps_leases() { len == 16 } else { len == 8 && position > 0 };
         (is_whole && position <= self.end() && tick <= self.clock)
             .then_some(ReadEcho { position, tick })
     }
 
-    /// The queue position of the most recent read.
+    /// The queue position of the most recently queued read. Positions count from one, and include
+    /// reads that are already confirmed.
     fn end(&self) -> u64 {
         self.confirmed.saturating_add(self.waiting.len() as u64)
     }
 
-    /// Whether the leader's read lease is still valid. A member's promise not to vote counts from
-    /// when the heartbeat was *sent*, and lasts an election timeout of that member's own ticks. The
-    /// safety margin is one tick on each side, because events happen between ticks, plus a tenth of
-    /// the timeout for clock drift.
+    /// Whether the leader's read lease is still valid. A member that receives a heartbeat promises
+    /// not to vote for one election timeout, counted in the member's own ticks. The leader counts
+    /// that timeout from when it *sent* the heartbeat, and subtracts a safety margin. The margin is
+    /// a tenth of the timeout for clock drift, plus two ticks. The two ticks allow for rounding:
+    /// the leader and the member each measure time only in whole ticks.
     fn has_lease(&self, settings: &Settings) -> bool {
         let timeout = u64::from(settings.election_timeout_ticks);
         let margin = timeout.div_ceil(10).saturating_add(2);
@@ -194,8 +204,8 @@ impl<S: Storage> Core<S> {
 }
 
 impl Leader {
-    /// Handles a read request on the leader: serves it, queues it for confirmation, or postpones it
-    /// until the first commit.
+    /// Handles a read request on the leader. The read is served, queued until a quorum confirms it,
+    /// or postponed until the leader has committed an entry in its term.
     pub(crate) fn on_read_index<S: Storage>(
         &mut self,
         core: &mut Core<S>,
@@ -233,8 +243,9 @@ impl Leader {
         self.send_heartbeats(core);
     }
 
-    /// Recomputes the highest leader tick count that a quorum has echoed, which starts the read
-    /// lease. Called after a heartbeat response or a membership change.
+    /// Recomputes the highest leader tick count that a quorum has echoed in heartbeat responses.
+    /// The read lease is measured from that tick. Called when the node becomes leader, and after a
+    /// heartbeat response or a membership change.
     pub(crate) fn count_promises<S: Storage>(&mut self, core: &Core<S>) {
         if self.reads.keeps_leases() {
             let tick = |id, progress: &Progress| Index(echo_of(core, id, progress).tick);
@@ -242,16 +253,20 @@ impl Leader {
         }
     }
 
-    /// Updates the lease and confirms reads after a member echoed a heartbeat of this term.
+    /// Updates the lease and confirms reads. Called when a member's heartbeat response echoes a
+    /// context that this leader sent in its current term.
     pub(crate) fn on_read_echoed<S: Storage>(&mut self, core: &mut Core<S>, echo: ReadEcho) {
         self.count_promises(core);
-        // Most heartbeat responses confirm no new read, because a quorum has already responded.
+        // Check for a quorum only if this response acknowledges a read that is still unconfirmed.
+        // Most responses arrive after a quorum has already confirmed their reads.
         if echo.position > self.reads.confirmed {
             self.confirm_reads(core);
         }
     }
 
-    /// Serves the reads whose queue position a quorum has echoed in heartbeat responses.
+    /// Serves the waiting reads that a quorum has confirmed. Each heartbeat carries the queue
+    /// position of the latest read. A member confirms all reads up to that position by echoing it
+    /// in its response.
     pub(crate) fn confirm_reads<S: Storage>(&mut self, core: &mut Core<S>) {
         let position = |id, progress: &Progress| Index(echo_of(core, id, progress).position);
         let echoed = self.quorum_index(core, position).0;
@@ -276,8 +291,8 @@ fn echo_of<S: Storage>(core: &Core<S>, id: NodeId, progress: &Progress) -> ReadE
     if id == core.id() { ReadEcho::OWN } else { progress.echo }
 }
 
-/// Whether this node is the only voter, and so needs no confirmation. False for a leader that was
-/// removed or demoted.
+/// Whether this node is the only voter, so that no other node has to confirm its reads. False for a
+/// leader that was removed or demoted.
 fn is_alone<S: Storage>(core: &Core<S>) -> bool {
     core.membership.is_singleton() && core.membership.is_voter(core.id())
 }

@@ -19,24 +19,27 @@ pub struct AppliedConfChange {
     /// The new membership, to be stored with the next snapshot. It is empty while a joining member
     /// does not know the group's initial members.
     pub conf_state: ConfState,
-    /// Whether the node has meanwhile received a snapshot that contains this change. `conf_state`
-    /// is then the snapshot's membership: do not store it with older state, and do not create a
-    /// snapshot of your own until the received one is restored.
+    /// Whether the node has already received a newer snapshot that contains this membership change.
+    /// If so, `conf_state` is the membership of that snapshot, and must not be stored with
+    /// application state that is older than the snapshot. The application must also not create a
+    /// snapshot until it has restored the received one.
     pub overtaken: bool,
-    /// The error if the change is invalid. Every node skips such a change.
+    /// `Some` if the change was skipped because it is invalid, with the reason. Every node skips an
+    /// invalid change.
     pub skipped: Option<BadConfChange>,
 }
 
 impl<S: Storage> Raft<S> {
-    /// Applies a committed change, or skips it if it is invalid. `entry` is the change's log entry,
-    /// if the program passed it.
+    /// Applies a committed membership change, or skips it if it is invalid. `entry` is the change's
+    /// log entry, if the application passed it.
     pub(crate) fn apply_conf_change(
         &mut self,
         change: &ConfChangeV2,
         entry: Option<&Entry>,
     ) -> AppliedConfChange {
-        // A received snapshot is pending. No entry after it has been returned for applying, so the
-        // snapshot already contains this membership change.
+        // If a snapshot from the leader is waiting to be stored, ignore the change. The application
+        // has not received any entry that follows the snapshot, so the change comes from an earlier
+        // entry. The snapshot therefore already contains it.
         if self.core.log.unstable_snapshot().is_some() {
             return self.overtaken_conf_change();
         }
@@ -64,11 +67,14 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Emits `MembershipDiffers` if the entry shows that this change gave the leader that appended
-    /// it a different membership than it gives this node.
+    /// Emits `MembershipDiffers` if this node and the leader have different memberships after
+    /// `change`. `own` is this node's membership. The leader's is computed by applying `change` to
+    /// the prior membership that the leader recorded in `entry`.
     fn compare_with_leader(&mut self, entry: &Entry, change: &ConfChangeV2, own: &Membership) {
-        // Skip entries from before the node started, because the stored membership may be newer
-        // than they are.
+        // Compare this node's membership with the leader's only for a recent entry that is still in
+        // memory. An older entry may date from before this node started. The node may have started
+        // with a membership that includes later changes. The two would then differ although nothing
+        // is wrong.
         let prior = prior_membership::read(entry).filter(|_| self.core.log.is_recent(entry.index));
         let leaders = prior.map(|prior| prior.apply_or_skip(change).0);
         if let Some(leaders) = leaders.filter(|leaders| leaders != own) {
@@ -89,8 +95,9 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// A member that one change removes and adds again counts as new, so the leader's progress for
-    /// it is stale and is dropped. A member that stays an outgoing voter keeps its progress.
+    /// Drops the leader's progress for each member that `change` removes. If a later step of
+    /// `change` adds the member again, the member starts with fresh progress. A removed member that
+    /// is still an outgoing voter in `next` keeps its progress.
     fn drop_progress_of_removed(&mut self, change: &ConfChangeV2, next: &Membership) {
         let Role::Leader(leader) = &mut self.role else { return };
         for step in change.changes.iter().filter(|step| step.kind == ConfChangeKind::Remove) {
@@ -130,8 +137,9 @@ impl<S: Storage> Raft<S> {
         leader.count_promises(core);
         let own = core.id();
         if !core.membership.contains(own) || core.membership.is_learner(own) {
-            // The leader was removed or demoted (thesis, section 4.2.2). If it does not step down,
-            // its heartbeats prevent the election of a new leader.
+            // The leader was removed or demoted (thesis, section 4.2.2). It steps down if
+            // `step_down_on_removal` is set. Otherwise it remains the leader, and its heartbeats
+            // keep the other members from electing a new one.
             if core.settings.step_down_on_removal {
                 let term = core.term();
                 self.become_follower(term, None);
@@ -146,8 +154,8 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Marks the log as applied up to `index`. `bytes` is the size that those entries counted
-    /// against the limit for unapplied bytes.
+    /// Marks the log as applied up to `index`. `bytes` is the size of the newly applied entries,
+    /// which is released from the limit on unapplied bytes.
     #[inline(always)]
     pub(crate) fn applied_to(&mut self, index: Index, bytes: u64) {
         self.core.log.applied_to(index, bytes);
@@ -156,16 +164,17 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Makes a leader propose to leave an auto-leave joint configuration, once the change that
-    /// entered it is applied.
+    /// On a leader, proposes to leave a joint configuration that has `auto_leave` set. Does nothing
+    /// until the change that entered the joint configuration is applied.
     pub(crate) fn leave_joint_if_due(&mut self) {
         let Role::Leader(leader) = &mut self.role else { return };
         let core = &mut self.core;
         if core.membership.auto_leave() && core.log.applied() >= leader.pending_conf_index {
             let leave =
                 Entry { kind: EntryKind::ConfChangeV2, data: Bytes::new(), ..Entry::default() };
-            // The proposal is dropped during a leadership transfer. It is retried when the transfer
-            // is aborted, or by the next leader.
+            // Ignore the error if a leadership transfer drops this proposal to leave the joint
+            // configuration. It is proposed again when the transfer is aborted, or by the next
+            // leader.
             let _ = leader.on_proposal(core, &Entries::from(vec![leave]));
         }
     }

@@ -17,9 +17,9 @@ use crate::role::{Leader, Raft, Role};
 use crate::step::check_limit;
 
 impl<S: Storage> Raft<S> {
-    /// Handles a tick on the leader. Sends heartbeats and, once per election timeout, checks the
-    /// quorum, overdue snapshots and transfers, and the storage. Returns whether the tick did more
-    /// than advance the timers.
+    /// Handles a tick on the leader, and sends heartbeats when they are due. Once per election
+    /// timeout, it also checks for a lost quorum, overdue snapshots, an overdue leadership transfer
+    /// and a hung disk. Returns whether the tick did more than advance the timers.
     pub(crate) fn tick_leader(&mut self) -> bool {
         let Role::Leader(leader) = &mut self.role else { return false };
         leader.heartbeat_elapsed = leader.heartbeat_elapsed.saturating_add(1);
@@ -37,8 +37,9 @@ impl<S: Storage> Raft<S> {
             if let Role::Leader(leader) = &mut self.role {
                 let transfer_failed = leader.abort_transfer(&mut self.core);
                 if transfer_failed {
-                    // The leadership transfer blocked any proposal to leave a joint configuration,
-                    // so retry that now.
+                    // During the leadership transfer, the leader dropped all proposals, possibly
+                    // including its own proposal to leave a joint configuration. The transfer is
+                    // aborted now, so repeat that proposal if needed.
                     self.leave_joint_if_due();
                 }
                 self.check_storage(transfer_failed);
@@ -63,7 +64,8 @@ impl<S: Storage> Raft<S> {
         let Append { prev, entries, commit } = append;
         let committed = core.log.committed();
         if prev.index < committed {
-            // The log is already known to match the leader's up to the commit index.
+            // The append starts below this node's commit index. Acknowledge the commit index,
+            // because the log is known to match the leader's up to there.
             core.accept_append(from, committed);
         } else if core.log.matches(prev) {
             let last_new = prev.index.plus(entries.len() as u64);
@@ -71,9 +73,10 @@ impl<S: Storage> Raft<S> {
             // Commit only up to the last new entry: beyond it, this log may still differ from the
             // leader's.
             core.commit_to(commit.min(last_new));
-            // An append that only raises the commit index over already acknowledged entries needs
-            // no response. If the leader missed the earlier acknowledgement, it retries with the
-            // same commit index and then gets a response.
+            // Some appends do nothing but raise the commit index over entries that this node has
+            // already acknowledged. With `coalesce_appends`, such an append gets no response. This
+            // is safe even if the earlier acknowledgement was lost. The leader then sends another
+            // append, which does not raise the commit index and so gets a response.
             let tells_only_commit =
                 last_new <= core.acknowledged && committed < commit && commit <= last_new;
             if !(core.settings.coalesce_appends && tells_only_commit) {
@@ -91,9 +94,10 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Handles a heartbeat and adopts its commit index. A leader never sends a commit index beyond
-    /// the member's match index, so a commit index beyond this node's log means that this node has
-    /// lost entries. Such a heartbeat is refused, but still resets the election timer.
+    /// Handles a heartbeat and adopts its commit index. If that index is beyond this node's log,
+    /// the heartbeat is refused, but it still resets the election timer. Such an index means that
+    /// this node has lost entries, because a leader never sends a commit index above the member's
+    /// match index.
     pub(crate) fn on_heartbeat(
         &mut self,
         from: NodeId,
@@ -154,14 +158,16 @@ fn check_append<S: Storage>(core: &Core<S>, append: &Append) -> Result<(), Refus
         previous = at;
     }
     check_limit(previous.index)?;
-    // Terms do not decrease, so checking the last entry is enough.
+    // No entry may have a term above the current term. Entry terms never decrease, so checking the
+    // last entry is enough.
     if previous.term > core.term() {
         return Err(Refusal::TermAboveMessage { at: previous, message: core.term() });
     }
     let commit = core.log.committed();
     if prev.index < commit {
-        // A leader's log has all committed entries (Leader Completeness, section 5.4). Entries that
-        // this node has compacted cannot be compared.
+        // Refuse an append that conflicts with a committed entry, because a real leader has all
+        // committed entries (Leader Completeness, section 5.4). Entries that this node has
+        // compacted cannot be compared.
         let conflicts = |at: &Position| core.log.term(at.index).is_some_and(|term| term != at.term);
         let claimed = std::iter::once(prev).chain(append.entries.iter().map(Entry::position));
         if let Some(at) = claimed.take_while(|at| at.index <= commit).find(conflicts) {
@@ -172,8 +178,8 @@ fn check_append<S: Storage>(core: &Core<S>, append: &Append) -> Result<(), Refus
 }
 
 impl Leader {
-    /// Sends an append to every other member. A member that is up to date gets one only if
-    /// `if_empty` is set.
+    /// Sends an append to every other member. A member that already has all entries gets an empty
+    /// append if `if_empty` is set, and nothing otherwise.
     pub(crate) fn broadcast_append<S: Storage>(&mut self, core: &mut Core<S>, if_empty: bool) {
         let own = core.id();
         for (to, progress) in self.members.iter_mut().filter(|(id, _)| *id != own) {
@@ -190,7 +196,8 @@ impl Leader {
         }
     }
 
-    /// Sends heartbeats now, with the position of the read queue as their context.
+    /// Sends heartbeats immediately. Their context identifies the waiting reads that the responses
+    /// will confirm.
     fn broadcast_heartbeat<S: Storage>(&mut self, core: &mut Core<S>) {
         let context = self.reads.heartbeat_context();
         let (own, committed) = (core.id(), core.log.committed());
@@ -218,8 +225,10 @@ impl Leader {
         }
         let Some(progress) = self.progress_mut(from) else { return Ok(()) };
         if rejection.is_some() || matches!(progress.state(), State::Snapshot { .. }) {
-            // The code below needs the log's current first index. Reading it from the storage is
-            // the only step that can fail.
+            // The application may have compacted the log, so reread its first index. The leader
+            // needs that index to handle a rejection, or to move the member out of
+            // `State::Snapshot`. This is the last step that can fail, so it comes before any update
+            // to the progress.
             core.log.refresh_first()?;
         }
         progress.mark_active();
@@ -238,8 +247,9 @@ impl Leader {
         match progress.state() {
             State::Replicate(_) => progress.free_inflights_up_to(index),
             State::Probe => progress.become_replicate(),
-            // The member's next entry is in the log again, so replication can resume, whichever
-            // snapshot it applied.
+            // The member was waiting for a snapshot, but the leader's log contains the next entry
+            // that the member needs. So resume replication, even if the member restored a different
+            // snapshot than the one that the leader sent.
             State::Snapshot { .. } if core.log.term(progress.match_index()).is_some() => {
                 progress.become_probe();
                 progress.become_replicate();
@@ -273,9 +283,9 @@ impl Leader {
         }
     }
 
-    /// Handles a rejected append by probing at an earlier index. The hint's term lets the leader
-    /// skip whole terms: the logs cannot match where the leader's term is higher (paper, end of
-    /// section 5.3).
+    /// Handles a rejected append by probing at an earlier index. The rejection includes the
+    /// member's term at the hinted index. The leader skips its entries with a higher term, because
+    /// the logs cannot match there (paper, end of section 5.3).
     fn on_append_rejected<S: Storage>(
         &mut self,
         core: &mut Core<S>,
@@ -287,8 +297,8 @@ impl Leader {
         let probe = if hint_term.0 > 0 { core.log.last_at_most(hint, hint_term).0 } else { hint };
         let Some(progress) = self.progress_mut(from) else { return };
         if progress.has_lost_log(rejected) {
-            // The member has lost its log and would reject every further probe, so stop to avoid an
-            // endless loop.
+            // The member has lost its log, and would reject every further probe. Do not answer this
+            // rejection with a probe, or probes and rejections would alternate endlessly.
             return;
         }
         if progress.on_rejected(rejected, probe) {
@@ -330,8 +340,9 @@ impl Leader {
         let Some(progress) = self.progress_mut(from) else { return Ok(()) };
         progress.mark_active();
         progress.echo.raise_to(echo);
-        // Allow one probe per heartbeat, or one empty append if the window is full, because the
-        // appends in flight may be lost.
+        // The appends in flight may have been lost, in which case paused replication would never
+        // resume. So each heartbeat response unpauses it. That lets the leader send one probe, or
+        // one empty append if the in-flight window is full.
         progress.unpause();
         if progress.match_index() < core.log.last_index()
             || matches!(progress.state(), State::Probe)
@@ -356,14 +367,14 @@ impl Leader {
 }
 
 impl<S: Storage> Core<S> {
-    /// Tells a leader that this log matches its own up to `index`.
+    /// Sends the leader an append response that acknowledges its log up to `index`.
     fn accept_append(&mut self, leader: NodeId, index: Index) {
         self.send(leader, Body::AppendResponse(AppendResponse { index, rejection: None }));
     }
 
     /// Sends an append to a member, unless replication to it is paused. If the member is up to date
-    /// or its window is full, the append would be empty and is sent only if `if_empty` is set. With
-    /// `coalesce_appends` the append is deferred until the next Ready is taken.
+    /// or its in-flight window is full, the append would be empty and is sent only if `if_empty` is
+    /// set. With `coalesce_appends` the append is deferred until the next Ready is taken.
     ///
     /// Returns whether an append was sent immediately.
     pub(crate) fn send_append(
@@ -385,12 +396,13 @@ impl<S: Storage> Core<S> {
         self.build_append(to, progress)
     }
 
-    /// Sends an append with the entries that the member lacks, or a snapshot if they are compacted.
-    /// Returns whether a message was sent. A failed storage read is counted and retried later, so
-    /// that it does not affect other members.
+    /// Sends an append with the entries that the member is missing, or a snapshot if those entries
+    /// are compacted. Returns whether a message was sent. A failed storage read is not returned as
+    /// an error, so that other members are not affected: it is counted and retried later.
     fn build_append(&mut self, to: NodeId, progress: &mut Progress) -> bool {
         let max_bytes = self.settings.max_message_bytes;
-        // If the window is full, send only an empty probe, in case the appends in flight are lost.
+        // If the in-flight window is full, send an append without entries. It acts as a probe, in
+        // case the appends in flight are lost.
         let max_bytes = (!progress.is_window_full(&self.settings.inflight)).then_some(max_bytes);
         let (prev, entries) = match self.log.read_from(progress.next_index(), max_bytes) {
             Ok(read) => read,
@@ -405,8 +417,8 @@ impl<S: Storage> Core<S> {
         true
     }
 
-    /// Counts and reports a message that is skipped after a storage error, unless the error is
-    /// temporary. Always returns false, for "not sent".
+    /// Records that a storage error prevented a message to `to`: updates the metric and emits
+    /// `SendSkipped`. Temporary errors are not recorded. Always returns false, meaning "not sent".
     #[cold]
     pub(crate) fn skip_send(&mut self, to: NodeId, error: StorageError) -> bool {
         use StorageError::{SnapshotTemporarilyUnavailable, TemporarilyUnavailable};

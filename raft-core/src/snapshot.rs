@@ -28,8 +28,10 @@ pub enum SnapshotStatus {
 }
 
 impl<S: Storage> Core<S> {
-    /// Sends the latest snapshot, unless the member is inactive, no snapshot is available, or the
-    /// member would ignore it again. Returns whether it was sent.
+    /// Sends the latest snapshot to a member, and returns whether it was sent. Nothing is sent if
+    /// the member is inactive, or if no snapshot is available. A snapshot looks unusable if it is
+    /// too old for the member, or if its membership excludes the member. The leader still tries
+    /// such a snapshot, unless the member has recently ignored an unusable one.
     #[cold]
     pub(crate) fn send_snapshot(&mut self, to: NodeId, progress: &mut Progress) -> bool {
         // Snapshots are large, so do not send one to a member that does not respond.
@@ -43,12 +45,14 @@ impl<S: Storage> Core<S> {
         let is_usable = is_usable(&snapshot, to, progress);
         if !is_usable {
             self.emit(|| Event::SnapshotMissing { to });
-            // The application may replace a snapshot's contents before sending it, as etcd does. So
-            // the leader sends even a snapshot that the member cannot use, until the member has
-            // ignored it once. Resending it after that would loop forever.
+            // The snapshot is too old for this member, or its membership excludes the member. It is
+            // still worth one try: the application may substitute newer contents while sending, as
+            // etcd does. Stop trying once the member has ignored such a snapshot, to avoid
+            // resending it endlessly.
             if progress.has_ignored_snapshot() {
-                // Check the snapshot again after the next heartbeat, not for each proposal or
-                // retry, because the storage may read it from disk each time.
+                // Pause replication to this member until its next heartbeat response. Otherwise
+                // each proposal or retry would fetch the snapshot from the storage again, possibly
+                // from disk.
                 progress.pause();
             }
             if snapshot.is_empty() || progress.has_ignored_snapshot() {
@@ -68,10 +72,11 @@ impl<S: Storage> Core<S> {
     }
 }
 
-/// Whether the stored snapshot helps the member: it is newer than the member's log and includes the
-/// member.
+/// Whether the member can use the snapshot: the snapshot is newer than the member's log, and its
+/// membership does not exclude the member.
 fn is_usable(snapshot: &Snapshot, to: NodeId, progress: &Progress) -> bool {
-    // An empty membership does not show whether the member is included.
+    // An empty membership means that the snapshot's members are unknown. Such a snapshot does not
+    // count as excluding the member.
     let leaves_out = Membership::from_conf_state(&snapshot.conf_state)
         .is_ok_and(|membership| !membership.is_empty() && !membership.contains(to));
     snapshot.index() > progress.match_index() && !leaves_out
@@ -91,13 +96,14 @@ impl Leader {
             SnapshotStatus::Finished => progress.become_probe(),
             SnapshotStatus::Failed => progress.abort_snapshot(),
         }
-        // After a delivery, wait for the member's response. After a failure, wait for a heartbeat
-        // before retrying.
+        // Pause appends. If the snapshot was delivered, they resume when the member responds. If it
+        // failed, the leader waits for a heartbeat response before it retries.
         progress.pause();
     }
 
-    /// Times out pending snapshots; called once per election timeout. The snapshot or only its
-    /// acknowledgement may be lost, so the member is probed as if the snapshot had been delivered.
+    /// Times out pending snapshots; called once per election timeout. The leader cannot know
+    /// whether the snapshot or only its acknowledgement was lost, so it probes the member as if the
+    /// snapshot had been delivered.
     pub(crate) fn check_snapshots(&mut self, settings: &Settings) {
         let (elapsed, timeout) = (settings.election_timeout_ticks, settings.snapshot_timeout_ticks);
         for (_, progress) in &mut self.members {
@@ -125,8 +131,9 @@ impl<S: Storage> Raft<S> {
         let membership = check_snapshot(self.core.term(), &snapshot)?;
         self.follow(from);
         self.restore(snapshot, membership);
-        // Acknowledge only the commit index, whether or not the snapshot was restored: later
-        // entries may come from another leader. A restored log ends at its commit index.
+        // Acknowledge the commit index, not the last index. If `restore` kept the existing log, its
+        // uncommitted entries may be from another leader. If `restore` replaced the log, the two
+        // indexes are equal.
         let index = self.core.log.committed();
         self.core.send(from, Body::AppendResponse(AppendResponse { index, rejection: None }));
         Ok(())

@@ -30,14 +30,15 @@ impl HardState {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 #[repr(i32)]
 pub enum RoleKind {
-    /// Responds to leaders and candidates (paper, section 5.1).
+    /// The node responds to leaders and candidates (paper, section 5.1).
     #[default]
     Follower = 0,
-    /// Asks for votes (section 5.2).
+    /// The node requests votes to become the leader (paper, section 5.2).
     Candidate = 1,
-    /// Replicates its log (section 5.3).
+    /// The node replicates its log to the other members (paper, section 5.3).
     Leader = 2,
-    /// Checks whether it could win an election before it raises its term (thesis, section 9.6).
+    /// The node checks whether it could win an election before it raises its term (thesis, section
+    /// 9.6).
     PreCandidate = 3,
 }
 
@@ -126,7 +127,7 @@ impl Snapshot {
 pub struct ReadState {
     /// The index that must be applied before the read is served.
     pub index: Index,
-    /// The context that was given with the request.
+    /// The context that the application passed to `read_index`.
     pub context: Context,
 }
 

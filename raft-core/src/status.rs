@@ -29,9 +29,10 @@ pub struct Status {
     pub transferring_to: Option<NodeId>,
     /// On a leader: the progress of each member, including itself, sorted by id.
     pub progress: Vec<PeerStatus>,
-    /// On a leader: reads that wait for confirmation.
+    /// On a leader: the number of reads that wait for confirmation by a quorum.
     pub pending_reads: usize,
-    /// On a leader: payload bytes that are proposed and not applied.
+    /// On a leader: the total payload size of the entries that are proposed but not yet applied, in
+    /// bytes.
     pub uncommitted_bytes: u64,
 }
 
@@ -53,9 +54,10 @@ pub struct BasicStatus {
     pub last_index: Index,
     /// On a leader: the target of the leadership transfer in progress, if any.
     pub transferring_to: Option<NodeId>,
-    /// On a leader: reads that wait for confirmation.
+    /// On a leader: the number of reads that wait for confirmation by a quorum.
     pub pending_reads: usize,
-    /// On a leader: payload bytes that are proposed and not applied.
+    /// On a leader: the total payload size of the entries that are proposed but not yet applied, in
+    /// bytes.
     pub uncommitted_bytes: u64,
 }
 
@@ -73,7 +75,7 @@ pub struct PeerStatus {
 }
 
 impl PeerStatus {
-    /// Formats the member's progress for scenarios.
+    /// Formats the member's progress as text for scenario tests.
     #[must_use]
     pub fn describe(&self) -> String {
         self.progress.describe(self.is_learner, &self.limits).to_string()

@@ -1,8 +1,9 @@
 //! The handling of a received message (paper, figure 2, "Rules for Servers").
 //!
-//! 1. The envelope is checked: sender, receiver, and whether the message must have a term.
-//! 2. The term is compared with this node's. A higher term makes this node a follower, and a
-//!    message with a lower term is ignored.
+//! 1. The node checks the message's sender and receiver, and that a term is present exactly if the
+//!    message's kind needs one.
+//! 2. The node compares the message's term with its own. A higher term makes the node a follower,
+//!    and a message with a lower term is ignored.
 //! 3. The handler for the message's kind validates the content and acts on it.
 //!
 //! A refused message changes nothing, except that a higher term is still adopted.
@@ -38,8 +39,9 @@ impl<S: Storage> Raft<S> {
             return Err(Refusal::Misaddressed { to });
         }
         let has_no_term = matches!(body, Body::Propose(_) | Body::ReadIndex { .. });
-        // Three message kinds may have this node as sender: a forwarded proposal or read that comes
-        // back, and a leadership transfer request, whose sender field is the target.
+        // Refuse a message that names this node as its sender, with two exceptions. A proposal or
+        // read that this node forwarded may be forwarded back to it. In a leadership transfer
+        // request, the sender field holds the transfer's target.
         if from == own && !has_no_term && !matches!(body, Body::TransferLeader) {
             return Err(Refusal::FromSelf(body.kind()));
         }
@@ -47,7 +49,7 @@ impl<S: Storage> Raft<S> {
             return Err(Refusal::NotAMember(from));
         }
         if term == Term::ZERO {
-            // A node that is still in term 0 rejects a pre-vote with term 0.
+            // A pre-vote rejection may have term 0, because its sender may still be in term 0.
             let rejects = matches!(body, Body::PreVoteResponse(response) if response.rejected);
             if !has_no_term && !rejects {
                 return Err(Refusal::MissingTerm(body.kind()));
@@ -92,7 +94,8 @@ impl<S: Storage> Raft<S> {
             Body::Propose(entries) => {
                 self.on_proposal(from, entries)?;
             }
-            // Without a leader the request is dropped, and the sender has to retry.
+            // If no leader is known, drop read and leadership transfer requests. The sender has to
+            // retry.
             Body::ReadIndex { .. } | Body::TransferLeader if self.core.leader().is_none() => {}
             Body::ReadIndex { context } => self.on_read_index(from, context)?,
             Body::TransferLeader => self.on_transfer(from)?,
@@ -106,8 +109,8 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Applies the rule for a message with a different term (paper, section 5.1), with the
-    /// exceptions for pre-vote and leases. Returns whether the message is ignored.
+    /// Handles a message whose term differs from this node's term (paper, section 5.1), with
+    /// exceptions for pre-vote and leader leases. Returns whether the message must be ignored.
     #[cold]
     fn is_ignored_by_term(&mut self, message: &Message) -> bool {
         let Message { from, term, ref body, .. } = *message;
@@ -125,16 +128,17 @@ impl<S: Storage> Raft<S> {
             {
                 return true;
             }
-            // A pre-vote request or grant carries a future term, so it does not raise this node's
-            // term.
+            // A pre-vote request or grant does not raise this node's term, because it carries a
+            // term that has not started yet.
             Body::PreVote(_) => {}
             Body::PreVoteResponse(response) if !response.rejected => {}
             body => {
                 let (elapsed, followed) = (self.core.election_elapsed, self.role.is_follower());
                 self.become_follower(term, body.is_from_leader().then_some(from));
-                // Only a leader's message or a granted vote resets the election timer (paper,
-                // figure 2). Otherwise a member that campaigns often but cannot win would keep all
-                // other members from campaigning.
+                // Keep the election timer running after a vote request: only a leader's message or
+                // a granted vote resets it (paper, figure 2). If every request reset it, a member
+                // that campaigns often but cannot win would keep all other members from
+                // campaigning.
                 if followed && matches!(body, Body::Vote(_)) {
                     self.core.election_elapsed = elapsed;
                 }
@@ -143,8 +147,9 @@ impl<S: Storage> Raft<S> {
         false
     }
 
-    /// Responds to a message with a stale term. The sender must learn the current term, because it
-    /// may be a deposed leader, or the only member that can win an election.
+    /// Responds to a message with a stale term, so that its sender learns the current term. The
+    /// sender may be a deposed leader that must step down. Or it may be the only member that can
+    /// win an election, which it cannot do with a stale term.
     #[cold]
     fn answer_stale(&mut self, from: NodeId, term: Term, body: &Body) {
         let core = &mut self.core;

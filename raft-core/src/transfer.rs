@@ -16,8 +16,9 @@ impl<S: Storage> Raft<S> {
                 let was_transferring = leader.transferee.is_some();
                 leader.transfer_to(&mut self.core, to);
                 if was_transferring && leader.transferee.is_none() {
-                    // The leadership transfer blocked any proposal to leave a joint configuration,
-                    // so retry that now.
+                    // The leadership transfer was aborted. A leader drops proposals during a
+                    // transfer, so it may have dropped the proposal to leave a joint configuration.
+                    // Retry that proposal.
                     self.leave_joint_if_due();
                 }
             }
@@ -28,10 +29,11 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Detects a hung disk; called once per election timeout. With asynchronous storage writes, a
-    /// leader whose disk hangs keeps sending heartbeats but can neither apply entries nor serve
-    /// clients. If no write has completed since the last call, it transfers leadership to the voter
-    /// with the highest match index. If that transfer has failed, it steps down.
+    /// Checks whether the leader's disk hangs. Called once per election timeout. With asynchronous
+    /// storage writes, a leader with a hung disk keeps sending heartbeats, but can neither apply
+    /// entries nor serve clients. The disk counts as hung if a write is pending and no write has
+    /// completed since the last call. The leader then transfers leadership to the voter with the
+    /// highest match index, or steps down if `transfer_failed` is set.
     pub(crate) fn check_storage(&mut self, transfer_failed: bool) {
         let (Role::Leader(leader), core) = (&mut self.role, &mut self.core) else { return };
         if !core.settings.async_storage_writes {
@@ -87,8 +89,9 @@ impl Leader {
         }
     }
 
-    /// Sends `TimeoutNow` and ends the lease: the target can now win an election despite the lease,
-    /// at any time in this term if the message is delayed.
+    /// Sends `TimeoutNow` to the transfer target. This message lets the target win an election
+    /// despite the leader's lease, and it may arrive arbitrarily late. So this method also disables
+    /// lease reads for the rest of the term.
     #[cold]
     fn send_timeout_now<S: Storage>(&mut self, core: &mut Core<S>, to: NodeId) {
         self.reads.give_up_lease();
@@ -98,8 +101,9 @@ impl Leader {
     /// Aborts the leadership transfer. Returns whether one was in progress.
     pub(crate) fn abort_transfer<S: Storage>(&mut self, core: &mut Core<S>) -> bool {
         let Some(to) = self.transferee.take() else { return false };
-        // The leader's log can now grow beyond the transfer target's log, so withdraw any
-        // `TimeoutNow` that is not in a Ready yet. etcd's raft would still send it.
+        // After the abort, the leader accepts proposals again, so the transfer target may fall
+        // behind and should not campaign. With `coalesce_appends`, drop any queued `TimeoutNow`
+        // that is not in a Ready yet. etcd's raft would still send it.
         if core.settings.coalesce_appends {
             core.messages.retain(|message| !matches!(message.body, Body::TimeoutNow));
         }

@@ -43,7 +43,7 @@ fn messages_omit_unset_fields() {
 }
 
 #[test]
-fn storage_messages_nest_their_responses() {
+fn storage_message_prints_its_responses_on_indented_lines() {
     let mut done = flat(MessageKind::StorageAppendResponse, NodeId::APPEND_THREAD, 1);
     done.entries = vec![(&normal(2, 7, "a")).into(), (&normal(2, 8, "b")).into()];
     let mut m = flat(MessageKind::StorageAppend, 1, NodeId::APPEND_THREAD);

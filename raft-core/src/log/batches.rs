@@ -131,7 +131,8 @@ impl Batches {
         }
     }
 
-    /// Drops the oldest batches until at most `most` remain, but keeps all entries after `index`.
+    /// Drops the oldest batches until at most `most` remain in `self.older`. Stops early at a batch
+    /// that has an entry after `index`.
     pub(super) fn limit_batches(&mut self, most: usize, index: Index) {
         while self.older.len() > most
             && let Some(last) = self.older.front().and_then(Entries::last)
@@ -170,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn slice_returns_every_range() {
+    fn slice_returns_the_right_entries_for_any_range() {
         let batches = batches();
         let one = entries(5..6).encoded_bytes();
         for low in 5..=15 {
@@ -189,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn truncate_and_drop_work_at_every_index() {
+    fn truncate_from_and_drop_before_keep_the_right_entries_for_any_index() {
         for from in 5..=16 {
             let mut batches = batches();
             batches.truncate_from(Index(from));

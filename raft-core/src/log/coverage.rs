@@ -1,8 +1,10 @@
 //! Tracks the range of log indexes for which a storage's stored membership is valid.
 //!
-//! A snapshot that is created without an explicit membership gets the stored one, plus any later
-//! changes from the log. That is wrong for a change that the application vetoed, and only the node
-//! knows about vetoes. So a storage trusts a membership only for the range that the node confirms.
+//! An application may create a snapshot without passing a membership. The storage then starts from
+//! its stored membership, and replays any later membership changes from the log. That result is
+//! wrong if the application vetoed one of the changes, and only the node knows about vetoes. The
+//! node therefore confirms the range of indexes at which the stored membership is valid. The
+//! storage trusts that membership only within this range.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::RangeInclusive;
@@ -11,23 +13,26 @@ use crate::ids::Index;
 use crate::membership::Membership;
 use crate::state::{ConfState, HardState};
 
-/// The membership information that a storage has received from its node. Public for the C library,
-/// which has its own storage.
+/// Tracks the range of log indexes in which a storage's stored membership is valid. The range is
+/// derived from the memberships that the node reports to the storage. This type is public because
+/// the C library implements its own storage.
 #[doc(hidden)]
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Coverage {
-    /// A hash of the node's membership, and an index from which on the node has had that
-    /// membership. Storing the membership itself would cost each group two more allocations.
+    /// A hash of the node's current membership, and a log index since which that membership has
+    /// been in effect. A full copy of the membership would cost each group two more allocations.
     node: Option<(u64, Index)>,
-    /// The inclusive range of indexes at which the stored membership is valid.
+    /// The range of log indexes (first, last) over which the stored membership is in effect.
     stored: Option<(Index, Index)>,
-    /// See [`members_known_from`].
+    /// The first log index at which the node knows the complete membership. See
+    /// [`members_known_from`].
     known_from: Index,
 }
 
-/// Returns the first index at which a node that switches to this membership knows all members.
-/// Before that index the log does not list all members, so a storage must not derive the membership
-/// from the log either.
+/// Returns the log index from which the node has known the complete membership. A joining node may
+/// not know it at first, because the log need not list the initial members. A storage must not
+/// derive a membership for an earlier index, as members could be missing. Call this function
+/// whenever the node switches to a new `membership`. Pass the previous result as `so_far`.
 #[doc(hidden)]
 #[must_use]
 pub fn members_known_from(
@@ -51,8 +56,11 @@ impl Coverage {
         self.end_before(*cause.start());
     }
 
-    /// Records that the program has stored a membership. If it equals the node's membership, it is
-    /// valid for all committed entries up to the next change that the node applies.
+    /// Records that the application has stored `conf_state`, and works out where in the log it is
+    /// valid. The range is known only if `conf_state` equals the node's current membership. It runs
+    /// from the index at which the node adopted that membership to the commit index. The end is
+    /// provisional, because a committed change may not be applied yet. When the node applies such a
+    /// change, the range is cut off before it.
     pub fn on_set(&mut self, conf_state: &ConfState, hard_state: HardState, last: Index) {
         let committed = if hard_state.is_empty() { last } else { hard_state.commit.min(last) };
         let set = Membership::from_conf_state(conf_state).ok().map(|it| digest(&it));
@@ -60,32 +68,36 @@ impl Coverage {
         self.stored = confirmed.map(|(_, since)| (since, committed.max(since)));
     }
 
-    /// Ends the valid range of the stored membership before this index.
+    /// Shortens the index range in which the stored membership is valid, so that the range ends
+    /// before `index`.
     pub(super) fn end_before(&mut self, index: Index) {
         if let Some((_, until)) = &mut self.stored {
             *until = index.prev().min(*until);
         }
     }
 
-    /// Forgets at which indexes the stored membership is valid, because that membership is being
-    /// replaced.
+    /// Forgets the range of log indexes at which the stored membership is valid. Called when that
+    /// membership is being replaced.
     pub(super) const fn forget_stored(&mut self) {
         self.stored = None;
     }
 
-    /// Whether the node did not know the membership at this index.
+    /// Whether the node does not know the complete membership at `index`, because it knows it only
+    /// from a later index onwards.
     pub(super) fn is_unknown_at(&self, index: Index) -> bool {
         index < self.known_from
     }
 
-    /// The index of the last change that the stored membership may contain, if known.
+    /// The stored membership includes no membership change after this log index. `None` if no such
+    /// bound is known.
     pub(super) fn last_change(&self) -> Option<Index> {
         self.stored.map(|(since, _)| since)
     }
 
-    /// For a snapshot at `index`, returns the index up to which the stored membership is current,
-    /// so that only later changes need replaying from the log. `None` if that index is unknown, or
-    /// if the stored membership may contain a change after `index`.
+    /// Returns the index after which the log's membership changes must be replayed onto the stored
+    /// membership, to derive the membership for a snapshot at `index`. The result is at most
+    /// `index`. Returns `None` if the stored membership may include a change from after `index`, or
+    /// if the range of indexes for which it is valid is unknown.
     #[must_use]
     pub fn for_snapshot(&self, index: Index) -> Option<Index> {
         self.stored.filter(|(since, _)| *since <= index).map(|(_, until)| until.min(index))

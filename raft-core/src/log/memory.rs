@@ -49,13 +49,16 @@ struct Rare {
     /// The latest snapshot. Until there is one, an empty snapshot that holds the initial
     /// membership.
     snapshot: Snapshot,
-    /// The membership for a restart, if it is newer than the snapshot's.
+    /// The membership that a restarted node begins with, if it is newer than the snapshot's
+    /// membership.
     conf_state: Option<Box<ConfState>>,
     coverage: Coverage,
-    /// A membership from `set_conf_state` that was replaced by that of a snapshot with a lower
-    /// index, and the index of the last change that it contains.
+    /// A backup of the membership from `set_conf_state`, for a restart. `create_snapshot` makes the
+    /// backup when it replaces that membership with an older one. The `Index` locates the last
+    /// change that the backup may include. A snapshot at or beyond that index makes the backup
+    /// unnecessary.
     replaced: Option<Box<(Index, ConfState)>>,
-    /// A warning about a snapshot's membership that the node has not collected yet.
+    /// A warning about a snapshot's membership, kept until the node fetches it with `take_warning`.
     unreported: Option<Box<Event>>,
 }
 
@@ -97,7 +100,8 @@ impl MemoryStorage {
     /// Stores a Ready's snapshot, entries and hard state, in that order.
     ///
     /// # Errors
-    /// The errors of [`apply_snapshot`](Self::apply_snapshot) and [`append`](Self::append).
+    /// Fails with the same errors as [`apply_snapshot`](Self::apply_snapshot) and
+    /// [`append`](Self::append).
     #[inline]
     pub fn persist(&mut self, ready: &Ready) -> Result<(), StorageError> {
         self.persist_with(ready, ready.entries.clone())
@@ -133,14 +137,19 @@ impl MemoryStorage {
         self.hard_state = hard_state;
     }
 
-    /// Stores the membership that a restarted node begins with, for applications that persist it
-    /// separately from their log. The current snapshot keeps its own membership, and the next
-    /// snapshot replaces the stored one, as in etcd's raft. If that snapshot is older, a node whose
-    /// `membership_index` is after the snapshot still begins with this membership.
+    /// Stores the membership that a restarted node begins with. This is for applications that
+    /// persist the membership separately from their log. The current snapshot is not affected. As
+    /// in etcd's raft, the next snapshot's membership takes the place of `conf_state`. But that
+    /// snapshot may be older than `conf_state`, and the storage then keeps `conf_state` as a
+    /// backup. A node starts from the backup if `Config::membership_index` is above the snapshot's
+    /// index.
     ///
-    /// If this is the node's current membership, [`create_snapshot`](Self::create_snapshot) treats
-    /// the changes that are committed now and that the node does not apply as vetoed, and leaves
-    /// them out.
+    /// This call also lets the storage recognise vetoed membership changes, provided that
+    /// `conf_state` is the node's current membership. The node tells the storage about each change
+    /// that it applies. Consider a change that is already committed at the time of this call. It
+    /// counts as vetoed unless the node has applied it or later does so.
+    /// [`create_snapshot`](Self::create_snapshot) leaves vetoed changes out of the snapshot's
+    /// membership.
     pub fn set_conf_state(&mut self, conf_state: ConfState) {
         self.rare.coverage.on_set(&conf_state, self.hard_state, self.entries.end().prev());
         self.rare.replaced = None;
@@ -222,12 +231,14 @@ impl MemoryStorage {
     }
 
     /// Stores the application's state at `index` as the snapshot for lagging members, and returns
-    /// the snapshot. `conf_state` is the membership at that index. With `None`, the storage uses
-    /// the stored membership and replays later changes from the log; the node then warns its
-    /// observer at the next tick. It also warns if the stored membership may contain a change after
-    /// `index`. An application that vetoes changes must pass the membership, or call
-    /// [`set_conf_state`](Self::set_conf_state) after each change. The log keeps its entries: see
-    /// [`compact`](Self::compact).
+    /// the snapshot. The log keeps its entries: see [`compact`](Self::compact). `conf_state` is the
+    /// membership at `index`. Pass `None` to let the storage derive that membership. The storage
+    /// then replays the log's later changes, up to `index`, on the stored membership. The log does
+    /// not show vetoes, so the replay can wrongly include a vetoed change. An application that
+    /// vetoes must pass `conf_state`, or call [`set_conf_state`](Self::set_conf_state) after each
+    /// change. Because of this risk, the storage warns whenever the replay alters the membership.
+    /// It also warns if the stored membership may be newer than `index`. The node's observer gets
+    /// the warning at the next tick.
     ///
     /// # Errors
     /// [`StorageError::SnapshotOutOfDate`] if `index` is not after the stored snapshot,
@@ -263,8 +274,8 @@ impl MemoryStorage {
         Ok(Snapshot::clone(&self.rare.snapshot))
     }
 
-    /// The index of the last membership change after `index` that the stored membership may
-    /// contain.
+    /// Returns the index of the last membership change after `index` that the stored membership may
+    /// already include. Returns `None` if there is no such change.
     fn later_change(&self, index: Index) -> Option<Index> {
         let last = self.rare.coverage.last_change()?.min(self.entries.end().prev());
         let mut later = (index.0..last.0).rev().filter_map(|it| self.entries.get(Index(it).next()));
@@ -275,13 +286,16 @@ impl MemoryStorage {
     fn conf_state_at(&self, stored: &ConfState, index: Index) -> Result<ConfState, StorageError> {
         let covered = self.rare.coverage.for_snapshot(index).unwrap_or_default();
         let from = self.rare.snapshot.index().max(self.base.index).max(covered).next();
-        // If the node could not derive the membership from these entries, neither can the storage.
+        // There are two reasons not to replay. There may be no entries to replay. Or this may be a
+        // joining node that stores no voters and did not yet know all members at `index`. Its log
+        // may omit the initial members, so a replay would give an incomplete membership.
         if index < from || (stored.voters.is_empty() && self.rare.coverage.is_unknown_at(index)) {
             return Ok(stored.clone());
         }
         let entries = self.entries(from, index.next(), u64::MAX)?;
         let has_prior = entries.iter().any(|entry| prior_membership::read(entry).is_some());
-        // An invalid membership is kept here. It is rejected when a node starts from it.
+        // If the stored membership is invalid, return it unchanged. It is rejected later, when a
+        // node starts from it.
         Ok(match Membership::from_conf_state(stored) {
             Ok(members) if has_prior || !members.reflects(&changes_in(entries.iter())) => {
                 entries.iter().fold(members, Membership::after_entry).to_conf_state()
@@ -439,7 +453,7 @@ mod tests {
     }
 
     #[test]
-    fn appending_only_compacted_entries_keeps_the_log() {
+    fn append_of_already_compacted_entries_changes_nothing() {
         for first in 1..=4 {
             for last in first..=4 {
                 let mut storage = filled();
@@ -459,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn a_membership_set_before_the_first_entry_is_in_the_snapshot() {
+    fn set_conf_state_on_an_empty_storage_sets_the_membership_of_its_snapshots() {
         let members = ConfState::with_voters([1, 2]);
         let mut storage = MemoryStorage::new();
         storage.set_conf_state(members.clone());

@@ -1,13 +1,14 @@
 //! The log of one node: the persisted entries in [`Storage`], and the most recent entries in
 //! memory.
 //!
-//! Invariant: `applied <= applying <= committed <= last`. `applying` is the last index that was
-//! returned to the application for applying (paper, figure 2).
+//! Invariant: `applied <= applying <= committed <= last` (paper, figure 2). `applying` is the last
+//! index that was returned to the application for applying.
 //!
 //! Invariant: `durable <= persisting <= last`. `durable` is the last index in the storage, and
 //! `persisting` the last index that was returned to the application for persisting.
 //!
-//! Terms are kept in memory (`terms`), so that only reading payloads can fail.
+//! The terms of all entries are kept in memory (`terms`), so a term lookup never fails. Only
+//! reading payloads can fail.
 
 mod batches;
 mod coverage;
@@ -37,9 +38,9 @@ use crate::state::{HardState, Snapshot};
 /// number of batches of such entries, because the application may be far behind.
 const MAX_BATCHES: usize = 64;
 
-/// The maximum number of entries and of payload bytes in one memory block, which consecutive
-/// proposals share. A whole block stays in memory while any of its entries is in use. A single
-/// proposal call may exceed these limits.
+/// The entries of consecutive proposals share one memory block. These constants limit a block's
+/// entries and payload bytes, because the whole block stays in memory while any of its entries is
+/// in use. The entries of a single proposal call may exceed these limits.
 const MAX_BLOCK_ENTRIES: u32 = 128;
 const MAX_BLOCK_BYTES: u64 = 16_384;
 
@@ -50,8 +51,8 @@ pub(crate) struct Log<S> {
     terms: TermRuns,
     /// The most recent entries, including all entries after `durable`.
     recent: Batches,
-    /// The memory block that the leader appends its new entries to, and the total size of its
-    /// payloads.
+    /// The memory block to which the leader appends its new entries. `block_bytes` is the total
+    /// size of the payloads in that block.
     block: Option<Writer<Entry>>,
     block_bytes: u64,
     /// A received snapshot that replaces the whole log and is not durable yet.
@@ -65,8 +66,9 @@ pub(crate) struct Log<S> {
     /// applied.
     applying_bytes: u64,
     max_applying_bytes: u64,
-    /// Set when the limit for unapplied bytes is reached, or cut short the last batch of committed
-    /// entries. The next batch waits until applied entries are acknowledged.
+    /// Whether further committed entries are held back until the application acknowledges applied
+    /// entries. Set when `applying_bytes` reaches `max_applying_bytes`, or when that limit
+    /// truncated the last batch of committed entries.
     applying_paused: bool,
     /// Whether entries may be applied before they are durable. False with asynchronous storage
     /// writes: the apply thread must not overtake the append thread.
@@ -88,8 +90,8 @@ impl<S: Storage> Log<S> {
         })?;
         let base = first.prev();
         // Compacted entries were applied and so are committed, even if the hard state has a lower
-        // commit index. That happens with asynchronous storage writes, and in a storage that was
-        // filled from a snapshot alone.
+        // commit index. The stored commit index can be lower with asynchronous storage writes, and
+        // in a storage that was filled from a snapshot alone.
         let committed = hard_state.commit.max(base);
         if committed > last {
             return Err(ConfigError::StoredCommit { commit: committed, first: base, last }.into());
@@ -98,8 +100,9 @@ impl<S: Storage> Log<S> {
         if applied < base || applied > last {
             return Err(ConfigError::Applied { applied, first: base, commit: last }.into());
         }
-        // Applied entries are committed. The stored commit index may be lower, because a change of
-        // the commit index alone is not synced.
+        // Raise the commit index to at least the applied index, because an applied entry must have
+        // been committed. The stored commit index may be lower, since a change of the commit index
+        // alone is not synced.
         let known = applied.max(config.membership_index.unwrap_or_default());
         let committed = committed.max(known.min(last));
         Ok(Self {
@@ -224,14 +227,16 @@ impl<S: Storage> Log<S> {
         index
     }
 
-    /// Frees the memory that is reserved for further proposals. A leader calls this once per
-    /// election timeout, because with many groups most leaders are idle.
+    /// Releases the memory block that is reserved for future proposals. A leader calls this once
+    /// per election timeout, so that an idle leader holds no such block. In a process with many
+    /// groups, most leaders are idle.
     pub(crate) fn close_block(&mut self) {
         self.block = None;
     }
 
     /// Merges entries from the leader into the log: appends the missing entries and overwrites
-    /// conflicting ones. The entry before them is known to match the leader's.
+    /// conflicting ones. The caller has checked that the log matches the leader's log at the index
+    /// before `entries`.
     pub(crate) fn merge(&mut self, mut entries: Entries) {
         entries.drop_first(entries.iter().take_while(|e| self.matches(e.position())).count());
         let Some((first, last)) = entries.first().zip(entries.last()) else { return };
@@ -259,15 +264,16 @@ impl<S: Storage> Log<S> {
         self.committed = index;
     }
 
-    /// Reads the content of an append that starts at `next`: the previous position, and up to
-    /// `max_bytes` of entries but at least one. Reads no entries if `max_bytes` is `None`. Returns
-    /// `Compacted` if the entries are no longer in the log.
+    /// Reads the content of an append message whose first index is `next`. Returns the position of
+    /// the preceding entry, and up to `max_bytes` of entries but at least one. Reads no entries if
+    /// `max_bytes` is `None`. Returns `Compacted` if the entries are no longer in the log.
     pub(crate) fn read_from(
         &mut self,
         next: Index,
         max_bytes: Option<u64>,
     ) -> Result<(Position, Entries), StorageError> {
-        // Entries that are not stored yet cannot be compacted, so the storage need not be checked.
+        // Check whether the storage has been compacted, but only if the entry at `next` is already
+        // durable. An entry that is not stored yet cannot have been compacted.
         if next <= self.durable {
             self.refresh_first()?;
         }
@@ -311,8 +317,9 @@ impl<S: Storage> Log<S> {
         let bytes = entries.encoded_bytes();
         if cut < high && entries.len() as u64 == cut.since(low) && bytes < max_bytes {
             let more = self.recent.slice(cut, high, max_bytes.saturating_sub(bytes));
-            // `more` has at least one entry even if that exceeds the size limit. Drop it in that
-            // case, because `entries` is already non-empty.
+            // `more` may exceed the size limit, because `slice` always returns at least one entry.
+            // In that case omit `more`. The result still has at least one entry, because `entries`
+            // is not empty.
             if bytes.saturating_add(more.encoded_bytes()) <= max_bytes {
                 entries.append(more);
             }
@@ -412,9 +419,10 @@ impl<S: Storage> Log<S> {
         self.recent.drop_before(self.durable.next());
     }
 
-    /// Returns the next batch of entries to apply. If the size limit is reached or cuts the batch
-    /// short, further entries wait until applied entries are acknowledged. The caller has checked
-    /// that there are committed entries.
+    /// Returns the next batch of entries to apply. The caller must have checked that there are
+    /// committed entries. `max_applying_bytes` limits the total size of the entries being applied.
+    /// Applying pauses if this batch reaches that limit, or had to be shortened to stay within it.
+    /// It resumes when the application acknowledges applied entries.
     pub(crate) fn take_committed(&mut self) -> Result<Entries, StorageError> {
         let end = self.max_appliable();
         let budget = self.max_applying_bytes.saturating_sub(self.applying_bytes);
@@ -426,8 +434,8 @@ impl<S: Storage> Log<S> {
         Ok(entries)
     }
 
-    /// The number of bytes that these entries count against the limit for unapplied bytes. It is
-    /// not computed if there is no limit.
+    /// The number of bytes that these entries count against `max_applying_bytes`, the limit for
+    /// entries being applied. Returns zero without computing the size if there is no limit.
     pub(crate) fn applying_bytes_of(&self, entries: &Entries) -> u64 {
         if self.max_applying_bytes == u64::MAX { 0 } else { entries.encoded_bytes() }
     }
@@ -462,7 +470,8 @@ impl<S: Storage> Log<S> {
         self.durable < self.last_index()
     }
 
-    /// The last durable index, if a write of later entries is in progress.
+    /// If a write of entries is in progress, returns the last index that is already durable.
+    /// Otherwise returns `None`.
     pub(crate) fn unfinished_write(&self) -> Option<Index> {
         (self.durable < self.persisting).then_some(self.durable)
     }
@@ -482,8 +491,10 @@ impl<S: Storage> Log<S> {
             return;
         }
         self.durable = at.index;
-        // `persisting` can be lower here, if the entries were truncated during the write and then
-        // received again.
+        // Avoid writing durable entries a second time. `persisting` is the last index that was
+        // handed out for writing, and a truncation lowers it. The same entries may then have
+        // arrived again while their write was still running. That write has now finished, so it
+        // covers them.
         self.persisting = self.persisting.max(at.index);
         self.recent.limit_batches(MAX_BATCHES, at.index);
     }
@@ -527,7 +538,7 @@ impl<S: Storage> Log<S> {
             return Err("the entries in memory do not end where the log ends");
         }
         if self.recent.first() > self.durable.next() {
-            return Err("entries that are not durable are not in memory");
+            return Err("some entries are neither durable nor held in memory");
         }
         if self.persisting < self.durable || self.persisting > self.last_index() {
             return Err("the durable, persisting and last indexes are out of order");

@@ -12,13 +12,14 @@ use crate::state::{ConfState, HardState, Snapshot};
 /// Read access to the stored part of a node's log. The node never writes to the storage: the
 /// application does, as each [`Ready`](crate::Ready) instructs.
 ///
-/// Implementations return only durable data. Results may change between two calls in only two ways:
-/// the application appended a Ready's entries, or it compacted the log, which raises the first
-/// index. If a call fails, or results contradict each other, the node returns an error and stays
-/// unchanged, or skips the message that needed the read. It never panics.
+/// Implementations return only durable data. Between two calls, results may change for only two
+/// reasons: the application appended a Ready's entries, or it compacted the log, which raises the
+/// first index. The node never panics if a call fails or if results contradict each other. It
+/// either returns an error and stays unchanged, or does not send the message for which it needed
+/// the data.
 ///
-/// [`MemoryStorage`](crate::MemoryStorage) suits most applications: they fill it from their own log
-/// at startup and append to both.
+/// [`MemoryStorage`](crate::MemoryStorage) suits most applications. They fill it from their own
+/// durable log at startup, and then append new entries to both that log and the `MemoryStorage`.
 pub trait Storage {
     /// The hard state and the membership that were stored last; both empty in a new storage.
     ///
@@ -26,9 +27,9 @@ pub trait Storage {
     /// [`StorageError::Failed`] when the storage cannot be read.
     fn initial_state(&self) -> Result<(HardState, ConfState), StorageError>;
 
-    /// The index at which the membership of [`initial_state`](Self::initial_state) is valid, if the
-    /// storage knows it: the index of the snapshot that the membership comes from. The default
-    /// returns `None`.
+    /// The log index at which the membership returned by [`initial_state`](Self::initial_state) is
+    /// valid, if the storage knows it. This is the index of the snapshot that the membership comes
+    /// from. The default returns `None`.
     ///
     /// # Errors
     /// [`StorageError::Failed`] when the storage cannot be read.
@@ -36,21 +37,25 @@ pub trait Storage {
         Ok(None)
     }
 
-    /// Called before a node reads [`initial_state`](Self::initial_state), with the
-    /// `membership_index` that the program configured. The default does nothing.
+    /// Tells the storage which membership a starting node expects, in case the storage keeps more
+    /// than one. The argument is `Config::membership_index`: the index of the last change that this
+    /// membership covers. The node calls this only if that option is set, and before it reads
+    /// [`initial_state`](Self::initial_state). The default does nothing.
     ///
-    /// A storage that wraps a [`MemoryStorage`](crate::MemoryStorage) must forward this method,
-    /// `on_start`, `on_membership` and `take_warning`, so that restarts and snapshots get the right
-    /// membership.
+    /// A storage that wraps a [`MemoryStorage`](crate::MemoryStorage) must forward `before_start`,
+    /// `on_start`, `on_membership` and `take_warning` to it, so that restarts and snapshots get the
+    /// right membership.
     fn before_start(&mut self, _membership_index: Index) {}
 
-    /// Called when a node starts, with the index at which it found the membership of
-    /// [`initial_state`](Self::initial_state) to be valid. The default does nothing.
+    /// Called when a node starts. The argument is the log index at which the membership from
+    /// [`initial_state`](Self::initial_state) is in effect, as determined by the node. The default
+    /// does nothing.
     fn on_start(&mut self, _membership_index: Index) {}
 
-    /// Called with the node's new membership after its start, a membership change or a snapshot.
-    /// The entry that produced the membership is in the range `cause`, which is empty if the node
-    /// starts with the stored membership. The default does nothing.
+    /// Reports the node's new membership. The node calls this after it starts, applies a membership
+    /// change or restores a snapshot. The entry that produced the membership lies in the index
+    /// range `cause`. That range is empty if the node starts with the stored membership. The
+    /// default does nothing.
     fn on_membership(&mut self, _membership: &Membership, _cause: RangeInclusive<Index>) {}
 
     /// Removes and returns a pending warning. A node with an observer calls this at each tick.

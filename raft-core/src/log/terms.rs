@@ -1,20 +1,23 @@
 //! An in-memory map from log index to term.
 //!
-//! Terms never decrease along a log and rarely change, so a log of a million entries has only a few
-//! runs of equal terms. Every term lookup (for matching, voting, committing and finding conflicts)
-//! therefore succeeds without the storage, which is read only for payloads.
+//! Terms never decrease along a log and rarely change, so even a million entries form only a few
+//! runs (stretches of entries with the same term). The runs fit in memory, so term lookups for
+//! matching, voting, committing and finding conflicts never read the storage. The storage is read
+//! only for payloads.
 
 use crate::error::StorageError;
 use crate::ids::{Index, Position, Term};
 use crate::log::Storage;
 
-/// The terms from the log's base index to its last entry, stored as runs of equal terms.
+/// The terms of the log from its base (the index before the first entry) to its last entry, stored
+/// as runs of equal terms.
 #[derive(Clone, Debug)]
 pub(super) struct TermRuns {
-    /// The first position of each run of equal terms, except for the last run. The first run starts
-    /// at the index before the log's first entry. Indexes and terms increase.
+    /// The first position of each run (consecutive entries with the same term), in log order. The
+    /// last run is omitted, because it is in `newest`. The first run starts at the log's base.
     earlier: Vec<Position>,
-    /// The first position of the last run of equal terms, which serves most lookups.
+    /// The first position of the last run, which has the newest term. Most term lookups need only
+    /// this field.
     newest: Position,
     last: Index,
 }
@@ -71,7 +74,8 @@ impl TermRuns {
         self.earlier.first().unwrap_or(&self.newest).index
     }
 
-    /// The term at this index, if it is between the base and the last entry.
+    /// The term at `index`, or `None` if `index` is below the base (the index before the first
+    /// entry) or after the last entry.
     #[inline]
     pub(super) fn term(&self, index: Index) -> Option<Term> {
         if index >= self.newest.index {
@@ -81,10 +85,12 @@ impl TermRuns {
         self.earlier.get(number).map(|run| run.term)
     }
 
-    /// The highest index at or below `index` whose term is at most `term`, with its term.
+    /// Finds the last entry at or below `index` whose term is at most `term`. Returns that entry's
+    /// index and term.
     ///
-    /// The terms of compacted entries, below the base index, are unknown. If the search reaches
-    /// them, the result is the index just below the base, with term zero.
+    /// Terms are known only from the base (the index before the first entry) onwards. If the
+    /// backward search reaches the base without a match, it returns the index just below the base,
+    /// and term zero.
     pub(super) fn last_at_most(&self, index: Index, term: Term) -> (Index, Term) {
         let mut highest = index;
         if index <= self.last {
@@ -176,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn last_at_most_matches_a_linear_search() {
+    fn term_lookup_gives_the_same_result_as_a_linear_search() {
         let runs = runs();
         for index in 0..=9 {
             for term in 0..=10 {
@@ -221,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn storage_with_two_terms_for_the_last_entry_is_rejected() {
+    fn storage_that_reports_different_terms_for_the_last_index_is_rejected() {
         let read = TermRuns::read(&GrowingTerms::default(), Index(1), Index(0));
         assert_eq!(read.map(|runs| runs.last()), Err(StorageError::Inconsistent { at: Index(0) }));
     }

@@ -1,8 +1,9 @@
 //! Pure functions that compute the configuration after a membership change, or return an error.
 //! They never modify the current configuration.
 //!
-//! The `proposal` module decides when a change may be proposed (one at a time, paper section 6).
-//! The leader updates its own state for added and removed members.
+//! Two related tasks are outside this module. The `proposal` module decides when a change may be
+//! proposed (one at a time, paper section 6). The leader's code updates the state that it keeps for
+//! each member when members are added or removed.
 
 use std::mem;
 
@@ -17,7 +18,8 @@ pub enum ChangeError {
     /// The change would remove all voters.
     #[error("removed all voters")]
     RemovedAllVoters,
-    /// A simple change affects several voters, so the old and new majorities might not overlap.
+    /// The change tried to add or remove several voters without a joint configuration. That is not
+    /// allowed, because the old and new majorities might not overlap.
     #[error("more than one voter changed without entering joint config")]
     SeveralVotersChanged,
     /// A joint configuration must be left before another one is entered.
@@ -42,8 +44,8 @@ impl Membership {
     /// joint configuration, enters one, or changes at most one voter directly.
     ///
     /// # Errors
-    /// The errors of [`leave_joint`](Self::leave_joint), [`enter_joint`](Self::enter_joint) or
-    /// [`simple`](Self::simple).
+    /// Fails with the same errors as [`leave_joint`](Self::leave_joint),
+    /// [`enter_joint`](Self::enter_joint) or [`simple`](Self::simple).
     pub fn apply(&self, change: &ConfChangeV2) -> Result<Self, ChangeError> {
         if change.is_leave_joint() {
             return self.leave_joint();
@@ -58,11 +60,11 @@ impl Membership {
     /// any number of learners but at most one voter, so that every old majority overlaps every new
     /// one (thesis, section 4.1).
     ///
-    /// This function also builds a group's first configuration from the empty one, one voter at a
-    /// time.
+    /// A group's first configuration is also built with this function, by adding one voter at a
+    /// time to an empty configuration.
     ///
     /// # Errors
-    /// If the configuration is joint, no voter would be left, more than one voter is added or
+    /// Fails if the configuration is joint, no voter would be left, more than one voter is added or
     /// removed, or a step has a reserved id.
     pub fn simple(&self, changes: &[ConfChangeSingle]) -> Result<Self, ChangeError> {
         if self.is_joint() {
@@ -77,15 +79,16 @@ impl Membership {
         Ok(next)
     }
 
-    /// Returns the joint configuration of the current voters and the voters after these steps.
-    /// Decisions need both majorities until it is left (paper, section 6; thesis, section 4.3).
+    /// Returns the joint configuration of the current voters and the voters that result from
+    /// `changes`. Until the group leaves the joint configuration, decisions need a majority of both
+    /// sets (paper, section 6; thesis, section 4.3).
     ///
     /// A voter that is demoted to learner keeps its vote until the joint configuration is left.
     /// Until then it is listed in [`learners_next`](Self::learners_next).
     ///
     /// # Errors
-    /// If the configuration is already joint, there are no voters before or after the steps, or a
-    /// step has a reserved id.
+    /// Fails if the configuration is already joint, there are no voters before or after the steps,
+    /// or a step has a reserved id.
     pub fn enter_joint(
         &self,
         auto_leave: bool,
@@ -107,7 +110,7 @@ impl Membership {
     /// which the members of `learners_next` have become learners.
     ///
     /// # Errors
-    /// If the configuration is not joint.
+    /// Fails if the configuration is not joint.
     pub fn leave_joint(&self) -> Result<Self, ChangeError> {
         if !self.is_joint() {
             return Err(ChangeError::NotJoint);
@@ -159,8 +162,8 @@ impl Lists {
         }
     }
 
-    /// Removes the node from the incoming configuration only: the outgoing majority is still
-    /// needed.
+    /// Removes the node from the incoming configuration only. It stays an outgoing voter, because a
+    /// joint configuration still needs the outgoing majority.
     fn remove(&mut self, id: NodeId) {
         for list in [&mut self.voters, &mut self.learners, &mut self.learners_next] {
             if let Ok(at) = list.binary_search(&id) {
@@ -253,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vetoed_step_is_skipped_and_a_reserved_id_refused() {
+    fn change_ignores_node_id_zero_and_rejects_reserved_ids() {
         let start = voters(&[1]);
         check_simple(&start, "v0 l0 r0 u0", "voters=(1)");
         for reserved in [NodeId::APPEND_THREAD, NodeId::APPLY_THREAD] {
@@ -267,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn a_demoted_voter_is_staged_until_the_joint_configuration_is_left() {
+    fn demoted_voter_stays_in_learners_next_until_the_joint_configuration_is_left() {
         let joint = voters(&[1, 2, 3]).enter_joint(true, &steps("l3 v4 l5 r2")).unwrap();
         let expect = "voters=(1 4)&&(1 2 3) learners=(5) learners_next=(3) autoleave";
         assert_eq!(joint.to_string(), expect);
@@ -275,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn last_step_for_a_member_wins() {
+    fn last_step_decides_the_role_when_a_change_has_several_steps_for_one_member() {
         let start = voters(&[1, 2]);
         check_joint(&start, "l2 v2", "voters=(1 2)&&(1 2)");
         check_joint(&start, "l2 r2", "voters=(1)&&(1 2)");
@@ -296,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn transition_selects_simple_or_joint_change() {
+    fn transition_field_selects_a_simple_or_a_joint_change() {
         let change = |transition, text: &str| ConfChangeV2 {
             transition,
             changes: steps(text),

@@ -1,8 +1,8 @@
-//! A validated configuration: its voters and learners, and the commit index and election outcome
-//! that follow from their responses.
+//! A validated configuration of voters and learners. It also computes the commit index from the
+//! voters' acknowledgements, and the election outcome from their votes.
 //!
-//! This module only reads a configuration. `restore` creates the first one and `changer` the
-//! following ones, so every [`Membership`] is valid.
+//! This module only reads configurations. The `restore` module creates the first configuration and
+//! the `changer` module computes all later ones, so every [`Membership`] is valid.
 
 use std::fmt;
 
@@ -182,7 +182,7 @@ pub(super) fn has(list: &[NodeId], id: NodeId) -> bool {
 /// The union of sorted lists, in order.
 #[derive(Clone)]
 struct Merged<'a> {
-    /// The remaining ids of each list.
+    /// The ids of each list that the iterator has not yielded yet.
     lists: [&'a [NodeId]; 3],
 }
 

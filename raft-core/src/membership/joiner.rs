@@ -1,17 +1,22 @@
 //! How a node without a stored membership derives one from the membership changes in its log.
 //!
-//! Bootstrap entries, or an entry that carries the membership before its change, determine the
-//! membership. Without either, the log lists all members only if the program has explicitly added
-//! the founders (the initial members) again. The log does not show whether the program has done so,
-//! and such programs must keep working. So the node assumes that the log lists all members, unless:
+//! Two kinds of entry tell the node its membership for certain. One is a bootstrap entry. The other
+//! is a change that also carries the membership from before it. Without these, the log may omit the
+//! founders (the initial members). Some applications add each founder through an explicit
+//! membership change, so their logs are complete. The node must support those applications, but
+//! cannot recognise their logs. So it assumes that the log lists all members, unless:
 //!
-//! * the log is compacted, so that changes may be missing;
-//! * the node has followed a leader that is not added by any log entry up to that leader's term;
-//! * the first voter that the log adds seems to have joined after the group was created, and the
-//!   log adds none of the leaders that the node knows.
+//! * the log is compacted, so that membership changes may be missing from it;
+//! * the node has followed a leader, but no log entry up to that leader's term adds that leader to
+//!   the group;
+//! * the first voter added by the log seems not to be an initial member, and no log entry adds any
+//!   leader known to the node.
 //!
-//! To campaign, the node also needs positive evidence that the log lists all members: the log adds
-//! a leader that the node has followed, or the first voter that the log adds has left the group.
+//! That assumption is not enough to campaign, because an incomplete membership gives the wrong
+//! quorum. The node first waits for a sign that the log is complete. One sign is an entry that adds
+//! a leader or candidate known to the node. Without such an entry, that leader or candidate could
+//! be a missing founder. The node also stops waiting when the log's first voter is no longer a
+//! voter. The founders have then probably left, and no other sign may ever come.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::slice;
@@ -21,8 +26,9 @@ use crate::entry::Entry;
 use crate::ids::{Index, NodeId, Term};
 use crate::wire::prior_membership;
 
-/// Whether this is the first entry of a bootstrap. In a group without a bootstrap, entry 1 is the
-/// first leader's empty entry or part of a lost-quorum recovery.
+/// Whether `entry` is the first of the entries that `bootstrap` writes. Checking for index 1 is not
+/// enough, because a group that was not bootstrapped has an entry 1 too. That is either the first
+/// leader's empty entry, or an entry from a lost-quorum recovery.
 pub(crate) fn begins_bootstrap(entry: &Entry) -> bool {
     entry.index == Index(1)
         && prior_membership::read(entry).is_none()
@@ -37,24 +43,31 @@ pub(crate) struct Joiner {
     is_compacted: bool,
     /// The result of applying the log's membership changes to an empty configuration.
     replayed: Membership,
-    /// Every node that a membership change passed to `apply` tried to add, even if that change
-    /// failed as invalid.
+    /// The ids of all nodes that the changes passed to `apply` tried to add. Changes that failed as
+    /// invalid count too.
     added: BTreeSet<NodeId>,
-    /// Whether the first voter in `replayed` seems not to be an initial member: it is this node, or
-    /// an earlier change already tried to add it, as a learner or together with other nodes.
+    /// Whether the log's first voter seems to be a newcomer. That would suggest that the log omits
+    /// the initial members. This node counts as a newcomer, because it started without a
+    /// membership. So does a node that an earlier change already tried to add, for example as a
+    /// learner. Such an attempt can fail here, because the replay starts with no voters.
     begins_with_joiner: bool,
-    /// The node that first became a voter in `replayed`. It is an initial member if the program has
-    /// added the initial members again through the log.
+    /// The first node that the log's changes made a voter. If the log lists the initial members,
+    /// this is one of them. Otherwise it is a node that joined later.
     first_voter: Option<NodeId>,
     /// The membership changes that were returned in a Ready and are not applied yet.
     pending: VecDeque<Entry>,
-    /// The nodes that are added by the log entries read so far. `read_term` is the term of the last
-    /// entry read.
+    /// `listed` holds the nodes added by the log entries read so far. `read_term` is the term of
+    /// the last entry read.
     listed: BTreeSet<NodeId>,
     read_term: Term,
-    /// The first known leader or candidate that is not in `listed`, and its term.
+    /// A node that may be an initial member missing from the log, with the term in which it was
+    /// seen. No entry read so far adds this node. Normally it is the first such leader that was
+    /// followed or voted for. A leader can replace it by naming a missing initial member (see
+    /// `on_missing_founder`).
     unlisted_leader: Option<(NodeId, Term)>,
-    /// Whether a known leader or candidate is in `listed`, or is this node.
+    /// Whether a log entry adds some leader or candidate that this node has heard from. That is
+    /// taken as a sign that the log lists all members. This node also counts, once it has led or
+    /// voted for itself.
     has_listed_leader: bool,
 }
 
@@ -75,13 +88,14 @@ impl Joiner {
         }
     }
 
-    /// The membership that results from the changes applied so far. It may lack members that no log
-    /// entry adds.
+    /// The membership that results from the changes applied so far. It may be incomplete: an
+    /// initial member is missing if no log entry adds it.
     pub(crate) const fn replayed(&self) -> &Membership {
         &self.replayed
     }
 
-    /// Whether the node uses [`replayed`](Self::replayed) as its membership.
+    /// Whether this joining node considers the membership that it derived from its log,
+    /// [`replayed`](Self::replayed), to be complete. Only then does the node use that membership.
     pub(crate) fn has_members(&self) -> bool {
         !self.replayed.is_empty()
             && !self.is_compacted
@@ -89,36 +103,44 @@ impl Joiner {
             && (!self.begins_with_joiner || self.has_listed_leader)
     }
 
-    /// The membership that the node uses. It is empty while unknown, so that a program never stores
-    /// an incomplete membership.
+    /// The membership that the node uses. It is empty until the node knows the members, so that an
+    /// application never stores an incomplete membership.
     pub(crate) fn membership(&self) -> Membership {
         if self.has_members() { self.replayed.clone() } else { Membership::default() }
     }
 
-    /// Whether the node has been added to the group but does not know the other members. Not
-    /// knowing them is normal before the node is added.
+    /// Whether the node has been added to the group but still does not know the other members. A
+    /// node that has not been added yet is not stuck, because it is not expected to know them.
     pub(crate) fn is_stuck(&self) -> bool {
         !self.has_members() && (self.is_compacted || self.added.contains(&self.own))
     }
 
-    /// Whether the node has derived a membership but has too little evidence to campaign with it.
+    /// Whether the node has derived a membership from its log, but cannot yet be sure that this
+    /// membership is complete. Such a node does not campaign.
     pub(crate) fn is_unsure(&self) -> bool {
-        // Once the initial members have left, no member can confirm that the derived membership is
-        // complete, so stop waiting for a confirmation.
+        // The node normally waits until it hears from a leader or candidate that a log entry adds.
+        // If the initial members have left, all remaining nodes could be waiting, and none would
+        // campaign. So stop waiting once the log's first voter is no longer a voter. That suggests
+        // that the initial members have left.
         let has_first_voter = self.first_voter.is_some_and(|id| self.replayed.is_voter(id));
         self.has_members()
             && (self.unlisted_leader.is_some() || (has_first_voter && !self.has_listed_leader))
     }
 
-    /// The node id to persist as this node's vote. After a restart, the vote tells the node again
-    /// whether its log lists the initial members.
+    /// Returns a node id to store as the vote, so that a restart keeps what this node has learned.
+    /// After a restart, the node looks for a log entry that adds the stored id. Finding none means
+    /// that the log omits an initial member. So the result is such an omitted member, if one is
+    /// known. Otherwise it is `leader`, provided that an entry adds `leader` and the membership
+    /// seems complete.
     pub(crate) fn vote_to_store(&self, leader: NodeId) -> Option<NodeId> {
         let is_listed = self.has_members() && self.listed.contains(&leader);
         self.missing_founder().or(is_listed.then_some(leader))
     }
 
-    /// Returns a founder (an initial member) that no log entry adds. A leader that joined later was
-    /// added before its own term, so a leader that the log does not add must be a founder.
+    /// Returns a founder (an initial member) that no log entry adds, if one is known. The only
+    /// suspect is `unlisted_leader`. Suppose that it led term 5. Had it joined later, an entry
+    /// before term 5 would have added it. So it must be a founder once this node has read up to
+    /// term 5 without finding that entry.
     fn missing_founder(&self) -> Option<NodeId> {
         let (leader, term) = self.unlisted_leader?;
         (term <= self.read_term && !self.is_compacted).then_some(leader)
@@ -133,21 +155,26 @@ impl Joiner {
         }
     }
 
-    /// Records a founder (an initial member) that, according to the leader, no log entry adds. It
-    /// replaces the current `unlisted_leader`, which a later entry might still add.
+    /// Records the leader's report that no log entry adds the initial member `founder`. A
+    /// membership built from the log alone would therefore be incomplete. The report replaces any
+    /// earlier suspect in `unlisted_leader`. That suspect was less certain, because an unread entry
+    /// might still add it.
     pub(crate) fn on_missing_founder(&mut self, founder: NodeId, term: Term) {
         if founder != self.own && !self.listed.contains(&founder) {
             self.unlisted_leader = Some((founder, term));
         }
     }
 
-    /// Records a vote request. A candidate that no log entry adds does not prove that the log lacks
-    /// members, because it may have joined after this log's last entry.
+    /// Records a vote request from `candidate`. If the log omitted the initial members, a candidate
+    /// would often be one of those. So an entry that adds the candidate is taken as a sign that the
+    /// log is complete. The lack of such an entry proves nothing. The candidate may have joined
+    /// after this node's last entry.
     pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
         self.has_listed_leader |= self.listed.contains(&candidate);
     }
 
-    /// Records the changes that the node found while reading its log up to an entry of this term.
+    /// Records the membership changes that the node found by reading its log. `term` is the term of
+    /// the last entry that the node read.
     pub(crate) fn on_read(&mut self, changes: &[ConfChangeV2], term: Term) {
         self.listed.extend(changes.iter().flat_map(added_by).map(|(id, _)| id));
         self.read_term = self.read_term.max(term);
@@ -155,14 +182,15 @@ impl Joiner {
         self.has_listed_leader |= listed.is_some();
     }
 
-    /// Records a membership change entry that was returned for applying.
+    /// Records a membership change entry that a Ready has handed to the application to apply.
     pub(crate) fn on_handed_out(&mut self, entry: &Entry) {
         self.pending.push_back(entry.clone());
     }
 
-    /// Removes and returns the pending entry of the change that the program is applying, found by
-    /// `index` if the program passed one. Earlier pending entries are dropped: the program has
-    /// vetoed them.
+    /// Finds the log entry for the `change` that the application is applying, and takes it out of
+    /// `pending`. The search uses `index` if the application passed one. Otherwise it looks for an
+    /// entry with the same operations on the same nodes. Earlier entries are dropped too: the
+    /// application has passed over them, and so vetoed them.
     pub(crate) fn take_entry(
         &mut self,
         change: &ConfChangeV2,
@@ -175,15 +203,18 @@ impl Joiner {
         self.pending.drain(..=place).next_back()
     }
 
-    /// For a membership change that matches no entry in `pending`: whether the program is declaring
-    /// an initial member, rather than applying a change from the log a second time.
+    /// Whether the application is using `change` to declare an initial member. Called for a change
+    /// that matches no log entry waiting to be applied. An application may apply such changes at
+    /// startup, to tell the node about the initial members. But it may also be repeating a change
+    /// from the log. A repeat adds nobody new, so look for a voter that no earlier change tried to
+    /// add.
     pub(crate) fn is_founder_in(&self, change: &ConfChangeV2) -> bool {
         added_by(change)
             .any(|(id, kind)| kind == ConfChangeKind::AddVoter && !self.added.contains(&id))
     }
 
-    /// Applies a membership change to `replayed`. Used for a change that does not by itself reveal
-    /// the whole membership.
+    /// Applies a change to the membership built from the log so far (`replayed`). This is the
+    /// fallback for entries that do not carry the membership from before their change.
     pub(crate) fn apply(&mut self, change: &ConfChangeV2) -> Result<(), ChangeError> {
         let next = self.replayed.apply(change);
         if self.replayed.is_empty()
@@ -199,7 +230,8 @@ impl Joiner {
     }
 }
 
-/// Whether `applied` has the steps of `logged`, except for steps that the program vetoed.
+/// Whether the change `applied` has the same steps as the change `logged`. A step that the
+/// application vetoed, by setting its node id to zero, matches any step.
 fn has_same_steps(applied: &ConfChangeV2, logged: &ConfChangeV2) -> bool {
     let mut pairs = applied.changes.iter().zip(&logged.changes);
     applied.changes.len() == logged.changes.len()

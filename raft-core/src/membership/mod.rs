@@ -1,10 +1,10 @@
 //! The members of a group, and membership changes: one member at a time, or through a joint
 //! configuration that needs two majorities (paper, section 6; thesis, chapter 4).
 //!
-//! This module does not depend on the node. [`Membership`] is a validated configuration; `changer`
-//! computes the next one as a pure function; `restore` builds one from a stored
-//! [`ConfState`](crate::ConfState). `progress` tracks the members on a leader, and `proposal`
-//! decides when a change may be proposed.
+//! This module does not depend on the node. [`Membership`] is a validated configuration. The
+//! submodule `changer` computes the next configuration as a pure function, and `restore` builds a
+//! configuration from a stored [`ConfState`](crate::ConfState). Outside this module, `progress`
+//! tracks the members on a leader, and `proposal` decides when a change may be proposed.
 
 mod changer;
 mod configuration;
@@ -31,8 +31,8 @@ pub enum ConfChangeKind {
     AddVoter = 0,
     /// Removes the node from the group.
     Remove = 1,
-    /// Leaves the membership unchanged. Carries a context for the application, such as a new
-    /// address.
+    /// Leaves the membership unchanged. Use it to replicate only the change's context, for example
+    /// a member's new address.
     Update = 2,
     /// Adds the node as a learner, or demotes a voter.
     AddLearner = 3,
@@ -43,12 +43,13 @@ pub enum ConfChangeKind {
 pub struct ConfChangeSingle {
     /// The operation to perform.
     pub kind: ConfChangeKind,
-    /// The id of the affected node. The application sets it to zero to veto the step, which is then
-    /// skipped.
+    /// The id of the affected node. To veto this step of the membership change, the application
+    /// sets the id to zero. The step is then skipped.
     pub node: u64,
 }
 
-/// Whether a change uses a joint configuration, and how that configuration is left.
+/// Whether a change uses a joint configuration, and whether the group leaves that configuration
+/// automatically.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 #[repr(i32)]
 pub enum Transition {
@@ -80,7 +81,8 @@ pub struct ConfChange {
 /// joint configuration.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ConfChangeV2 {
-    /// Whether the change uses a joint configuration, and how that is left.
+    /// Whether the change uses a joint configuration, and whether the group leaves that
+    /// configuration automatically.
     pub transition: Transition,
     /// The steps, applied in order.
     pub changes: Vec<ConfChangeSingle>,

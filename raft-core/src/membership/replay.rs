@@ -39,11 +39,13 @@ pub(crate) fn added_by(change: &ConfChangeV2) -> impl Iterator<Item = (NodeId, C
 }
 
 impl Membership {
-    /// Whether this configuration can be the result of these changes, if none of them was rejected.
+    /// Whether applying all of `changes`, with none rejected, could have produced this
+    /// configuration.
     pub(crate) fn reflects(&self, changes: &[ConfChangeV2]) -> bool {
         let Some((last, before)) = changes.split_last() else { return true };
-        // A joint configuration must be left before any other change, so only the last change can
-        // have entered it.
+        // The result of `changes` is joint exactly if the last one enters a joint configuration.
+        // Earlier changes do not matter. A joint configuration allows only the change that exits
+        // it, so any earlier one has ended.
         let entered = last.enters_joint();
         if self.is_joint() != entered.is_some() || self.auto_leave() != entered.unwrap_or(false) {
             return false;
@@ -57,8 +59,9 @@ impl Membership {
         let before = last_steps(before);
         let outgoing = |id| match before.get(&id) {
             Some(kind) => has(self.voters_outgoing(), id) == (*kind == ConfChangeKind::AddVoter),
-            // No earlier change affects this node. Unless the last change does, the node must be
-            // both an incoming and an outgoing voter, or neither.
+            // The last change entered the joint configuration, and no earlier change touched this
+            // node. If the last one did not touch it either, its role never changed. It must then
+            // vote in both halves of the configuration, or in neither.
             None => {
                 steps.contains_key(&id) || has(self.voters(), id) == has(self.voters_outgoing(), id)
             }
@@ -68,12 +71,15 @@ impl Membership {
                 || self.voters_of_both().chain(before.keys().copied()).all(outgoing))
     }
 
-    /// Whether this configuration can be the result of these changes if every node skipped some of
-    /// them as invalid. [`reflects`](Self::reflects) does not allow for skipped changes.
+    /// Whether this configuration could be the result of applying `changes`, given that nodes skip
+    /// invalid changes. In contrast, [`reflects`](Self::reflects) assumes that every change was
+    /// applied.
     ///
-    /// Which changes were skipped depends on the starting configuration, which is not stored. So
-    /// this function tries the likely starting configurations: `self`, and `self` with the first
-    /// operation on each node undone.
+    /// The only way to tell which changes were skipped is to replay them. But the configuration
+    /// that they started from is not stored, so this function tries three guesses. One guess is
+    /// `self`. The other two work backwards from `self`. For example, a node that `changes` first
+    /// add as a voter was presumably no voter before. The result is true if the replay turns any
+    /// guess into `self`.
     pub(crate) fn reflects_with_skips(&self, changes: &[ConfChangeV2]) -> bool {
         let first_steps: BTreeMap<_, _> = steps(changes).rev().collect();
         let is_added = |id: &NodeId| first_steps.get(id) == Some(&ConfChangeKind::AddVoter);
@@ -91,23 +97,27 @@ impl Membership {
         starts.iter().flatten().any(|start| start.replay(changes) == *self)
     }
 
-    /// Whether this configuration could equally be an outdated one, from before some of these
-    /// changes.
+    /// Whether this configuration may be outdated: it could date from before some or all of
+    /// `changes`, and applying those changes would alter it.
     pub(crate) fn may_be_older_than(&self, changes: &[ConfChangeV2]) -> bool {
         let mut pairs = changes.iter().zip(changes.iter().skip(1));
         let is_regular = pairs.all(|(a, b)| a.enters_joint().is_some() == b.is_leave_joint());
         let mut splits = (0..changes.len()).filter_map(|at| changes.split_at_checked(at));
         if is_regular && self.reflects(changes) {
-            // Changes that enter and leave a joint configuration are properly paired, so none was
-            // skipped for its order. Only a removal of the last voter can have been skipped.
+            // Nodes skip invalid changes, so a configuration can fit `changes` and still be
+            // outdated. Here, no change enters or exits a joint configuration at the wrong time.
+            // That leaves one kind of invalid change to check for: a removal of the last voter.
             return splits
                 .any(|(head, tail)| self.reflects(head) && self.keeps_last_voter_in(tail));
         }
         splits.any(|(head, tail)| self.may_be_between(head.last(), tail))
     }
 
-    /// Whether these changes produce a different configuration, and one of them is skipped because
-    /// it would remove the last voter.
+    /// Whether this configuration could be outdated because nodes refuse to remove the last voter.
+    /// For example, take the voters {1} and the changes: add 2, remove 1, remove 2, add 1. These
+    /// seem to end in {1} again. But the removal of 2 is skipped, so they really end in {1, 2}.
+    /// Returns true if replaying `changes` skips such a removal and ends in a different
+    /// configuration.
     pub(crate) fn keeps_last_voter_in(&self, changes: &[ConfChangeV2]) -> bool {
         let (mut now, mut has_skipped) = (self.clone(), false);
         for change in changes {
@@ -119,9 +129,10 @@ impl Membership {
         has_skipped && now != *self
     }
 
-    /// Whether this configuration is plausibly the one between the change `previous` and the later
-    /// changes `tail`, which alter it further. It is implausible if the program must have vetoed
-    /// `previous` and a change in `tail` must also be invalid.
+    /// Whether this configuration could have been stored after the change `previous`, and be
+    /// missing the changes in `tail`. Returns false if applying `tail` would not alter it. The
+    /// explanation may need one kind of irregularity. Either the application vetoed `previous`, or
+    /// `tail` contains invalid changes. An explanation that needs both is not accepted.
     fn may_be_between(&self, previous: Option<&ConfChangeV2>, tail: &[ConfChangeV2]) -> bool {
         let needs_veto = previous
             .is_some_and(|it| !self.reflects(slice::from_ref(it)) && self.apply(it).is_ok());
@@ -142,9 +153,10 @@ impl Membership {
         self.apply(change).map_or_else(|error| (self.clone(), Some(error)), |next| (next, None))
     }
 
-    /// Returns the configuration after a committed entry that the program has not vetoed. If the
-    /// entry carries the membership from before its change, the change is applied to that
-    /// membership instead of `self`. For storages that derive a snapshot's membership from the log.
+    /// Returns the configuration after applying `entry`, which must be committed and not vetoed by
+    /// the application. If `entry` records the membership that preceded its change, the change is
+    /// applied to that membership instead of `self`. Storages use this method to derive a
+    /// snapshot's membership from the log.
     #[doc(hidden)]
     #[must_use]
     pub fn after_entry(self, entry: &Entry) -> Self {
@@ -158,12 +170,15 @@ impl Membership {
         changes.into_iter().fold(self.clone(), |now, change| now.apply(change).unwrap_or(now))
     }
 
-    /// Returns the changes that make this node the only member. `tail` holds the unapplied changes
-    /// at the end of the log, and `priors` the prior memberships that their entries carry.
+    /// Returns the membership changes that make node `own` the only member. They will be applied
+    /// after `tail`, the unapplied changes at the end of the log. The entries of `tail` may record
+    /// whole memberships, which are passed as `priors`. Both `tail` and `priors` can name further
+    /// members that must be removed.
     ///
-    /// The program may still reject any change in `tail`. So the returned changes remove every
-    /// other node that could be a member after `tail`, and leave the joint configuration if there
-    /// could be one. Both steps are harmless if they turn out to be unnecessary.
+    /// The application may still reject any change in `tail`, so the result must work for every
+    /// outcome. If the configuration could be joint, the first returned change exits it. Every
+    /// possible member except `own` is then removed. A change that turns out to be unnecessary is
+    /// harmless.
     pub(crate) fn to_only_member(
         &self,
         own: NodeId,
@@ -188,12 +203,14 @@ impl Membership {
         changes
     }
 
-    /// Whether this node is a voter after the changes in `tail` and after leaving any joint
-    /// configuration, no matter which of these changes the program rejects.
+    /// Whether node `own` is certain to be a voter after the changes in `tail`, once any joint
+    /// configuration has been left. Certain means that it is a voter no matter which of these
+    /// changes the application rejects.
     fn surely_votes(&self, own: NodeId, tail: &[ConfChangeV2]) -> bool {
         if self.is_empty() {
-            // With an empty configuration, the changes in `tail` add the group's initial members,
-            // and a program never rejects those.
+            // With an empty configuration, the changes in `tail` add the group's initial members.
+            // An application never rejects these changes, so replaying them gives the actual
+            // voters.
             return self.replay(tail).voters().contains(&own);
         }
         let mut steps = tail.iter().flat_map(|change| &change.changes);

@@ -10,7 +10,7 @@ use crate::state::ConfState;
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfStateError {
-    /// The state is not empty but has no incoming voter.
+    /// The `ConfState` is not empty but has no incoming voter.
     #[error("no voters")]
     NoVoters,
     /// A member id is zero or reserved.
@@ -44,7 +44,7 @@ impl Membership {
     /// configuration.
     ///
     /// # Errors
-    /// The first invariant that the state violates; see [`ConfStateError`].
+    /// Fails with a [`ConfStateError`] for the first invariant that the `ConfState` violates.
     pub fn from_conf_state(state: &ConfState) -> Result<Self, ConfStateError> {
         if *state == ConfState::default() {
             return Ok(Self::default());

@@ -33,8 +33,9 @@ fn random_change(random: &mut Rng) -> ConfChangeV2 {
     ConfChangeV2 { transition, changes, ..ConfChangeV2::default() }
 }
 
-/// Applies random changes, and calls `check` for each successful one with a label, the change, and
-/// the configurations before and after.
+/// Applies random membership changes, and calls `check` after each successful one. `check` receives
+/// the kind of operation, the change, the configurations before and after, and a description for
+/// failure messages.
 fn walk(mut check: impl FnMut(&str, &ConfChangeV2, &Membership, &Membership, &str)) {
     for seed in 1..=WALKS {
         let mut random = Rng::with_seed(seed);
@@ -56,7 +57,8 @@ fn walk(mut check: impl FnMut(&str, &ConfChangeV2, &Membership, &Membership, &st
     }
 }
 
-/// Whether the members in this bit set are a majority in each half of the configuration.
+/// Whether the members in the bit set `set` are a majority of the voters. In a joint configuration
+/// they must be a majority of both the incoming and the outgoing voters.
 fn is_quorum(membership: &Membership, set: u32) -> bool {
     let vote = |id: NodeId| Some(set >> id.get() & 1 == 1);
     membership.vote_result(vote) == VoteResult::Won
@@ -109,9 +111,14 @@ fn old_and_new_majorities_always_overlap() {
             return;
         }
         for set in 0..=everybody {
-            // If a set is a majority before the change, its complement must not be one afterwards.
+            // Majorities before and after the change must overlap. So if `set` is a majority before
+            // the change, the nodes outside `set` must not be a majority after it.
             let disjoint = is_quorum(here, set) && is_quorum(next, everybody & !set);
-            assert!(!disjoint, "{set:b} before, its complement after: {replay}");
+            assert!(
+                !disjoint,
+                "disjoint majorities: the set {set:b} before the change, and its complement \
+                 after it: {replay}"
+            );
         }
     });
 }
@@ -150,7 +157,8 @@ enum Part {
     Learner,
 }
 
-/// The reference model: the last step for a member decides its role, and other members keep theirs.
+/// The reference model of a membership change. A member's role is decided by the last step in
+/// `change` that names the member. Members that no step names keep their roles.
 fn model(here: &Membership, change: &ConfChangeV2) -> BTreeMap<u64, Part> {
     let voters = here.voters().iter().map(|id| (id.get(), Part::Voter));
     let learners = here.learners().iter().chain(here.learners_next());

@@ -1,5 +1,5 @@
-//! The backlog: committed entries that were not yet returned for applying. The host uses these
-//! calls to bound the memory of all its nodes.
+//! Methods that inspect and control the backlog: the committed entries that no Ready has returned
+//! yet. The host uses them to limit the total memory of its nodes.
 
 use std::ops::Range;
 
@@ -15,14 +15,16 @@ impl<S: Storage> Node<S> {
         self.raft.core.log.backlog()
     }
 
-    /// Stops returning committed entries in Readies until `resume_backlog` is called or earlier
-    /// entries are applied.
+    /// Stops returning committed entries in Readies. The pause ends when `resume_backlog` is
+    /// called, or when the application reports that it has applied entries from an earlier Ready.
     #[doc(hidden)]
     pub const fn pause_backlog(&mut self) {
         self.raft.core.log.pause_backlog();
     }
 
-    /// Undoes `pause_backlog`, unless earlier entries are still being applied.
+    /// Undoes `pause_backlog`, so that Readies contain committed entries again. The call does
+    /// nothing if the application is still applying entries from an earlier Ready. In that case,
+    /// the pause ends when the application reports those entries as applied.
     #[doc(hidden)]
     pub const fn resume_backlog(&mut self) {
         self.raft.core.log.resume_backlog();

@@ -59,8 +59,8 @@ impl<S: Storage> Node<S> {
             #[cfg(debug_assertions)]
             (self.last_hard_state = core.hard_state());
         }
-        // A lost commit index can be relearned from the leader, so it needs no sync. A term or vote
-        // does.
+        // Sync for new entries and for a changed term or vote. A changed commit index needs no
+        // sync, because the node can relearn it from the leader after a crash.
         ready.must_sync = pending.has(Pending::VOTE) || !ready.entries.is_empty();
         if pending.has(Pending::SNAPSHOT) {
             ready.snapshot = core.log.unstable_snapshot().cloned();
@@ -123,7 +123,9 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// Decides whether it is an error that the storage did not return the expected term.
+    /// Handles a failed check that the application has persisted the entry at `expected`. `answer`
+    /// is the storage's result for that entry's term: an error or a different term. Returns `Ok`
+    /// only if the entry has already been compacted.
     #[cold]
     fn check_missing(
         &self,

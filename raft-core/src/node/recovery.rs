@@ -13,22 +13,24 @@ use crate::wire::{self, prior_membership};
 impl<S: Storage> Node<S> {
     /// Makes this node the only member of its group, after the quorum was permanently lost.
     ///
-    /// This must be the first call on a node that was just created from its stored state. In a new
-    /// term, it appends membership changes that leave any joint configuration, make this node a
-    /// voter and remove all other members, and it commits the whole log. The entries appear in the
-    /// next Readies, to be persisted and applied as usual. Then the node elects itself. The changes
-    /// carry no context.
+    /// `recover_lost_quorum` must be the first call on a node that was just created from its stored
+    /// state. The node starts a new term and appends membership changes that leave any joint
+    /// configuration, make this node a voter and remove all other members. It then commits the
+    /// whole log. The entries appear in the next Readies, to be persisted and applied as usual.
+    /// Then the node elects itself. The changes carry no context.
     ///
-    /// If the process crashes before the Ready is fully persisted, call this method again. It does
-    /// nothing on a node that is already the only member.
+    /// If the process crashes before the Ready with these new entries is fully persisted, call
+    /// `recover_lost_quorum` again. The call does nothing on a node that is already the only
+    /// member.
     ///
-    /// **This gives up Raft's guarantees**: acknowledged entries that this node lacks are lost, and
-    /// the removed members must never run again. Choose the node with the highest last term, and
-    /// among those the one with the highest last index.
+    /// **Recovering from a lost quorum gives up Raft's guarantees**: acknowledged entries that are
+    /// missing from this node's log are lost, and the removed members must never run again. Recover
+    /// on the node with the highest last term. If several have that term, choose the one with the
+    /// highest last index.
     ///
     /// # Errors
-    /// [`Misuse::NotNew`] when this is not the first call, [`Misuse::NoGroup`] when the storage is
-    /// empty, [`Error::Storage`] when the log cannot be read. The node is then unchanged.
+    /// [`Misuse::NotNew`] when the node has already been used, [`Misuse::NoGroup`] when the storage
+    /// is empty, [`Error::Storage`] when the log cannot be read. The node is then unchanged.
     pub fn recover_lost_quorum(&mut self) -> Result<(), Error> {
         self.check_fault()?;
         if !self.is_new() {
@@ -49,15 +51,17 @@ impl<S: Storage> Node<S> {
         let mut changes = known.to_only_member(own, &changes_in(&tail), &priors);
         let add_own = ConfChange { node: own.get(), ..ConfChange::default() };
         if joiner.is_some() && !is_in_log && changes.is_empty() {
-            // This node was still joining, so its log must get at least one entry that records the
-            // membership.
+            // This node was still joining the group, and its log does not record the membership.
+            // Append a change even though none is needed, because the change's entry will record
+            // the membership.
             changes.push(add_own.clone().into());
         }
         if changes.is_empty() {
             return Ok(());
         }
-        // Use a new term and vote for this node in it, so that the old group cannot mistake these
-        // entries for its own.
+        // Append the membership changes in a new term, in which this node votes for itself. In the
+        // old term, a removed member could have a different entry with the same index and term.
+        // That member would wrongly conclude that its log matches this node's.
         let term = core.term().next().max(core.log.last().term.next());
         self.raft.become_follower(term, None);
         let core = &mut self.raft.core;
@@ -70,9 +74,11 @@ impl<S: Storage> Node<S> {
             let change = ConfChangeV2::from(change);
             let at = Position { term, index: core.log.last_index().next() };
             let next = prior.apply_or_skip(&change).0;
-            // Choose the previous membership to store in the entry. The program may still veto the
-            // unapplied changes in `tail`, so the intermediate memberships are known only if `tail`
-            // is empty. The last entry must always leave this node as the only member.
+            // Choose the prior membership to record in this entry. A joining node applies the
+            // change to that membership, instead of to its own. The last entry must leave this node
+            // as the only member. So it records `prior` if that gives this result, and otherwise
+            // just this node. Earlier entries record `prior` only if it is certain. It is uncertain
+            // if the log ends in unapplied changes (`tail`), which the application may still veto.
             let field = if at.index < last {
                 tail.is_empty().then_some(&prior)
             } else {

@@ -13,21 +13,24 @@ use crate::wire::prior_membership;
 /// The membership that the node starts with, and how it was derived.
 pub(super) struct Start {
     pub(super) membership: Membership,
-    /// The index at which `membership` is valid.
+    /// The log index as of which `membership` is valid.
     pub(super) index: Index,
-    /// The index at which the stored membership is valid.
+    /// The log index at which the membership that was read from the storage is valid.
     pub(super) stored_index: Index,
-    /// A warning if deriving the membership needed an assumption that only the program can verify.
+    /// A warning for the application. It is set if `membership` rests on an assumption that only
+    /// the application can verify.
     pub(super) warning: Option<Event>,
 }
 
-/// Brings the stored membership up to the applied index.
+/// Computes the membership at the applied index from the membership that was read from the storage.
 ///
-/// Programs store the membership at different points: at the last applied entry or later, at the
-/// last snapshot, or at the group's creation. If its index is known, later changes are replayed
-/// from the log. Otherwise it must be the result of all applied changes, or of further committed
-/// ones. A missing change is an error, because the membership may be outdated or the program may
-/// have vetoed the change, and a wrong guess could split the group.
+/// The stored membership may date from another log index. An application may store the membership
+/// at the last applied entry or later, at the last snapshot, or only when the group is created. If
+/// the log index of the stored membership is known, this function replays the later changes from
+/// the log. If the index is unknown, the stored membership must include every applied change, and
+/// may include further committed ones. A missing applied change is an error, because it is
+/// ambiguous: either the stored membership is outdated, or the application vetoed the change. A
+/// wrong guess could split the group.
 pub(super) fn membership_at_applied<S: Storage>(
     config: &Settings,
     stored: Membership,
@@ -44,7 +47,8 @@ pub(super) fn membership_at_applied<S: Storage>(
         None => log.storage.membership_index()?.filter(|index| (base..=last).contains(index)),
     };
     if stored.is_empty() {
-        // The node did not know the membership when it stopped, so it replays all changes.
+        // An empty stored membership means that the node has not learned the membership yet. So
+        // replay the membership changes from the start of the log.
         let index = index.unwrap_or(base);
         let changes = Changes::read(log, base, applied.max(index))?;
         return Ok(changes.replay(config.id, founding, stored, index, applied));
@@ -56,8 +60,10 @@ pub(super) fn membership_at_applied<S: Storage>(
     let changes = Changes::read(log, base, applied)?;
     if stored.reflects(&changes.changes) {
         let (index, stored_index) = (applied, applied);
-        // The stored membership could also predate these changes, if one of them was skipped
-        // because it would remove the last voter.
+        // The stored membership fits the applied changes, but it could still predate them. Nodes
+        // skip a removal of the last voter, which `reflects` does not allow for. So replay the
+        // changes, and see whether such a skip leads to a different membership. If it does, start
+        // anyway, but warn.
         let is_unsure = stored.keeps_last_voter_in(&changes.changes);
         let warning = is_unsure.then_some(Event::MembershipAssumed { index });
         return Ok(Start { membership: stored, index, stored_index, warning });
@@ -72,8 +78,9 @@ pub(super) fn membership_at_applied<S: Storage>(
     Ok(Start { membership: stored, index, stored_index: index, warning })
 }
 
-/// Returns an index within the log at which the storage itself records this membership, for example
-/// in its snapshot.
+/// Asks the storage at which log index the membership `stored` is valid. If the storage does not
+/// know, uses the snapshot's index, provided that the snapshot has the same membership. Returns
+/// `None` if no index is found, or if the index is outside the log.
 fn index_in_log<S: Storage>(stored: &Membership, log: &Log<S>) -> Result<Option<Index>, Error> {
     let of_snapshot = || {
         let snapshot = log.storage.snapshot().ok()?;
@@ -91,7 +98,7 @@ struct Changes {
 }
 
 impl Changes {
-    /// Reads the changes in `(after, last]`.
+    /// Reads the membership changes at the log indexes in `(after, last]`.
     fn read<S: Storage>(log: &mut Log<S>, after: Index, last: Index) -> Result<Self, Error> {
         let entries = log.conf_changes(after, last)?;
         let decoded =
@@ -100,8 +107,8 @@ impl Changes {
         Ok(Self { entries, changes })
     }
 
-    /// Applies the membership changes to the stored membership, and creates a warning that lists
-    /// the changes that alter it.
+    /// Applies the log's membership changes to the membership `stored`. Also creates a warning that
+    /// lists each change that had an effect.
     fn replay(
         &self,
         own: NodeId,
@@ -112,8 +119,10 @@ impl Changes {
     ) -> Start {
         let (mut membership, mut indexes) = (stored, Vec::new());
         for (entry, change) in self.entries.iter().zip(&self.changes) {
-            // This entry carries a full membership, so applying it would have left a non-empty
-            // stored membership. The program must have vetoed it: skip it.
+            // Skip a change that the application must have vetoed. The application has already
+            // handled the entries up to `stored_index`. They are replayed only because it stored an
+            // empty membership. But this entry carries a whole membership, so applying it would
+            // have given the node members to store.
             if entry.index <= stored_index && prior_membership::read(entry).is_some() {
                 continue;
             }
@@ -129,9 +138,11 @@ impl Changes {
         Start { membership, index: stored_index.max(applied), stored_index, warning }
     }
 
-    /// Returns the log index of the last change whose result can be `membership`. Returns `None` if
-    /// fewer than `least` changes lead up to that result, or if `membership` could equally be an
-    /// outdated one.
+    /// Works out which log index `membership` dates from. Looks for the longest prefix of
+    /// `self.changes` that could have produced it, and returns the log index of that prefix's last
+    /// change. The first `least` changes are already applied, so the prefix must include them.
+    /// Returns `None` if no prefix fits. A fit can also be a coincidence: `membership` could
+    /// equally be older, and lack some of those changes. The result is then `None` too.
     fn last_with_result(&self, membership: &Membership, least: usize) -> Option<Index> {
         let mut heads = (least..=self.changes.len()).rev().filter_map(|n| self.changes.get(..n));
         let head =

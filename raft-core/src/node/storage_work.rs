@@ -26,8 +26,8 @@ impl<S: Storage> Node<S> {
         result
     }
 
-    /// Creates the work for the storage threads. The messages that wait for a sync are attached to
-    /// that work instead of `messages_after_sync`.
+    /// Adds the work for the append and apply threads to the Ready. Messages that must wait for a
+    /// disk sync move from `messages_after_sync` into the append thread's work.
     #[inline(never)]
     pub(super) fn attach_storage_work(&mut self, ready: &mut ReadyContents) {
         let node = self.id();
@@ -68,7 +68,9 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// Creates a storage response that this node accepts exactly once.
+    /// Creates the response that a storage thread passes back to this node after its work. The
+    /// response gets a sequence number, which is added to `awaited_responses` so that the node
+    /// accepts the response exactly once.
     fn attach(&mut self, kind: LocalKind) -> LocalResponse {
         self.response_count = self.response_count.saturating_add(1);
         self.awaited_responses.push_back(self.response_count);

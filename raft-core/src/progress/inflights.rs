@@ -1,5 +1,5 @@
 //! The window of unacknowledged appends to one member (thesis, section 10.2.1). This module only
-//! counts them; `Progress` decides when a full window pauses replication.
+//! counts the appends; `Progress` decides when a full window pauses replication.
 
 use std::collections::VecDeque;
 
@@ -17,9 +17,9 @@ struct Sent {
 
 /// The appends in flight to one member.
 ///
-/// An unused window allocates nothing, because a leader of many idle groups has a window for every
-/// member of each group. Once allocated, the memory is kept until the member leaves the replicate
-/// state, so steady replication allocates nothing.
+/// `Inflights` allocates no memory until the first append, because a leader of many idle groups has
+/// one `Inflights` for every member of each group. The memory is then kept until the member leaves
+/// the replicate state, so steady replication allocates nothing.
 #[derive(Clone, Default, Debug)]
 pub struct Inflights(Option<Box<Window>>);
 
@@ -44,17 +44,18 @@ impl Inflights {
         self.len() == 0
     }
 
-    /// The payloads in flight, in bytes.
+    /// The total size of the payloads in flight, in bytes.
     #[must_use]
     pub fn payload_bytes(&self) -> u64 {
         self.0.as_ref().map_or(0, |window| window.payload_bytes)
     }
 
-    /// Whether no further append may be sent. The limit on bytes is soft: the append that reaches
-    /// or exceeds it is the last one.
+    /// Whether an in-flight limit is reached, so that no further append may be sent. The limit on
+    /// bytes is soft: the last append may exceed it.
     #[must_use]
     pub fn is_full(&self, limits: &Limits) -> bool {
-        // An empty window is never full, because both limits are above zero.
+        // An empty in-flight window is never full, because the message limit and the byte limit are
+        // both above zero.
         self.0.as_ref().is_some_and(|window| {
             window.sent.len() >= limits.max_inflight_messages
                 || window.payload_bytes >= limits.max_inflight_bytes
@@ -63,10 +64,13 @@ impl Inflights {
 
     /// Records an append whose last entry is `last`.
     ///
-    /// The caller should check [`is_full`](Self::is_full) first. If the window is full, the append
-    /// is still counted, beyond the limit, because it is in flight anyway.
+    /// The caller should check [`is_full`](Self::is_full) first. An append that is added to a full
+    /// in-flight window is still counted, beyond the limit, because it has already been sent.
     pub(super) fn add(&mut self, last: Index, payload_bytes: u64, limits: &Limits) {
-        debug_assert!(!self.is_full(limits), "an append was sent into a full window");
+        debug_assert!(
+            !self.is_full(limits),
+            "an append was sent despite a full window of in-flight appends"
+        );
         let window = self.0.get_or_insert_default();
         debug_assert!(window.sent.back().is_none_or(|newest| newest.last < last));
         window.sent.push_back(Sent { last, payload_bytes });
@@ -89,7 +93,7 @@ impl Inflights {
         window.debug_check();
     }
 
-    /// Empties the window and keeps its memory.
+    /// Removes all in-flight appends, but keeps the allocated memory.
     pub(super) fn reset(&mut self) {
         if let Some(window) = &mut self.0 {
             window.sent.clear();
@@ -98,7 +102,8 @@ impl Inflights {
     }
 }
 
-/// Windows are equal if the same appends are in flight, whether or not memory is allocated.
+/// Two `Inflights` are equal if they track the same appends, whether or not either has allocated
+/// its buffer.
 impl PartialEq for Inflights {
     fn eq(&self, other: &Self) -> bool {
         self.sent().eq(other.sent())
@@ -108,8 +113,8 @@ impl PartialEq for Inflights {
 impl Eq for Inflights {}
 
 impl Window {
-    /// Checks the invariants that are cheap enough for every call. The tests also check the byte
-    /// total.
+    /// Checks the invariants that are cheap enough to check on every call. Only the tests verify
+    /// that `payload_bytes` is the exact sum over `sent`.
     fn debug_check(&self) {
         debug_assert!(!self.sent.is_empty() || self.payload_bytes == 0);
     }
@@ -180,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn windows_with_the_same_appends_are_equal() {
+    fn inflight_windows_with_the_same_appends_are_equal() {
         let mut used = window(&[(1, 5)]);
         assert_ne!(used, Inflights::default());
         assert_eq!(used, window(&[(1, 5)]));
@@ -202,7 +207,7 @@ mod tests {
 
     #[test]
     #[cfg_attr(debug_assertions, should_panic = "full window")]
-    fn an_append_into_a_full_window_is_counted_all_the_same() {
+    fn append_added_to_a_full_inflight_window_is_still_counted() {
         let mut window = window(&[(1, 0), (2, 0), (3, 0), (4, 0)]);
         window.add(Index(5), 7, &LIMITS);
         assert_eq!((window.len(), window.payload_bytes()), (5, 7));

@@ -1,9 +1,9 @@
 //! A leader's replication state for one member: how far the logs match, which entries were sent,
 //! and whether more may be sent now.
 //!
-//! A [`Progress`] is a state machine over sent appends and their responses. It sends nothing and
-//! does not read the log: `replication` and `snapshot` build the messages. `membership` knows
-//! whether the member is a voter.
+//! A [`Progress`] is a state machine that is driven by sent appends and their responses. It sends
+//! nothing and does not read the log: the `replication` and `snapshot` modules build the messages.
+//! The `membership` module tracks whether the member is a voter.
 
 mod inflights;
 #[cfg(test)]
@@ -37,9 +37,9 @@ pub enum State {
     /// (thesis, section 10.2.1).
     Replicate(Inflights),
     /// The member needs compacted entries, so it was sent a snapshot (paper, section 7). It gets no
-    /// appends until the outcome is known.
+    /// appends until the leader knows whether the snapshot arrived.
     Snapshot {
-        /// The index of that snapshot.
+        /// The index of the snapshot that was sent to the member.
         pending: Index,
     },
 }
@@ -56,31 +56,36 @@ impl State {
     }
 }
 
-/// The number of election timeouts after which a member that ignored a snapshot gets the same
-/// snapshot again.
+/// The number of election timeouts that the leader waits before it resends a snapshot that the
+/// member has ignored.
 const IGNORED_SNAPSHOT_ELECTIONS: u8 = 50;
 
-/// A member may reject an entry that it had acknowledged this many times in a row, since the
-/// rejections may be delayed messages. After that, the leader assumes that the member has lost its
-/// log.
+/// How many times in a row a member may reject an append at an index that it has already
+/// acknowledged. A few such rejections may just be delayed messages. After more than this number,
+/// the leader assumes that the member has lost its log.
 const LATE_REJECTIONS: u8 = 4;
 
-/// How the member reacted to the last snapshot. Tracked only if the leader sent a snapshot that the
-/// member cannot use unless the application replaces its contents.
+/// Tracks whether a member ignored a snapshot that seemed useless to it. For example, a member
+/// ignores a snapshot if it is not in the snapshot's membership. The leader sends such a snapshot
+/// anyway, because its application may substitute a newer one while sending. Only the member's
+/// response shows whether the snapshot helped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum LastSnapshot {
-    /// Nothing is tracked: the last snapshot was usable, or its outcome no longer matters.
+    /// There is nothing to watch for. The last snapshot seemed fine, or it no longer matters
+    /// whether the member ignored it.
     Forgotten,
     /// The member has not responded since the snapshot was sent.
     Unanswered,
-    /// The member has ignored the snapshot: it has responded since, but its log has not grown.
+    /// The member has ignored the snapshot: it has responded since the snapshot was sent, but its
+    /// log has not grown. The leader may resend the snapshot after `elections_left` more election
+    /// timeouts.
     Ignored { elections_left: u8 },
 }
 
 /// The leader's replication state for one member (paper, figure 2: "volatile state on leaders").
 ///
-/// A leader also has a `Progress` for itself. It is always in the replicate state, and the leader's
-/// own writes acknowledge it.
+/// A leader also has a `Progress` for itself, which is always in the replicate state. The leader's
+/// own completed log writes count as its acknowledgements.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Progress {
     /// The highest index up to which the member's log is known to match the leader's. Never
@@ -89,24 +94,28 @@ pub struct Progress {
     /// The index of the next entry to send. Invariant: `match_index < next`. In the replicate
     /// state, all entries between the two are in flight.
     next: Index,
-    /// The highest commit index that was sent to the member. It is lowered below `next` when the
-    /// message that carried it is presumed lost: when a probe starts or a rejection moves `next`.
+    /// The highest commit index that was sent to the member. When a probe starts or a rejection
+    /// changes `next`, the leader presumes that the entries from `next` on were lost. The member
+    /// cannot have committed lost entries, so this field is then capped at `next - 1`.
     sent_commit: Index,
     state: State,
-    /// Whether the member has responded since the flag was last cleared. Check-quorum counts this
-    /// flag, and only active members are sent a snapshot.
+    /// Whether the member has responded since this flag was last cleared. The leader's quorum check
+    /// counts the members that have the flag set, and only those members are sent a snapshot.
     recent_active: bool,
-    /// Whether appends are paused, because a probe is in flight or the window was full. A heartbeat
-    /// response clears the flag, so that a lost append cannot stall replication.
+    /// Whether appends are paused, because a probe is in flight or the in-flight window was full. A
+    /// heartbeat response clears the flag, so that a lost append cannot stall replication.
     paused: bool,
     /// Whether the next Ready must contain an append for this member (`Config::coalesce_appends`).
     has_pending_append: bool,
-    /// The heartbeat contexts that the member has echoed, which confirm reads.
+    /// A heartbeat carries the leader's read queue position and tick count, and the member echoes
+    /// both in its response. These are the highest echoed values. The leader uses them to confirm
+    /// linearizable reads.
     pub(crate) echo: ReadEcho,
     /// The number of snapshots that timed out since the member last responded.
     lost_snapshots: u8,
-    /// The number of appends that the member has rejected at its own match index since it last
-    /// accepted an append.
+    /// How often the member has denied having the entry at `match_index`, which it acknowledged
+    /// earlier. Repeated denials mean that the member has lost its log. Only rejected probes count,
+    /// and an accepted append resets the count.
     rejections_of_match: u8,
     /// Ticks since the pending snapshot was sent, or was last reported as in progress.
     snapshot_elapsed: u32,
@@ -170,15 +179,17 @@ impl Progress {
         self.paused || matches!(self.state, State::Snapshot { .. })
     }
 
-    /// Whether the in-flight limits are reached, so that an append must be empty. Only a member in
-    /// the replicate state has a window.
+    /// Whether the in-flight limits are reached, so that only empty appends may be sent. Always
+    /// false outside the replicate state.
     #[must_use]
     pub fn is_window_full(&self, limits: &Limits) -> bool {
         matches!(&self.state, State::Replicate(inflights) if inflights.is_full(limits))
     }
 
-    /// Whether sending this commit index to the member is useful: it is above the last commit index
-    /// sent, and that one did not already cover all entries sent to the member.
+    /// Whether an empty append that carries the commit index `commit` could raise the member's
+    /// commit index. Two conditions must hold. First, `commit` is above `sent_commit`, the commit
+    /// index already sent to the member. Second, the member was sent entries beyond `sent_commit`,
+    /// since it can commit only entries that it has.
     #[must_use]
     pub fn can_bump_commit(&self, commit: Index) -> bool {
         commit > self.sent_commit && self.sent_commit < self.next.prev()
@@ -209,7 +220,8 @@ impl Progress {
         self.probe_after(self.match_index);
     }
 
-    /// Switches to the replicate state, starting after the match index with an empty window.
+    /// Switches to the replicate state, with no appends in flight. Replication continues after the
+    /// match index.
     pub fn become_replicate(&mut self) {
         match &mut self.state {
             // Empty the window of in-flight appends, but keep its allocation.
@@ -231,8 +243,8 @@ impl Progress {
         self.snapshot_elapsed = 0;
         self.last_snapshot = LastSnapshot::Forgotten;
         self.paused = false;
-        // Keep `match_index < next` even if the storage returns a snapshot that is older than the
-        // member's log.
+        // The storage may return a snapshot whose index is below `match_index`. Take the maximum,
+        // because `next` must stay above `match_index`.
         self.next = index.max(self.match_index).next();
         self.sent_commit = index;
         self.debug_check();
@@ -253,10 +265,10 @@ impl Progress {
         is_overdue
     }
 
-    /// Called when the member acknowledges `index`, before the match index is updated. Resets the
-    /// doubling of the snapshot timeout. If the member was sent an unusable snapshot, for example
-    /// one whose membership excludes it, and `index` does not raise the match index, the member has
-    /// ignored that snapshot.
+    /// Records that the member acknowledged `index`, and resets the snapshot timeout to its initial
+    /// length. The leader may have sent a snapshot that it doubted the member could use (see
+    /// `note_unusable_snapshot`). If `index` shows no progress, the member has ignored that
+    /// snapshot. This check needs the old match index, so call this function before updating it.
     pub(crate) fn on_accepted(&mut self, index: Index) {
         (self.lost_snapshots, self.rejections_of_match) = (0, 0);
         if index > self.match_index {
@@ -265,32 +277,37 @@ impl Progress {
             self.last_snapshot =
                 LastSnapshot::Ignored { elections_left: IGNORED_SNAPSHOT_ELECTIONS };
             if matches!(self.state, State::Snapshot { .. }) {
-                // Do not wait for `report_snapshot`: a newer snapshot may be sent at once.
+                // The member ignored the snapshot. Leave `State::Snapshot` without waiting for the
+                // application to call `report_snapshot`, so that the leader can send a newer
+                // snapshot at once.
                 self.abort_snapshot();
             }
         }
     }
 
-    /// Records that the member will ignore the snapshot that was just sent, unless the application
-    /// replaces the snapshot's contents in transit.
+    /// Records that the member will probably be unable to use the snapshot that was just sent. The
+    /// leader can then detect whether the member ignores that snapshot. The member may still accept
+    /// it, because the application may replace the snapshot's contents before sending.
     pub(crate) fn note_unusable_snapshot(&mut self) {
         self.last_snapshot = LastSnapshot::Unanswered;
     }
 
-    /// Records that the last snapshot was not delivered, so responses since then do not mean that
-    /// the member ignored it.
+    /// Records that the last snapshot was not delivered. A member cannot have ignored a snapshot
+    /// that it never received, so this clears the state `LastSnapshot::Ignored`.
     pub(crate) fn on_snapshot_failed(&mut self) {
         if self.has_ignored_snapshot() {
             self.last_snapshot = LastSnapshot::Unanswered;
         }
     }
 
-    /// Whether the member has recently responded to a snapshot without restoring it.
+    /// Whether the member has recently ignored a snapshot: it has responded since the snapshot was
+    /// sent, but has not restored the snapshot.
     pub(crate) const fn has_ignored_snapshot(&self) -> bool {
         matches!(self.last_snapshot, LastSnapshot::Ignored { .. })
     }
 
-    /// Counts one election timeout towards resending an ignored snapshot.
+    /// If the member has ignored a snapshot, the leader waits for some election timeouts before it
+    /// resends the snapshot. This method records that one of those timeouts has passed.
     pub(crate) fn age_ignored_snapshot(&mut self) {
         if let LastSnapshot::Ignored { elections_left } = &mut self.last_snapshot {
             *elections_left = elections_left.saturating_sub(1);
@@ -300,13 +317,12 @@ impl Progress {
         }
     }
 
-    /// Records that an append with `count` entries (possibly zero) from
-    /// [`next_index`](Self::next_index) on was sent. Must not be called while a snapshot is
-    /// pending.
+    /// Records that an append was sent with `count` entries (possibly zero), starting at
+    /// [`next_index`](Self::next_index). Must not be called while a snapshot is pending.
     ///
-    /// In the replicate state the entries count as in flight, and replication pauses if the
-    /// in-flight window is now full. An empty append that is sent while the window is full acts as
-    /// a probe and also pauses replication.
+    /// In the replicate state, the sent entries count as in flight. If the in-flight window is full
+    /// after this call, replication pauses. That also holds for an empty append, which the leader
+    /// sends as a probe while the window is full.
     #[inline]
     pub fn on_sent_entries(&mut self, count: u64, payload_bytes: u64, limits: &Limits) {
         match &mut self.state {
@@ -333,7 +349,7 @@ impl Progress {
     /// Records that the member acknowledged the log up to this index. Returns false for a stale
     /// acknowledgement, which changes nothing.
     ///
-    /// The caller has checked that the index is within the leader's log.
+    /// The caller must have checked that `index` is within the leader's log.
     pub fn on_acknowledged(&mut self, index: Index) -> bool {
         if index <= self.match_index {
             return false;
@@ -359,9 +375,9 @@ impl Progress {
     /// index at which the logs may match. Returns false for a stale rejection, which changes
     /// nothing.
     ///
-    /// In the replicate state, `next` goes back to just after the match index, and the caller then
-    /// calls [`become_probe`](Self::become_probe). In other states, the hint moves `next` back by
-    /// several entries at once (paper, end of section 5.3).
+    /// In the replicate state, a rejection resets `next` to just after the match index, and the
+    /// caller then calls [`become_probe`](Self::become_probe). In other states, `hint` can lower
+    /// `next` by several entries at once (paper, end of section 5.3).
     pub fn on_rejected(&mut self, rejected: Index, hint: Index) -> bool {
         if matches!(self.state, State::Replicate(_)) {
             if rejected <= self.match_index {
@@ -381,7 +397,7 @@ impl Progress {
         true
     }
 
-    /// Removes the appends up to this acknowledged index from the window.
+    /// Removes the appends up to this acknowledged index from the in-flight window.
     #[inline]
     pub fn free_inflights_up_to(&mut self, index: Index) {
         if let State::Replicate(inflights) = &mut self.state {
@@ -451,8 +467,8 @@ impl Progress {
         self.debug_check();
     }
 
-    /// Lowers `sent_commit`, because a commit index that was sent with lost entries has had no
-    /// effect.
+    /// Lowers `sent_commit` to below `next`. The entries from `next` on are presumed lost, so the
+    /// member cannot have committed them.
     fn lower_sent_commit(&mut self) {
         self.sent_commit = self.sent_commit.min(self.next.prev());
     }

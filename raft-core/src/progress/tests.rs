@@ -72,7 +72,7 @@ fn probe_after_a_snapshot_starts_after_its_index() {
 }
 
 #[test]
-fn probe_starts_after_an_acknowledged_index_beyond_the_snapshot() {
+fn probe_skips_entries_acknowledged_beyond_the_pending_snapshot() {
     let mut member = in_snapshot(3, 10);
     assert!(member.on_acknowledged(Index(12)));
     member.become_probe();
@@ -122,7 +122,8 @@ fn a_probe_with_entries_pauses_appends_and_an_empty_probe_does_not() {
     assert!(!member.is_paused());
     member.on_sent_entries(1, 9, &LIMITS);
     check(&member, "StateProbe match=3 next=4 paused inactive");
-    // The append that paused replication is still unacknowledged.
+    // Sending an empty append must not resume replication, because the earlier append is still
+    // unacknowledged.
     member.on_sent_entries(0, 0, &LIMITS);
     assert!(member.is_paused());
 }
@@ -148,7 +149,7 @@ fn replication_pauses_when_too_many_bytes_are_in_flight() {
 }
 
 #[test]
-fn an_empty_append_into_a_full_window_is_a_probe() {
+fn sending_an_empty_append_while_the_inflight_window_is_full_pauses_replication() {
     let mut member = replicating(3, 2);
     member.on_sent_entries(1, 1, &LIMITS);
     member.unpause();
@@ -175,11 +176,11 @@ fn an_append_while_a_snapshot_is_pending_changes_nothing() {
 }
 
 #[test]
-fn pending_snapshot_keeps_appends_paused_after_unpause() {
+fn appends_cannot_be_resumed_while_a_snapshot_is_pending() {
     let mut member = in_snapshot(3, 10);
     member.unpause();
     assert!(member.is_paused());
-    // A member in the snapshot state has no window.
+    // A member in the snapshot state has no in-flight window, so the window never counts as full.
     assert!(!member.is_window_full(&LIMITS));
     member.free_inflights_up_to(Index(10));
     assert_eq!(member.state(), &State::Snapshot { pending: Index(10) });
@@ -200,7 +201,7 @@ fn match_index_never_decreases_and_next_stays_above_it() {
 }
 
 #[test]
-fn rejection_while_replicating_resets_next_unless_stale() {
+fn only_a_current_rejection_resets_the_next_index_while_replicating() {
     for (rejected, holds, next) in [(4, false, 10), (5, false, 10), (6, true, 6), (9, true, 6)] {
         let mut member = replicating(5, 4);
         member.on_sent_commit(Index(9));
@@ -211,7 +212,7 @@ fn rejection_while_replicating_resets_next_unless_stale() {
 }
 
 #[test]
-fn rejected_probe_moves_next_to_the_hint_unless_stale() {
+fn probe_rejection_lowers_the_next_index_by_its_hint_unless_it_is_stale() {
     // Each case starts from next = 10 and match = 0. Columns: the rejected index, the hint, whether
     // the rejection is current, and the new next index.
     for (rejected, hint, holds, next) in [
@@ -233,7 +234,7 @@ fn rejected_probe_moves_next_to_the_hint_unless_stale() {
 }
 
 #[test]
-fn a_rejected_probe_never_goes_back_behind_the_match_index() {
+fn rejected_probe_keeps_the_next_index_above_the_match_index() {
     let mut member = in_snapshot(4, 9);
     member.become_probe();
     assert!(member.on_rejected(Index(9), Index(1)));
@@ -245,7 +246,7 @@ fn a_rejected_probe_never_goes_back_behind_the_match_index() {
 }
 
 #[test]
-fn can_bump_commit_until_sent_commit_covers_all_sent_entries() {
+fn can_bump_commit_is_false_once_the_sent_commit_covers_all_sent_entries() {
     let mut member = replicating(3, 4);
     member.on_sent_commit(Index(5));
     assert!(!member.can_bump_commit(Index(5)));
@@ -297,7 +298,10 @@ fn invariants_hold_over_random_state_transitions() {
                 9 => member.on_sent_commit(near),
                 _ => assert_eq!(member.on_acknowledged(near), near > before.match_index()),
             }
-            let case = format!("seed {seed}: {before:?}, act {act} near {near}, then {member:?}");
+            let case = format!(
+                "seed {seed}: progress was {before:?}, and after action {act} with index {near} \
+                 it is {member:?}"
+            );
             assert!(member.match_index() < member.next_index(), "{case}");
             assert!(member.match_index() >= before.match_index(), "{case}");
             if matches!(act, 0 | 3) {

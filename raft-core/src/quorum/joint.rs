@@ -1,8 +1,8 @@
 //! Commit and vote results for a joint configuration, which needs both majorities (paper, section
 //! 6).
 //!
-//! If either voter set is empty, the result is that of the other set. Callers therefore need not
-//! check whether the configuration is joint.
+//! If one of the two voter sets is empty, the functions in this module return the result of the
+//! other set. Callers therefore need not check whether the configuration is joint.
 
 use super::{VoteResult, majority};
 use crate::ids::{Index, NodeId};

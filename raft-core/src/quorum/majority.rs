@@ -20,7 +20,8 @@ pub fn committed_index(voters: &[NodeId], acked: impl Fn(NodeId) -> Option<Index
     committed_index_of(voters, |voter| acked(*voter).unwrap_or(Index::ZERO))
 }
 
-/// Like `committed_index`, but takes any per-voter values, which avoids a lookup by id.
+/// Like `committed_index`, but `voters` holds one value of any type per voter, and `index_of`
+/// extracts the index. This avoids a lookup by node id.
 pub(crate) fn committed_index_of<V>(voters: &[V], index_of: impl Fn(&V) -> Index) -> Index {
     // Small groups need only a few comparisons. Larger ones use a selection algorithm.
     match voters {
@@ -64,7 +65,8 @@ pub fn vote_result(voters: &[NodeId], vote: impl Fn(NodeId) -> Option<bool>) -> 
 
 #[inline(never)]
 fn by_selection(mut indexes: SmallVec<[Index; STACK_VOTERS]>) -> Index {
-    // In descending order, a majority of the indexes is at or above the one at offset `half`.
+    // Select the index at offset `half` in descending order. It is the highest index that a
+    // majority of the voters has reached.
     let half = indexes.len() / 2;
     *indexes.select_nth_unstable_by(half, |a, b| b.cmp(a)).1
 }

@@ -1,5 +1,5 @@
-//! The reference model for the tests of this module: the definitions without optimisations, for any
-//! number of voter sets that must all agree.
+//! The reference model that the quorum tests compare against. It computes commit indexes and vote
+//! results without optimisations, for any number of voter sets, each of which needs a majority.
 
 use std::ops::RangeInclusive;
 
@@ -11,7 +11,7 @@ pub(super) fn ids(numbers: impl IntoIterator<Item = u64>) -> Vec<NodeId> {
     numbers.into_iter().map(|n| NodeId::new(n).unwrap()).collect()
 }
 
-/// The highest acknowledged index that a majority of each set has.
+/// The highest index that a majority of each voter set has acknowledged.
 pub(super) fn committed_index(
     sets: &[&[NodeId]],
     acked: &impl Fn(NodeId) -> Option<Index>,

@@ -1,10 +1,11 @@
 //! Asynchronous storage writes, for an application with one thread that appends to the log and one
 //! that applies entries.
 //!
-//! The node does not wait for these threads. It attaches to each piece of work the replies to
-//! deliver when the work is done. Each thread works in order and then delivers each reply, to the
-//! network or back to the node. A reply includes its term and log position, so it acknowledges
-//! nothing if a newer leader has since overwritten the entries (the ABA problem).
+//! The node does not wait for the append thread or the apply thread. Each work item for these
+//! threads includes the replies to deliver when the item is done. Each thread handles its items in
+//! order, and delivers the replies to the network or back to the node. A newer leader may overwrite
+//! entries while they are being written (the ABA problem). A reply therefore includes the term and
+//! log position of its write, so that it cannot acknowledge the replacement entries.
 
 use std::sync::Arc;
 
@@ -56,11 +57,13 @@ pub enum Reply {
     Local(LocalResponse),
 }
 
-/// A reply that goes back to the node that created it. Only a node can create one.
+/// A reply that a storage thread passes back to the node when its work is done. Only a node can
+/// create a `LocalResponse`.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LocalResponse {
     pub(crate) node: NodeId,
-    /// The response's sequence number on its node. The node accepts each number only once.
+    /// The sequence number that `node` gave this `LocalResponse` when creating it. That node
+    /// accepts each number only once.
     pub(crate) number: u64,
     pub(crate) kind: LocalKind,
 }
@@ -70,7 +73,7 @@ pub struct LocalResponse {
 pub(crate) enum LocalKind {
     /// The node's vote for itself, or a leader's acknowledgement of its own entries.
     Own(Message),
-    /// An append has become durable.
+    /// The append thread has made its writes durable.
     Appended {
         /// The node's term when it issued the write.
         term: Term,
@@ -80,16 +83,17 @@ pub(crate) enum LocalKind {
         /// The snapshot that is now durable, if the write included one.
         snapshot: Option<Arc<Snapshot>>,
     },
-    /// These entries are applied.
+    /// The apply thread has applied these entries.
     Applied {
-        /// The applied entries. Their size no longer counts against the limits for unapplied and
-        /// proposed bytes.
+        /// The applied entries. They stop counting against the limits on unapplied bytes and on
+        /// uncommitted proposal bytes.
         entries: Entries,
     },
 }
 
 impl LocalResponse {
-    /// Converts to etcd's flat message struct, in which the storage threads have reserved ids.
+    /// Converts to etcd's single struct for all message kinds, in which the storage threads have
+    /// reserved node ids.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         let node = self.node.get();
@@ -126,7 +130,7 @@ impl LocalResponse {
 }
 
 impl Reply {
-    /// Converts to etcd's flat message struct.
+    /// Converts to etcd's single struct for all message kinds.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         match self {
@@ -137,7 +141,8 @@ impl Reply {
 }
 
 impl StorageAppend {
-    /// Converts to etcd's flat message struct, including the replies.
+    /// Converts this storage write and its replies to a `schema::Message`, the flat struct that
+    /// etcd uses for all message kinds.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         let hard_state = self.hard_state.unwrap_or_default();
@@ -157,7 +162,7 @@ impl StorageAppend {
 }
 
 impl StorageApply {
-    /// Converts to etcd's flat message struct, including the reply.
+    /// Converts this work and its reply to etcd's single struct for all message kinds.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         schema::Message {

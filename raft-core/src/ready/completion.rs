@@ -30,8 +30,9 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Marks the log as durable up to `last`. A write from an earlier term is ignored, because its
-    /// entries may have been overwritten since.
+    /// Marks the log as durable up to `last`. `term` is the term in which the write was issued. If
+    /// the term has changed since, the write is ignored, because its entries may have been
+    /// overwritten.
     pub(crate) fn on_written(&mut self, term: Term, last: Position) {
         if term != self.core.term() {
             return;
@@ -44,21 +45,22 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Marks the snapshot at this index as durable and applied. A snapshot holds committed state,
-    /// so the term does not matter.
+    /// Marks the snapshot at this index as durable and applied. This is valid even if the term has
+    /// changed since the write was issued, because a snapshot holds only committed state.
     #[cold]
     pub(crate) fn on_snapshot_written(&mut self, index: Index) {
         self.core.log.stable_snapshot_to(index);
         self.applied_to(index, 0);
     }
 
-    /// The share of the leader's `uncommitted_bytes` that these entries account for.
+    /// Returns how many payload bytes of the `committed` entries are counted in the leader's
+    /// `uncommitted_bytes`. Zero if this node is not the leader.
     pub(crate) fn uncommitted_bytes_of(&self, committed: &Entries) -> u64 {
         self.role.as_leader().map_or(0, |leader| leader.uncommitted_bytes_of(committed))
     }
 
-    /// Marks the log as applied up to `index`, and releases the entries' bytes from the limits for
-    /// unapplied entries and for proposals.
+    /// Marks the log as applied up to `index`. Subtracts the size of the applied entries from the
+    /// count of unapplied bytes and, on a leader, from the count of uncommitted proposal bytes.
     pub(crate) fn on_applied(&mut self, index: Index, applying_bytes: u64, uncommitted_bytes: u64) {
         self.applied_to(index, applying_bytes);
         if let Role::Leader(leader) = &mut self.role {

@@ -1,7 +1,8 @@
 //! A Ready: what the application must persist, send and apply.
 //!
-//! `node/ready.rs` builds the Ready. `async_writes` has the types for applications with storage
-//! threads, and `completion` updates the node when the work is done.
+//! `node/ready.rs` builds the Ready. The `async_writes` module has the types for applications with
+//! storage threads. The `completion` module updates the node when the application has finished a
+//! Ready's work.
 
 mod async_writes;
 mod completion;
@@ -21,15 +22,16 @@ use crate::wire::schema;
 /// A batch of work for the application. It owns its data, so it stays valid while the application
 /// works. Pass it back with [`advance`](crate::Node::advance), which reuses its buffers.
 ///
-/// Handle it in this order, skipping empty steps:
+/// Handle a Ready in this order, skipping the steps that have no work:
 ///
 /// 1. send `messages`, which need not wait for the disk (for example a leader's appends);
 /// 2. write `snapshot`, `entries` and `hard_state` to stable storage atomically, and sync if
 ///    `must_sync`. A partial write is useless after a crash, so a log on disk must detect and drop
 ///    torn writes;
-/// 3. send `messages_after_sync`, which require step 2 to be durable;
+/// 3. send `messages_after_sync`, but only once the writes of step 2 are durable;
 /// 4. restore the application from `snapshot`, apply `committed` in order, and call
-///    [`apply_conf_change`](crate::Node::apply_conf_change) for each membership change in it;
+///    [`apply_conf_change`](crate::Node::apply_conf_change) for each membership change in
+///    `committed`;
 /// 5. serve the reads in `read_states` whose index is applied;
 /// 6. [`advance`](crate::Node::advance).
 ///
@@ -60,13 +62,15 @@ pub struct ReadyContents {
     /// Messages that may be sent immediately.
     pub messages: Vec<Message>,
     /// Messages that may be sent only when the hard state, snapshot and entries of this Ready are
-    /// durable. Empty with asynchronous storage writes, where they are attached to `append`.
+    /// durable. With asynchronous storage writes this list is empty, and such messages are attached
+    /// to `append`.
     pub messages_after_sync: Vec<Message>,
-    /// Whether the writes (step 2) must be synced before `messages_after_sync` are sent (step 3).
-    /// If false, an unsynced write is enough, because the node can relearn anything that is lost.
+    /// Whether the snapshot, entries and hard state must be synced to disk before
+    /// `messages_after_sync` are sent. If false, an unsynced write is enough, because the node can
+    /// relearn anything that a crash loses.
     pub must_sync: bool,
-    /// Whether the snapshot is the only reason for `must_sync`. The text format then omits
-    /// `must_sync`, because etcd's raft does not set it for a snapshot.
+    /// Whether the snapshot is the only reason for `must_sync`. If so, `describe` does not print
+    /// `must_sync`, to match etcd's raft, which does not set it for a snapshot.
     pub(crate) syncs_only_snapshot: bool,
     /// Only with asynchronous storage writes: work for the append thread.
     pub append: Option<StorageAppend>,
@@ -89,7 +93,8 @@ impl DerefMut for Ready {
 }
 
 impl Ready {
-    /// Allocates a node's first Ready, with room for one message. It is reused from then on.
+    /// Allocates a node's first Ready, with room for one message. Later Readies reuse the
+    /// allocation.
     #[cold]
     pub(crate) fn fresh() -> Self {
         Self(Box::new(ReadyContents {
@@ -108,8 +113,8 @@ impl Ready {
         contents.hard_state = None;
         contents.entries.clear();
         contents.committed.clear();
-        // Check before clearing: these lists are usually empty, because the application has drained
-        // them.
+        // The remaining fields are usually empty already, because the application has drained them.
+        // Skip clearing them in that case.
         if !contents.messages.is_empty()
             || !contents.messages_after_sync.is_empty()
             || !contents.read_states.is_empty()
@@ -150,7 +155,8 @@ impl ReadyContents {
         self.number
     }
 
-    /// Formats the Ready for scenarios, with all messages in sending order.
+    /// Formats the Ready as text for scenario tests, with all messages in the order in which they
+    /// are sent.
     #[must_use]
     pub fn describe(&self) -> String {
         let mut messages: Vec<schema::Message> =

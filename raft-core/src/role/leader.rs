@@ -19,12 +19,14 @@ pub(crate) struct Leader {
     /// The log has no membership change beyond this index. No further change is accepted until this
     /// index is applied (thesis, section 4.1).
     pub(crate) pending_conf_index: Index,
-    /// The payload bytes that are proposed and not applied. May be too low, never too high.
+    /// The total payload size of the entries that are proposed but not yet applied, in bytes. The
+    /// count may be too low, but is never too high.
     pub(crate) uncommitted_bytes: u64,
     /// Entries up to this index are not included in `uncommitted_bytes`.
     pub(crate) uncounted: Index,
     pub(crate) reads: ReadQueue,
-    /// The value of `Log::unfinished_write` at the last check for a hung disk.
+    /// The value that `Log::unfinished_write` returned when the leader last checked for a hung
+    /// disk. If the next check sees the same index, no write has completed in between.
     pub(crate) unfinished_write: Option<Index>,
 }
 
@@ -48,8 +50,9 @@ impl Leader {
             members,
             heartbeat_elapsed: 0,
             transferee: None,
-            // The log's tail may contain a membership change. Waiting until the tail is applied is
-            // cheaper than scanning it.
+            // The unapplied entries may contain a membership change. Scanning them would be
+            // expensive, so assume that they do. The leader refuses new membership changes until it
+            // has applied the entries up to `last`.
             pending_conf_index: last,
             uncommitted_bytes: 0,
             uncounted: last,
@@ -60,14 +63,14 @@ impl Leader {
         leader
     }
 
-    /// The progress of this member.
+    /// Returns the progress of member `id`.
     pub(crate) fn progress(&self, id: NodeId) -> Option<&Progress> {
         let slot = self.slot_of(id).ok()?;
         self.members.get(slot).map(|(_, progress)| progress)
     }
 
-    /// The mutable progress of this member. It is needed for every message, and a linear search is
-    /// fastest for small groups.
+    /// Returns the progress of member `id` for modification. This is called for every message, so
+    /// it uses a linear search, which is fastest for small groups.
     pub(crate) fn progress_mut(&mut self, id: NodeId) -> Option<&mut Progress> {
         self.members.iter_mut().find(|(member, _)| *member == id).map(|(_, progress)| progress)
     }
@@ -76,7 +79,8 @@ impl Leader {
         self.members.binary_search_by_key(&id, |(member, _)| *member)
     }
 
-    /// The highest index that a quorum has reached. `reached` returns the index of one member.
+    /// The highest index that a quorum has reached. The `reached` closure returns the index that a
+    /// given member has reached.
     pub(crate) fn quorum_index<S: Storage>(
         &self,
         core: &Core<S>,

@@ -98,7 +98,7 @@ impl<S: Storage> Raft<S> {
     }
 
     /// Becomes the leader and appends an empty entry. Entries of earlier terms are committed
-    /// through that entry, never by counting their replicas (paper, section 5.4.2).
+    /// together with that empty entry, never by counting their replicas (paper, section 5.4.2).
     pub(crate) fn become_leader(&mut self) {
         debug_assert!(
             matches!(self.role, Role::Candidate(_)),

@@ -1,4 +1,5 @@
-//! Decodes data from peers and disks: first into the flat `schema` structs, then into typed values.
+//! Decodes data from peers and disks: first into the unvalidated protobuf structs of `schema`, then
+//! into typed values.
 //!
 //! Malicious input causes at most an error. Decoding never panics or recurses deeply, and allocates
 //! at most a small multiple of the input size, which the transport must limit. Payloads are slices
@@ -53,7 +54,7 @@ pub fn decode(bytes: impl Into<Bytes>) -> Result<Message, Refusal> {
 ///
 /// # Errors
 ///
-/// If the bytes are not a valid entry, or its kind is unknown.
+/// Fails if the bytes are not a valid entry, or the entry's kind is unknown.
 pub fn decode_entry(bytes: impl Into<Bytes>) -> Result<Entry, DecodeError> {
     schema::Entry::decode(&bytes.into())?.try_into()
 }
@@ -62,7 +63,8 @@ pub fn decode_entry(bytes: impl Into<Bytes>) -> Result<Entry, DecodeError> {
 ///
 /// # Errors
 ///
-/// If the bytes are not a valid snapshot encoding. The membership is not validated.
+/// Fails if the bytes are not a valid snapshot encoding. The snapshot's membership is not
+/// validated.
 pub fn decode_snapshot(bytes: impl Into<Bytes>) -> Result<Snapshot, DecodeError> {
     Ok(schema::Snapshot::decode(&bytes.into())?.into())
 }
@@ -71,7 +73,7 @@ pub fn decode_snapshot(bytes: impl Into<Bytes>) -> Result<Snapshot, DecodeError>
 ///
 /// # Errors
 ///
-/// If the bytes are not a valid hard state, or the vote is for a reserved id.
+/// Fails if the bytes are not a valid hard state, or the vote is for a reserved node id.
 pub fn decode_hard_state(bytes: impl Into<Bytes>) -> Result<HardState, DecodeError> {
     schema::HardState::decode(&bytes.into())?.try_into()
 }
@@ -80,18 +82,18 @@ pub fn decode_hard_state(bytes: impl Into<Bytes>) -> Result<HardState, DecodeErr
 ///
 /// # Errors
 ///
-/// If the bytes are not a valid `ConfState` encoding. The membership itself is not validated.
+/// Fails if the bytes are not a valid `ConfState` encoding. The membership itself is not validated.
 pub fn decode_conf_state(bytes: impl Into<Bytes>) -> Result<ConfState, DecodeError> {
     Ok(schema::ConfState::decode(&bytes.into())?.into())
 }
 
 /// Decodes the membership change in an entry, or returns `None` for a normal entry. Node ids are
-/// not validated: zero marks a step that the application vetoed.
+/// not validated, because an application vetoes part of a change by setting its node id to zero.
 ///
 /// # Errors
 ///
-/// If the data is not a valid change of the entry's kind, or has an unknown change kind or
-/// transition.
+/// Fails if the entry's data is not a valid membership change of the type that the entry's kind
+/// specifies, or has an unknown change kind or transition.
 pub fn decode_conf_change(entry: &Entry) -> Result<Option<AnyConfChange>, DecodeError> {
     Ok(match entry.kind {
         EntryKind::Normal => None,
@@ -151,7 +153,7 @@ impl TryFrom<schema::Message> for Message {
                 index: position.index,
                 context: read_context(flat.entries)?,
             },
-            // All other kinds are local to a node.
+            // All other message kinds are internal to a node and must not arrive from a peer.
             _ => return Err(Refusal::LocalKind(kind)),
         };
         Ok(Self { to, from, term: Term(flat.term), body })

@@ -1,5 +1,5 @@
-//! Encodes typed values through the flat `schema` structs. Encoding cannot fail. The transport's
-//! size limit is not checked.
+//! Encodes typed values by converting them to the protobuf structs of `schema`. Encoding cannot
+//! fail. The transport's size limit is not checked.
 
 use bytes::{Bytes, BytesMut};
 
@@ -65,8 +65,9 @@ pub fn encode_conf_state(state: &ConfState) -> Bytes {
     schema::ConfState::from(state).encode()
 }
 
-/// Encodes a membership change as the kind and data of an entry. A leave-joint change without a
-/// context encodes to zero bytes, so no size limit can drop it.
+/// Encodes a membership change as the kind and data of an entry. A change that leaves a joint
+/// configuration and has no context encodes to empty data. So it is never dropped for exceeding a
+/// size limit.
 #[must_use]
 pub fn encode_conf_change(change: &AnyConfChange) -> (EntryKind, Bytes) {
     match change {
@@ -79,8 +80,8 @@ pub fn encode_conf_change(change: &AnyConfChange) -> (EntryKind, Bytes) {
     }
 }
 
-/// Converts to the flat struct, for callers that pass messages field by field. Payloads are not
-/// copied.
+/// Converts to `schema::Message`, the single struct for all message kinds, for callers that pass
+/// messages field by field. Payloads are not copied.
 impl From<&Message> for schema::Message {
     fn from(message: &Message) -> Self {
         let mut flat = Self {
@@ -154,8 +155,8 @@ impl From<&ConfState> for schema::ConfState {
     }
 }
 
-/// The metadata and its membership are always present, even if empty, because etcd's raft expects
-/// them.
+/// Always writes the snapshot's metadata and the membership in it, even if they are empty, because
+/// etcd's raft expects both.
 impl From<&Snapshot> for schema::Snapshot {
     fn from(snapshot: &Snapshot) -> Self {
         let metadata = schema::SnapshotMetadata {

@@ -1,7 +1,7 @@
-//! The fast path for appends, heartbeats and their responses, which are nearly all of a group's
-//! messages. It bypasses the flat `schema` structs, which saves much of the cost of a proposal. All
-//! other messages, and unusual encodings from other implementations, take the general path in
-//! `encode` and `decode`.
+//! Fast encoding and decoding of appends, heartbeats and their responses, which are nearly all of a
+//! group's messages. It skips the intermediate `schema` structs, which saves much of the cost of a
+//! proposal. All other messages, and unusual encodings from other implementations, take the general
+//! path in `encode` and `decode`.
 
 use bytes::Bytes;
 
@@ -11,8 +11,8 @@ use crate::entry::{Entries, Entry, EntryKind};
 use crate::ids::{Index, NodeId, Position, Term};
 use crate::message::{Append, AppendResponse, Body, Heartbeat, Message, MessageKind};
 
-/// A single payload of up to this size is copied. That is as cheap as sharing it, and does not keep
-/// the whole input buffer alive.
+/// If an append has a single payload of up to this size, the decoder copies the payload. That is as
+/// cheap as referencing the input buffer, and does not keep the whole buffer alive.
 const MAX_COPIED_BYTES: usize = 256;
 
 /// The fields of a message that the fast path can handle.
@@ -63,7 +63,8 @@ impl Encode for Common<'_> {
     }
 }
 
-/// Signals that the input needs the general path, which also reports any decoding error.
+/// Signals that the fast decoder cannot handle the input. The caller falls back to the general
+/// decoder, which also reports any decoding error.
 pub(super) struct Uncommon;
 
 impl From<ParseError> for Uncommon {
@@ -99,7 +100,7 @@ pub(super) fn decode(bytes: &Bytes) -> Result<Message, Uncommon> {
     }
 }
 
-/// Counts the entries first, so that their memory is allocated once.
+/// Decodes the entries of an append. It counts them first, so that their memory is allocated once.
 fn read_entries(input: &mut Reader<'_>) -> Result<Entries, Uncommon> {
     let (mut ahead, mut count) = (*input, 0usize);
     while ahead.block(7)?.is_some() {

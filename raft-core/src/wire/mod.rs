@@ -1,17 +1,18 @@
-//! Encoding and decoding. This is the only module that parses bytes.
+//! Encodes and decodes messages and stored values.
 //!
 //! Inside the crate each message kind has its own type ([`crate::Message`]). On the wire all kinds
 //! share one flat struct ([`schema`]). [`decode`](decode()) and [`encode`](encode()) convert
 //! messages, and similar functions convert the stored values: entries, snapshots, hard state,
 //! memberships and membership changes.
 //!
-//! `protobuf` implements the protobuf encoding, and `schema` has the field numbers. `encode` and
-//! `decode` convert between typed values and the flat structs, and `fast` bypasses those for the
-//! most common messages. Tests compare both directions with a protobuf library.
+//! The `protobuf` module implements the protobuf encoding, and `schema` has the structs and their
+//! field numbers. `encode` and `decode` convert between typed values and those structs. `fast`
+//! skips the conversion for the most common messages. Tests compare encoding and decoding with a
+//! protobuf library.
 //!
 //! This module rejects only malformed input: undecodable bytes, unknown kinds and invalid node ids.
-//! The node checks the content (gaps, terms, invalid memberships) after it has applied the term
-//! rule.
+//! The node checks the content (index gaps, entry terms, invalid memberships) later, after it has
+//! compared the message's term with its own.
 
 mod decode;
 mod encode;

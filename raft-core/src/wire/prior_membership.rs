@@ -1,9 +1,11 @@
-//! An extra field in a membership change entry that holds the membership before the change. A
-//! joining member learns the group's initial members from it: see `founding`.
+//! The prior-membership field: an extra field in a membership change entry that holds the
+//! membership before the change. A joining member learns the group's initial members from this
+//! field: see the `founding` module.
 //!
-//! The field has number 15 in both `ConfChange` and `ConfChangeV2`. Other implementations skip it.
-//! It includes the position of its entry, so it is ignored if a program proposes the same bytes
-//! again.
+//! The field has number 15 in both `ConfChange` and `ConfChangeV2`. Decoders that do not know the
+//! field skip it. Besides the membership, the field holds the term and index of its own entry. This
+//! guards against an application that proposes the same bytes again. The recorded membership may be
+//! wrong for the new entry, so the field is ignored at any other position.
 
 use bytes::Bytes;
 
@@ -13,8 +15,8 @@ use crate::entry::Entry;
 use crate::ids::Position;
 use crate::membership::Membership;
 
-/// A protobuf view of an encoded membership change that reads or writes only the prior-membership
-/// field.
+/// A protobuf message that declares only the prior-membership field (number 15) of a membership
+/// change. Used to read or write that field without the other fields.
 #[derive(Default)]
 struct Extension {
     prior: Option<SnapshotMetadata>,
@@ -22,26 +24,29 @@ struct Extension {
 
 fields!(Extension { 15 prior });
 
-/// The encoding of an empty prior-membership field, which asks the leader to fill the field in.
+/// The encoding of an empty prior-membership field. A proposer adds it to ask the leader to fill in
+/// the membership from before the change.
 const REQUEST: [u8; 2] = [0x7a, 0x00];
 
-/// Appends an empty prior-membership field to an encoded change, so that the leader fills the field
-/// in.
+/// Appends an empty prior-membership field to an encoded membership change. The empty field asks
+/// the leader to fill in the membership from before the change.
 pub(crate) fn with_request(change: &Bytes) -> Bytes {
     [change.as_ref(), &REQUEST].concat().into()
 }
 
-/// Returns the encoded change without its empty prior-membership field, or `None` if it has no such
-/// field.
+/// Undoes `with_request`. That function appends an empty prior-membership field, which asks the
+/// leader to fill in the membership. Returns the encoded change without that field, or `None` if
+/// the change does not end with one.
 pub(crate) fn without_request(change: &Bytes) -> Option<Bytes> {
     let rest = change.strip_suffix(&REQUEST)?;
-    // Decode the change to be sure that the last two bytes are the empty field, because a change's
-    // context can end in the same bytes.
+    // The last two bytes look like an empty prior-membership field, but they could also be the end
+    // of the application's context data. Decode the change to tell which.
     let is_field = Extension::decode(change).ok()?.prior? == SnapshotMetadata::default();
     is_field.then(|| change.slice(..rest.len()))
 }
 
-/// Appends the prior membership to the encoded change for the entry at this position.
+/// Appends `prior`, the membership before the change, to an encoded membership change. `at` is the
+/// log position of the change's entry.
 pub(crate) fn write(change: &Bytes, at: Position, prior: &Membership) -> Bytes {
     let conf_state = Some((&prior.to_conf_state()).into());
     let prior = Some(SnapshotMetadata { conf_state, index: at.index.0, term: at.term.0 });
@@ -50,7 +55,8 @@ pub(crate) fn write(change: &Bytes, at: Position, prior: &Membership) -> Bytes {
     data.into()
 }
 
-/// Returns the prior membership from this entry, if it carries a valid one.
+/// Returns the membership before the change in this entry, if the entry has a valid
+/// prior-membership field.
 pub(crate) fn read(entry: &Entry) -> Option<Membership> {
     if !entry.is_conf_change() {
         return None;

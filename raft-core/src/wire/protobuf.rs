@@ -2,16 +2,17 @@
 //! fields are defined in `schema`.
 //!
 //! The encoder writes fields in numeric order and omits zeros, so each value has one encoding. The
-//! decoder accepts what other encoders may write: any field order, repeated scalar fields (the last
-//! one wins), overlong varints, packed integers, and unknown fields, which it skips.
+//! decoder accepts what other encoders may write: any field order, duplicates of a single-valued
+//! field (the last one wins), overlong varints, packed integers, and unknown fields, which it
+//! skips.
 
 use bytes::{BufMut, Bytes};
 
 use crate::entry::field_bytes;
 use crate::error::{DecodeError, Refusal};
 
-/// The maximum nesting depth of messages and protobuf groups. No message here has groups, but
-/// skipping an unknown group means finding its end.
+/// The maximum nesting depth of messages and protobuf groups. The Raft schema has no protobuf
+/// groups, but the decoder must follow their nesting to skip an unknown one.
 const MAX_NESTING: u32 = 100;
 
 /// The protobuf wire types, which are the lowest three bits of a key.
@@ -83,7 +84,8 @@ pub(crate) trait Encode {
 pub(crate) trait Decode: Default {
     const NUMBERS: &[u32];
 
-    /// Reads the next fields for as long as their field numbers are in ascending order.
+    /// Reads known fields until one is unknown or out of ascending order. Stopping early is not an
+    /// error: `merge` calls this again for the remaining input.
     fn read_fields(&mut self, input: &mut Reader<'_>) -> Result<(), ParseError>;
 
     fn decode(bytes: &Bytes) -> Result<Self, ParseError> {
@@ -234,8 +236,8 @@ impl<M: Encode + Decode> Field for Vec<M> {
     }
 }
 
-/// A sink for encoded fields. An integer implements this trait too: it writes nothing and only sums
-/// up the fields' lengths.
+/// A sink for encoded fields. `usize` also implements this trait, to compute the encoded length
+/// without writing anything.
 pub(crate) trait Output {
     /// Writes a key and the varint that follows it.
     fn pair(&mut self, key: u32, number: u64);
@@ -282,7 +284,8 @@ impl Output for usize {
 /// The size of the stack buffer in which varints are collected before they are written.
 const BUFFER_BYTES: usize = 64;
 
-/// Writes to a buffer, collecting varints on the stack first.
+/// Writes encoded fields to an output buffer. Varints are first batched in a small buffer on the
+/// stack.
 struct Writer<'a, B> {
     numbers: [u8; BUFFER_BYTES],
     len: usize,
@@ -296,8 +299,8 @@ impl<B: BufMut> Writer<'_, B> {
         self.len = 0;
     }
 
-    /// Appends the first `len` bytes of a 64-bit word. The whole word is stored, and the next write
-    /// overwrites the surplus bytes.
+    /// Appends the first `len` bytes of a 64-bit word. All eight bytes are copied, and the next
+    /// write overwrites those beyond `len`.
     #[inline]
     fn word(&mut self, word: u64, len: usize) {
         if let Some(place) = self.numbers.get_mut(self.len..).and_then(<[u8]>::first_chunk_mut) {
@@ -320,7 +323,8 @@ impl<B: BufMut> Writer<'_, B> {
 impl<B: BufMut> Output for Writer<'_, B> {
     #[inline(always)]
     fn pair(&mut self, key: u32, number: u64) {
-        // Keep room for the longest key and varint, plus the unused bytes of the last word.
+        // Leave room for the longest key and varint, plus some slack. The method `word` always
+        // writes eight bytes, so it can write past the end of a shorter value.
         if self.len > BUFFER_BYTES - 20 {
             self.flush();
         }
@@ -349,7 +353,7 @@ pub(crate) struct Reader<'a> {
     key: u32,
     /// The input that follows the key of the next field.
     rest: &'a [u8],
-    /// The remaining nesting depth.
+    /// How many more levels of nesting are allowed.
     nesting: u32,
 }
 
@@ -422,7 +426,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Skips the next field. If its number is in `known`, it has the wrong wire type, which is an
+    /// Skips the next field, which must be an unknown one. `known` lists the numbers of the known
+    /// fields. A known field reaches this function only if its wire type is wrong, so that is an
     /// error.
     #[cold]
     fn skip_field(&mut self, known: &[u32]) -> Result<(), ParseError> {
@@ -502,7 +507,8 @@ fn take_block<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], ParseError> {
 
 #[inline]
 fn take<'a>(bytes: &mut &'a [u8], len: u64) -> Result<&'a [u8], ParseError> {
-    // On 32-bit systems a length may not fit in `usize`. It is then certainly beyond the input.
+    // On 32-bit systems a length may not fit in `usize`. Such a length exceeds the input, so treat
+    // it as `usize::MAX`.
     let len = usize::try_from(len).unwrap_or(usize::MAX);
     let (taken, rest) = bytes.split_at_checked(len).ok_or(ParseError::CutShort)?;
     *bytes = rest;

@@ -1,9 +1,9 @@
-//! The flat form of everything that is sent or stored: the messages of `proto/raft.proto` as
-//! structs.
+//! Plain structs for everything that is sent or stored, one for each message in `proto/raft.proto`.
 //!
-//! Nothing is validated here: kinds are plain `i32` and ids are plain `u64`. An absent field reads
-//! as zero and zero is not written, so encodings with and without explicit zero fields decode to
-//! the same value. Programs that pass messages field by field use these structs too.
+//! The structs in this module are not validated: kinds are plain `i32` and ids are plain `u64`. An
+//! absent field reads as zero and zero is not written, so encodings with and without explicit zero
+//! fields decode to the same value. Applications that pass messages field by field also use these
+//! structs.
 
 use bytes::Bytes;
 
@@ -91,10 +91,11 @@ pub struct Message {
     pub reject: bool,
     /// After a rejected append, the highest index at which the logs may match.
     pub reject_hint: u64,
-    /// A heartbeat's context, which the receiver echoes, or the transfer marker or commit point of
-    /// a vote message.
+    /// In a heartbeat: a context that the receiver echoes in its response. In a vote message:
+    /// either the marker of a leadership transfer, or the position of the sender's last committed
+    /// entry.
     pub context: Bytes,
-    /// The vote to store; zero means no vote.
+    /// In a message to the append thread: the vote to persist. Zero means no vote.
     pub vote: u64,
     /// The responses that a storage thread delivers once its work is done.
     pub responses: Vec<Self>,
@@ -139,12 +140,12 @@ pub struct ConfChange {
     pub context: Bytes,
 }
 
-/// One step of a [`ConfChangeV2`]; see [`crate::ConfChangeSingle`].
+/// One single-member change within a [`ConfChangeV2`]; see [`crate::ConfChangeSingle`].
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct ConfChangeSingle {
     /// The numeric value of a [`crate::ConfChangeKind`].
     pub kind: i32,
-    /// The id of the member that the step affects.
+    /// The id of the member that this change affects.
     pub node_id: u64,
 }
 
@@ -153,7 +154,7 @@ pub struct ConfChangeSingle {
 pub struct ConfChangeV2 {
     /// The numeric value of a [`crate::Transition`].
     pub transition: i32,
-    /// The steps, in order.
+    /// The single-member changes, in the order in which they are applied.
     pub changes: Vec<ConfChangeSingle>,
     /// Data for the application's own use, such as a member's address.
     pub context: Bytes,

@@ -1,6 +1,7 @@
-//! Round-trip tests of the encoding. `compare` checks it against a protobuf library (the `oracle`),
-//! `golden` against hand-written bytes, and `hostile` with invalid and random input. `proto` checks
-//! the oracle against the `.proto` file.
+//! Round-trip tests of the wire encoding. The `compare` module checks the encoding against
+//! `oracle`, a reference implementation that uses a protobuf library. `golden` checks it against
+//! hand-written bytes, and `hostile` feeds the decoder invalid and random input. `proto` checks
+//! `oracle` against the `.proto` file.
 
 mod compare;
 mod golden;
@@ -26,7 +27,8 @@ use crate::message::{
 };
 use crate::state::{ConfState, HardState, Snapshot};
 
-/// A seeded generator of protocol values that favours the boundaries of each varint length.
+/// A seeded generator of random protocol values. It favours numbers at which the length of a varint
+/// changes.
 struct Values {
     random: Rng,
 }

@@ -23,8 +23,8 @@ fn member(own: u64, members: &[u64]) -> Member {
     member
 }
 
-/// Creates the leader of a group of three, with everything stored and applied. Its storage threads
-/// then stop.
+/// Creates the leader of a group of three, with everything stored and applied. From then on, its
+/// storage threads run only when the test calls them.
 fn leader() -> Member {
     let mut leader = Member::with(1, &[1, 2, 3], with_threads);
     leader.lead_all();
@@ -32,7 +32,7 @@ fn leader() -> Member {
     leader
 }
 
-/// The work that waits for the append thread, in the text form of the scenarios.
+/// The work that is queued for the append thread, formatted as in scenario test output.
 fn append_work(member: &Member) -> Vec<String> {
     member.appends.iter().map(|work| describe::message(&work.to_flat())).collect()
 }
@@ -55,7 +55,7 @@ fn many_writes_can_queue_for_a_slow_disk() {
 }
 
 #[test]
-fn unacknowledged_applies_count_against_the_size_limit() {
+fn entries_being_applied_count_against_max_committed_bytes_per_ready() {
     let mut node = Member::with(1, &[1, 2, 3], |config| {
         with_threads(config);
         config.max_committed_bytes_per_ready = 5;
@@ -67,11 +67,19 @@ fn unacknowledged_applies_count_against_the_size_limit() {
         node.drain();
         node.run_append();
         node.drain();
-        assert_eq!(node.applies.len(), 1, "an entry has more than 5 bytes");
+        assert_eq!(
+            node.applies.len(),
+            1,
+            "one entry already exceeds the 5-byte limit, so only one batch may be pending"
+        );
     }
     node.run_apply();
     node.drain();
-    assert_eq!(node.applies.len(), 1, "now there is room for the next one");
+    assert_eq!(
+        node.applies.len(),
+        1,
+        "the second entry should be handed out once the first is applied"
+    );
 }
 
 #[test]
@@ -91,7 +99,7 @@ fn apply_response_reports_the_applied_index() {
 }
 
 #[test]
-fn storage_append_carries_the_responses_that_wait_for_it() {
+fn storage_append_carries_the_responses_to_send_after_the_write() {
     let mut follower = member(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     assert!(follower.drain().is_empty(), "no message may be sent yet");
@@ -104,7 +112,7 @@ fn storage_append_carries_the_responses_that_wait_for_it() {
 }
 
 #[test]
-fn a_vote_waits_for_the_append_thread() {
+fn vote_response_is_sent_only_after_the_append_thread_stores_the_vote() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(vote(2, 1, 1, (0, 0))).unwrap();
     assert!(node.drain().is_empty());
@@ -117,8 +125,8 @@ fn acknowledgement_without_new_entries_waits_for_earlier_writes() {
     let mut follower = member(1, &[1, 2, 3]);
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     follower.drain();
-    // The repeated append has nothing new to write, but the entry that its response acknowledges is
-    // not durable yet.
+    // Repeat the append. It has nothing new to write, but its response must still wait, because the
+    // acknowledged entry is not durable yet.
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     assert!(follower.drain().is_empty());
     assert_eq!(follower.appends.len(), 2);
@@ -142,7 +150,11 @@ fn each_entry_is_returned_for_persisting_only_once() {
 fn leader_counts_itself_only_after_the_append_thread_responds() {
     let mut leader = leader();
     leader.propose("x").unwrap();
-    assert_eq!(leader.drain().len(), 2, "its appends need not wait");
+    assert_eq!(
+        leader.drain().len(),
+        2,
+        "the leader should send appends before its own write completes"
+    );
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     assert_eq!(leader.commit(), 1);
     leader.run_append();
@@ -154,7 +166,11 @@ fn single_voter_commits_only_after_the_append_thread_responds() {
     let mut node = member(1, &[1]);
     node.campaign().unwrap();
     node.drain();
-    assert_eq!(node.role(), RoleKind::Candidate, "its vote is not stored");
+    assert_eq!(
+        node.role(),
+        RoleKind::Candidate,
+        "the node must not lead before its own vote is stored"
+    );
     node.run_append();
     assert_eq!(node.role(), RoleKind::Leader);
     node.drain();
@@ -176,7 +192,7 @@ fn entries_are_applied_only_when_locally_durable() {
     follower.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 2)).unwrap();
     follower.drain();
     // The entries are committed through other members, but must not be applied before they are
-    // durable on this node.
+    // durable on this node. Detects mutant 42 in `tests/mutants`.
     assert_eq!((follower.commit(), follower.applies.len()), (2, 0));
     follower.run_append();
     follower.drain();
@@ -207,7 +223,8 @@ fn apply_batches_are_pipelined_up_to_the_size_limit() {
     assert_eq!(indexes, (1..=indexes.len() as u64).collect::<Vec<_>>());
 }
 
-// The ABA problem (mutant 8): entries are overwritten and then restored by a later leader.
+// Tests of the ABA problem: one leader overwrites a node's entries, and a later leader writes the
+// original entries back. They detect mutant 8 in `tests/mutants`.
 
 #[test]
 fn stale_write_response_does_not_mark_overwritten_entries_durable() {
@@ -221,27 +238,29 @@ fn stale_write_response_does_not_mark_overwritten_entries_durable() {
     node.step(append(1, 2, 3, (0, 0), &[(1, 1), (1, 2)], 0)).unwrap();
     node.drain();
     assert_eq!(node.appends.len(), 3);
-    // After the first and the second write, the storage still differs from the in-memory log.
+    // The first two writes were issued in terms 1 and 2, and the node is in term 3. Their
+    // completion must not mark the entries as durable.
     for written in [[1, 1], [2, 2]] {
         node.run_append();
         assert_eq!(stored_terms(&node), written);
-        assert_eq!(unstable(&node), 2, "nothing of the tail is acknowledged");
+        assert_eq!(unstable(&node), 2, "neither entry should count as durable yet");
     }
     node.run_append();
     assert_eq!((stored_terms(&node), unstable(&node)), (vec![1, 1], 0));
 }
 
 #[test]
-fn write_whose_last_entry_was_overwritten_in_the_same_term_marks_nothing_durable() {
+fn completed_write_does_not_mark_an_entry_overwritten_meanwhile_as_durable() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 0)).unwrap();
     node.drain();
-    // The response to writing the next term's hard state also acknowledges the log up to where it
-    // ended at that time.
+    // A heartbeat raises the term, so the node writes its hard state. Writes finish in order, so
+    // the response to this write also confirms all earlier entries. It will name entry 2 of term 1,
+    // which is about to be overwritten.
     node.step(heartbeat(3, 1, 2, 0)).unwrap();
     node.drain();
-    // The last entry from the leader of term 2 is stored and committed only after the hard state
-    // write.
+    // The leader of term 2 overwrites entry 2 and commits it. The write of the new entry is queued
+    // behind the hard state write.
     node.step(append(3, 1, 2, (1, 1), &[(2, 2)], 2)).unwrap();
     node.drain();
     assert_eq!(node.appends.len(), 3);
@@ -249,7 +268,10 @@ fn write_whose_last_entry_was_overwritten_in_the_same_term_marks_nothing_durable
         node.run_append();
         node.drain();
         assert_eq!(stored_terms(&node), [1, 1]);
-        assert!(node.applies.is_empty(), "2/2 is not stored yet");
+        assert!(
+            node.applies.is_empty(),
+            "nothing may be applied before entry 2 of term 2 is stored"
+        );
     }
     node.run_append();
     node.drain();
@@ -260,13 +282,15 @@ fn write_whose_last_entry_was_overwritten_in_the_same_term_marks_nothing_durable
 /// The number of entries that the node does not know to be durable.
 fn unstable(member: &Member) -> u64 {
     let log = format!("{:?}", member.node);
-    let (_, durable) = log.split_once("durable: Index(").expect("the debug form of the log");
+    let (_, durable) = log
+        .split_once("durable: Index(")
+        .expect("the node's debug output should contain the durable index");
     let (durable, _) = durable.split_once(')').expect("a number");
     member.node.last_position().index.0 - durable.parse::<u64>().expect("a number")
 }
 
 #[test]
-fn entries_written_in_an_earlier_term_count_as_durable_after_the_next_write() {
+fn term_change_during_a_write_delays_marking_its_entries_durable() {
     let mut node = member(1, &[1, 2, 3]);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     node.drain();
@@ -274,8 +298,13 @@ fn entries_written_in_an_earlier_term_count_as_durable_after_the_next_write() {
     node.step(heartbeat(3, 1, 2, 0)).unwrap();
     node.drain();
     node.run_append();
-    assert_eq!(unstable(&node), 1, "the answer is of an earlier term");
-    // The hard state of the new term is written after the entries, so its response covers them too.
+    assert_eq!(
+        unstable(&node),
+        1,
+        "a write response from an earlier term must not mark the entry as durable"
+    );
+    // The node writes the hard state of the new term after the entry. Writes complete in order, so
+    // the response to the hard state's write also marks the entry as durable.
     let expected = "1->AppendThread MsgStorageAppend Term:2 Log:0/0 Responses:[\n  \
                     AppendThread->1 MsgStorageAppendResp Term:2 Log:1/1\n]";
     assert_eq!(append_work(&node), [expected]);
@@ -291,7 +320,11 @@ fn snapshot_write_counts_as_durable_even_after_a_term_change() {
     node.step(heartbeat(3, 1, 2, 0)).unwrap();
     node.drain();
     node.campaign().unwrap();
-    assert_eq!(node.role(), RoleKind::Follower, "the snapshot is not stored");
+    assert_eq!(
+        node.role(),
+        RoleKind::Follower,
+        "the node must not campaign before the snapshot is stored"
+    );
     node.run_append();
     assert_eq!(node.status().applied.0, 9);
     node.campaign().unwrap();
@@ -316,20 +349,21 @@ fn self_acknowledgement_from_an_earlier_term_commits_nothing() {
     assert_eq!(leader.commit(), 1);
 }
 
-// Tests of storage responses.
-
 #[test]
-fn contents_of_a_lent_ready_are_not_returned_again() {
+fn passing_a_used_ready_to_lend_does_not_deliver_its_contents_again() {
     let storage = MemoryStorage::with_conf_state(ConfState::with_voters([1]));
     let mut config = Config::new(1, 42);
     with_threads(&mut config);
     let mut node = Node::new(&config, storage).unwrap();
     node.campaign().unwrap();
-    let ready = node.ready().unwrap().expect("a vote is to be written");
+    let ready =
+        node.ready().unwrap().expect("the campaign should produce a Ready that stores the vote");
     assert!(ready.append.is_some());
     node.lend(ready);
     assert_eq!(node.ready(), Ok(None));
 }
+
+// Tests of storage responses.
 
 #[test]
 fn duplicate_storage_response_is_refused() {
@@ -349,7 +383,7 @@ fn duplicate_storage_response_is_refused() {
 }
 
 #[test]
-fn storage_response_from_another_node_or_before_a_restart_is_refused() {
+fn storage_response_for_another_node_or_from_before_a_restart_is_refused() {
     let response_of = |own: u64| -> LocalResponse {
         let mut node = member(own, &[own]);
         node.campaign().unwrap();
@@ -374,7 +408,7 @@ fn storage_response_from_another_node_or_before_a_restart_is_refused() {
 }
 
 #[test]
-fn calls_that_do_not_match_async_storage_writes_are_refused() {
+fn calls_meant_for_the_other_storage_mode_are_refused() {
     let mismatch: Result<(), Error> = Err(Misuse::AsyncStorageWrites.into());
     let mut threads = member(1, &[1]);
     threads.campaign().unwrap();

@@ -61,7 +61,11 @@ fn bootstrapped_node_recovers_the_membership_from_its_log() {
     let mut node = founder(1, &[1, 2, 3], |_| ());
     node.drain();
     node.restart();
-    assert_eq!(node.members(), "voters=()", "nothing is applied yet");
+    assert_eq!(
+        node.members(),
+        "voters=()",
+        "the membership should be empty until the bootstrap entries are applied"
+    );
     node.drain();
     assert_eq!((node.members().as_str(), node.term()), ("voters=(1 2 3)", 1));
 }
@@ -102,7 +106,7 @@ fn invalid_bootstrap_returns_a_specific_error() {
 
 #[test]
 fn bootstrap_list_need_not_include_the_node_itself() {
-    // The node accepts the leader's log, but does not campaign.
+    // Node 9 is not in its own bootstrap list. It accepts the leader's log, but does not campaign.
     let mut node = founder(9, &[1, 2, 3], |_| ());
     node.drain();
     node.tick_times(50);
@@ -111,14 +115,14 @@ fn bootstrap_list_need_not_include_the_node_itself() {
 }
 
 #[test]
-fn node_started_from_only_a_snapshot_never_leads_below_the_snapshot_term() {
+fn node_started_from_a_snapshot_leads_in_a_term_no_lower_than_the_snapshots() {
     let mut storage = MemoryStorage::new();
     storage.apply_snapshot(crate::support::snapshot((5, 9), ConfState::with_voters([1]))).unwrap();
     let mut node = Member::on(1, storage, |_| ());
     assert_eq!(node.term(), 0);
     node.campaign().unwrap();
     node.drain();
-    // The node must lead in a term above the snapshot's. Otherwise its first entry would have a
+    // The leader's term must be at least the snapshot's. Otherwise its first entry would have a
     // lower term than the snapshot.
     assert_eq!((node.role(), node.term(), node.last_index()), (RoleKind::Leader, 5, 10));
 }

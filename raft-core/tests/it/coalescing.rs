@@ -76,7 +76,7 @@ fn deposed_leader_drops_its_pending_appends() {
 }
 
 #[test]
-fn append_that_cannot_be_built_produces_no_ready() {
+fn no_ready_is_produced_when_the_needed_snapshot_is_unreadable() {
     let mut leader = leader();
     leader.propose("a").unwrap();
     leader.drain();
@@ -87,7 +87,10 @@ fn append_that_cannot_be_built_produces_no_ready() {
     leader.report_unreachable(id(3)).unwrap();
     leader.storage().break_down(Call::Snapshot);
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
-    assert!(leader.has_ready(), "as far as can be told without reading");
+    assert!(
+        leader.has_ready(),
+        "has_ready does not read the storage, so it should still report work"
+    );
     assert_eq!(leader.node.ready(), Ok(None));
     assert!(!leader.has_ready());
     leader.storage().repair();
@@ -159,14 +162,16 @@ fn repeated_commit_only_append_gets_a_response() {
 }
 
 #[test]
-fn entries_not_yet_acknowledged_to_this_leader_get_a_response() {
-    // The entries were acknowledged only to an earlier leader.
+fn follower_answers_an_empty_append_after_a_leader_change_or_restart() {
+    // The follower has acknowledged these entries to leader 1, but not to the new leader 3. So it
+    // must respond to leader 3's append, even though that append has no entries.
     let mut follower = Member::new(2, &[1, 2, 3]);
     follower.step(append(1, 2, 1, (0, 0), &[(1, 1), (1, 2)], 1)).unwrap();
     follower.drain();
     follower.step(append(3, 2, 2, (1, 2), &[], 2)).unwrap();
     assert_eq!(texts(&follower.drain()), ["2->3 MsgAppResp Term:2 Log:0/2"]);
-    // The entries may have been acknowledged before a restart, but the node does not remember that.
+    // A restarted follower does not remember which entries it has acknowledged. So it must respond
+    // even to an append that only raises the commit index.
     let mut follower = Member::with_log(2, &[1, 2, 3], &[1, 1], 1);
     follower.step(append(1, 2, 1, (1, 2), &[], 2)).unwrap();
     assert_eq!(texts(&follower.drain()), [acknowledged(1, 2)]);

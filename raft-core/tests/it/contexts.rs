@@ -1,4 +1,5 @@
-//! Contexts: short ones are stored inline, long ones are shared.
+//! Tests of `Context`, the opaque bytes of a read request or heartbeat. Short contexts are stored
+//! inline, and long ones share their buffer.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -6,19 +7,19 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use bytes::{Bytes, BytesMut};
 use raftcore::Context;
 
-/// Bytes of this length with a recognisable content.
+/// Returns the bytes 1, 2, 3 and so on, up to `len`.
 fn of_len(len: usize) -> Vec<u8> {
     (1..=len as u8).collect()
 }
 
-/// Whether these bytes are stored inside the context.
+/// Whether the context stores its bytes inline instead of in a separate buffer.
 fn is_in_place(context: &Context) -> bool {
     let start = std::ptr::from_ref(context).addr();
     (start..start + size_of::<Context>()).contains(&context.as_ptr().addr())
 }
 
 #[test]
-fn context_keeps_its_bytes_for_every_source_type() {
+fn converting_bytes_or_strings_to_a_context_keeps_the_contents() {
     for len in 0..=40 {
         let expected = of_len(len);
         let made = [
@@ -83,7 +84,7 @@ fn context_debug_output_shows_its_bytes() {
 
 #[test]
 #[cfg(target_pointer_width = "64")]
-fn it_takes_no_more_room_than_bytes() {
+fn context_struct_is_no_larger_than_the_bytes_type() {
     assert_eq!(size_of::<Context>(), size_of::<Bytes>());
     assert_eq!(size_of::<raftcore::Message>(), 72);
 }

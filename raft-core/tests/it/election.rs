@@ -47,7 +47,7 @@ fn members_that_share_a_seed_and_start_together_elect_a_leader() {
 }
 
 #[test]
-fn frequent_losing_candidate_does_not_block_other_candidates() {
+fn outdated_member_that_campaigns_often_cannot_prevent_an_election() {
     // Member 3 has a shorter log, and its clock runs three times as fast as the other members'
     // clocks.
     let member = |id, terms: &[u64]| Member::with_log(id, &[1, 2, 3], terms, 0);
@@ -62,7 +62,7 @@ fn frequent_losing_candidate_does_not_block_other_candidates() {
 // Tests of pre-vote (thesis, section 9.6).
 
 #[test]
-fn a_pre_vote_asks_for_the_next_term_and_changes_nothing() {
+fn pre_vote_request_carries_the_next_term_without_changing_the_hard_state() {
     let mut node = Member::with(1, &[1, 2, 3], with_pre_vote);
     let before = node.hard_state();
     node.campaign().unwrap();
@@ -80,7 +80,7 @@ fn granting_a_pre_vote_does_not_change_the_voters_state() {
     node.step(pre_vote(2, 1, 2, (1, 1))).unwrap();
     assert_eq!(texts(&node.drain()), ["1->2 MsgPreVoteResp Term:2 Log:0/0"]);
     assert_eq!(fingerprint(&node), before);
-    // The pre-vote does not reset the election timer either.
+    // Granting a pre-vote must not reset the voter's election timer.
     let left = node.randomized_election_timeout() - 5;
     node.tick_times(left);
     assert_eq!(node.role(), RoleKind::Candidate);
@@ -97,7 +97,7 @@ fn pre_votes_of_one_term_are_granted_to_every_candidate() {
 }
 
 #[test]
-fn a_pre_vote_is_refused_to_a_log_that_is_behind() {
+fn pre_vote_is_rejected_if_the_candidates_log_is_behind() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1, 2], 0);
     node.step(pre_vote(2, 1, 3, (1, 5))).unwrap();
     // The pre-vote rejection carries the term of the member that rejects it.
@@ -141,7 +141,8 @@ fn pre_vote_responses_do_not_count_as_votes() {
     node.drain();
     node.step(pre_vote_response(2, 1, 1, true)).unwrap();
     node.drain();
-    // These are responses to an earlier pre-vote request (mutant 28).
+    // Late responses to the earlier pre-vote request must not count as votes. Detects mutant 28 in
+    // `tests/mutants`.
     node.step(pre_vote_response(3, 1, 1, true)).unwrap();
     node.step(pre_vote_response(2, 1, 1, true)).unwrap();
     assert_eq!(node.role(), RoleKind::Candidate);
@@ -162,13 +163,15 @@ fn vote_responses_do_not_count_as_pre_votes() {
 fn a_pre_vote_of_an_earlier_term_is_answered_with_a_rejection() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1, 5], 0);
     node.step(pre_vote(2, 1, 3, (1, 9))).unwrap();
-    // Without a response, the sender would stay in its stale term forever (mutant 29).
+    // The node must respond to a stale pre-vote, or the sender would stay in its old term forever.
+    // Detects mutant 29 in `tests/mutants`.
     assert_eq!(texts(&node.drain()), ["1->2 MsgPreVoteResp Term:5 Log:0/0 Rejected (Hint: 0)"]);
 }
 
 #[test]
-fn member_with_a_longer_log_but_lower_term_is_still_elected() {
-    // Node 2 campaigned without pre-vote and is at a higher term with the shorter log.
+fn member_with_the_longer_log_wins_despite_a_lower_current_term() {
+    // Node 2 campaigned without pre-vote, so it has a higher term than node 1, although its log is
+    // shorter.
     let all = [1, 2];
     let longer = Member::with_log_and(1, &all, &[1, 1, 1], 0, with_pre_vote);
     let mut storage = Member::storage_with(&all, &[1, 1], 0);
@@ -197,7 +200,7 @@ fn a_member_that_was_cut_off_does_not_disturb_the_group_with_pre_vote() {
 
 #[test]
 fn pre_vote_rejection_with_term_zero_is_counted() {
-    // Both nodes start from a snapshot without a hard state, so their term is 0.
+    // All nodes start from a snapshot without a hard state, so their term is 0.
     let found = |id: u64, index: u64| {
         let mut storage = raftcore::MemoryStorage::new();
         storage.apply_snapshot(snapshot((1, index), voters(&[1, 2, 3]))).unwrap();
@@ -213,7 +216,11 @@ fn pre_vote_rejection_with_term_zero_is_counted() {
         .filter(|m| m.term == Term::ZERO && m.body.kind() == MessageKind::PreVoteResponse);
     assert_eq!(refusals.count(), 2);
     assert!(group.refused.is_empty(), "{:?}", group.refused);
-    assert_eq!(group[1].role(), RoleKind::Follower, "two refusals of three");
+    assert_eq!(
+        group[1].role(),
+        RoleKind::Follower,
+        "two of the three voters rejected the pre-vote, so node 1 should be a follower"
+    );
     group.elect(2);
 }
 
@@ -222,7 +229,8 @@ fn a_pre_candidate_that_is_refused_does_not_raise_the_term() {
     let mut group = Group::with(3, with_pre_vote);
     group.cut(1, 3);
     group.elect(1);
-    // Node 2 knows the leader of this term, and node 3 requests a pre-vote for the same term.
+    // Node 3 requests a pre-vote for the term in which node 2 already follows a leader, so node 2
+    // rejects it.
     group[3].campaign().unwrap();
     group.settle();
     assert_eq!(group[3].role(), RoleKind::Follower);
@@ -256,7 +264,7 @@ fn non_member_does_not_campaign() {
 }
 
 #[test]
-fn a_node_with_a_snapshot_that_is_not_stored_does_not_campaign() {
+fn a_node_does_not_campaign_until_its_received_snapshot_is_stored() {
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&[1, 2, 3])))).unwrap();
     node.campaign().unwrap();
@@ -274,7 +282,8 @@ fn unapplied_committed_conf_change_blocks_a_campaign() {
         node.step(append_one(2, 1, (0, 0), conf_entry(1, 1, change), 1)).unwrap();
         let why = reason_not_to_campaign(&mut node, |node| node.campaign().unwrap());
         assert_eq!(why, Some("a committed membership change is not applied yet"), "{change:?}");
-        // A leadership transfer is blocked in the same way (mutant 22).
+        // An unapplied membership change also blocks the campaign that a leadership transfer
+        // requests. Detects mutant 22 in `tests/mutants`.
         node.step(timeout_now(2, 1, 1)).unwrap();
         node.tick_times(50);
         assert_eq!((node.role(), node.term()), (RoleKind::Follower, 1), "{change:?}");
@@ -295,8 +304,8 @@ fn uncommitted_conf_change_does_not_block_a_campaign() {
 
 #[test]
 fn scan_for_unapplied_conf_changes_reads_the_log_in_pages() {
-    // Fifty committed entries, of which the last is a membership change. Each read returns one
-    // entry.
+    // The log has 49 normal entries, and then a membership change at index 50. The size limit makes
+    // each storage read return one entry.
     let mut storage = Member::storage_with(&[1, 2, 3], &[1; 49], 49);
     storage.append(&vec![conf_entry(1, 50, &one("v4"))].into_iter().collect()).unwrap();
     let committed = |commit| HardState { term: Term(1), vote: None, commit: Index(commit) };
@@ -345,14 +354,15 @@ fn a_single_voter_leads_at_once_and_again_after_a_restart() {
     }
 }
 
-// Tests of which votes count.
+// Tests of when a vote is persisted, and of which votes a candidate counts.
 
 #[test]
 fn a_vote_is_stored_before_it_is_sent() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1], 0);
     node.step(vote(2, 1, 1, (1, 1))).unwrap();
     let ready = node.take_ready();
-    // Only the vote has changed, and it has to be synced all the same (mutants 2 and 45).
+    // The hard state must be synced even though only the vote has changed. Detects mutants 2 and 45
+    // in `tests/mutants`.
     assert!(ready.must_sync);
     let stored = HardState { term: Term(1), vote: Some(id(2)), commit: Index(0) };
     assert_eq!(ready.hard_state, Some(stored));
@@ -361,7 +371,7 @@ fn a_vote_is_stored_before_it_is_sent() {
 }
 
 #[test]
-fn vote_request_waits_for_the_sync_unless_configured_otherwise() {
+fn candidate_can_be_set_to_request_votes_before_or_after_syncing() {
     let requests = |messages: &[raftcore::Message]| {
         messages.iter().filter(|m| m.body.kind() == MessageKind::Vote).count()
     };
@@ -373,7 +383,7 @@ fn vote_request_waits_for_the_sync_unless_configured_otherwise() {
         assert_eq!(requests(&ready.messages), before);
         assert_eq!(requests(&ready.messages_after_sync), after);
         node.handle(ready);
-        // A pre-vote makes no promise that a crash could lose.
+        // Pre-vote requests never wait for a sync, because a pre-vote changes no persistent state.
         let mut node = Member::with(1, &[1, 2, 3], |c| {
             c.votes_wait_for_sync = waits;
             c.pre_vote = true;
@@ -449,14 +459,18 @@ fn only_the_first_vote_response_of_a_member_counts() {
 }
 
 #[test]
-fn a_learner_votes_when_it_is_asked_but_is_not_counted() {
+fn learner_grants_a_requested_vote_but_the_candidate_does_not_count_it() {
     let mut learner = Member::of(3, with_learners(&[1, 2], &[3]), |_| ());
     learner.step(vote(1, 3, 1, (0, 0))).unwrap();
     assert_eq!(texts(&learner.drain()), ["3->1 MsgVoteResp Term:1 Log:0/0"]);
 
     let mut node = Member::of(1, with_learners(&[1, 2], &[3]), |_| ());
     node.campaign().unwrap();
-    assert_eq!(texts(&node.drain()), ["1->2 MsgVote Term:1 Log:0/0"], "it is not asked");
+    assert_eq!(
+        texts(&node.drain()),
+        ["1->2 MsgVote Term:1 Log:0/0"],
+        "the learner should get no vote request"
+    );
     node.step(vote_response(3, 1, 1, true)).unwrap();
     assert_eq!(node.role(), RoleKind::Candidate);
 }
@@ -486,8 +500,8 @@ fn the_vote_of_a_removed_member_does_not_count() {
     node.drain();
     node.step(vote_response(2, 1, 1, true)).unwrap();
     node.apply_conf_change(&change_v2(Transition::Auto, "r2")).unwrap();
-    // The voters 1, 3, 4 and 5 need three votes. The vote of the removed node 2 does not count
-    // (mutant 20).
+    // The voters 1, 3, 4 and 5 need three votes. The vote of the removed node 2 does not count.
+    // Detects mutant 20 in `tests/mutants`.
     node.step(vote_response(3, 1, 1, true)).unwrap();
     assert_eq!(node.role(), RoleKind::Candidate);
     node.step(vote_response(4, 1, 1, true)).unwrap();
@@ -495,7 +509,7 @@ fn the_vote_of_a_removed_member_does_not_count() {
 }
 
 #[test]
-fn leader_overwrites_the_newer_uncommitted_log_of_a_partitioned_member() {
+fn leader_overwrites_an_uncommitted_entry_that_only_an_isolated_member_had() {
     // Node 3 has the most up-to-date log but is partitioned, so the other four elect node 1.
     let all: Vec<u64> = (1..=5).collect();
     let logs: [&[u64]; 5] = [&[1], &[1], &[2], &[], &[]];

@@ -3,10 +3,15 @@
 use cluster::{Cluster, id};
 
 #[path = "../../examples/cluster.rs"]
-#[allow(dead_code, unreachable_pub, reason = "a program of its own, with its own main")]
+#[allow(
+    dead_code,
+    unreachable_pub,
+    reason = "the example is a standalone program with its own main function"
+)]
 mod cluster;
 
-/// Otherwise a delayed response to the first read would answer the second with an old index.
+/// A restarted member must use new read contexts. If it reused one, a delayed response to a read
+/// from before the restart could answer a new read with an old index.
 #[test]
 fn restarted_member_does_not_reuse_read_contexts() {
     let mut cluster = Cluster::found(&[1, 2, 3]).unwrap();

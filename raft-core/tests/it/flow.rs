@@ -1,5 +1,5 @@
-//! Flow control: how much a leader sends without an acknowledgement, how much it returns to be
-//! applied, and how much it accepts.
+//! Flow control: the limits on unacknowledged appends, on committed entries that are handed out to
+//! be applied, and on uncommitted proposals.
 
 use raftcore::{
     Append, Body, Config, DropReason, Entries, Entry, Error, Message, Proposed, RoleKind,
@@ -15,7 +15,8 @@ fn payload(bytes: usize) -> String {
     "x".repeat(bytes)
 }
 
-/// The entries of each append in these messages, as (first, last); (0, 0) for an empty one.
+/// The first and last entry index of each append to member `to` in `sent`; (0, 0) for an empty
+/// append.
 fn appended(sent: &[Message], to: u64) -> Vec<(u64, u64)> {
     let to = sent.iter().filter(|message| message.to == id(to));
     to.filter_map(|message| match &message.body {
@@ -28,8 +29,8 @@ fn appended(sent: &[Message], to: u64) -> Vec<(u64, u64)> {
     .collect()
 }
 
-/// A leader that sends a message for each proposal, so that a test can fill the window step by
-/// step.
+/// A leader that sends one append per proposal, so that a test can fill the window of in-flight
+/// appends step by step.
 fn leader_with(change: impl FnOnce(&mut Config)) -> Member {
     let mut leader = Member::with(1, &[1, 2, 3], |config| {
         config.coalesce_appends = false;
@@ -39,14 +40,15 @@ fn leader_with(change: impl FnOnce(&mut Config)) -> Member {
     leader
 }
 
-/// Whether the status says that the window of a member is full.
+/// Whether the leader's status reports a full in-flight window for member `to`.
 fn is_window_full(leader: &Member, to: u64) -> bool {
     let status = leader.status();
     status.progress.iter().any(|peer| peer.id == id(to) && peer.is_window_full())
 }
 
-/// The number of entries in the first append to a member that lacks five: three that are stored and
-/// applied, and two that are neither.
+/// Returns how many entries the leader puts into its first append if `max_message_bytes` is
+/// `limit`. The receiving member lacks five entries. The leader has stored and applied the first
+/// three, and holds the last two only in memory.
 fn joined(limit: u64) -> usize {
     let mut leader = leader_with(|c| c.max_message_bytes = limit);
     let (term, first) = (leader.term(), leader.last_index() + 1);
@@ -97,7 +99,7 @@ fn status_reports_a_full_inflight_window() {
 }
 
 #[test]
-fn the_basic_status_is_the_status_without_the_members() {
+fn basic_status_fields_equal_those_of_the_full_status() {
     let mut leader = leader_with(|_| ());
     leader.propose(payload(5)).unwrap();
     let (whole, basic) = (leader.status(), leader.basic_status());
@@ -119,7 +121,10 @@ fn probe_state_sends_one_append_until_a_response_arrives() {
     for _ in 0..3 {
         leader.propose("x").unwrap();
     }
-    assert!(appended(&leader.drain(), 2).is_empty(), "the first probe was sent with the election");
+    assert!(
+        appended(&leader.drain(), 2).is_empty(),
+        "no append should follow the unanswered probe that was sent on election"
+    );
     // Each heartbeat response allows one more probe.
     for _ in 0..3 {
         leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
@@ -138,7 +143,7 @@ fn an_empty_probe_does_not_pause_appends() {
     let mut leader = leader_with(|_| ());
     leader.report_unreachable(id(2)).unwrap();
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
-    // The member lacks nothing, but the leader does not know this yet.
+    // The member has all entries, but the leader does not know this yet and sends an empty probe.
     assert_eq!(appended(&leader.drain(), 2), [(0, 0)]);
     assert_eq!(leader.progress_of(2), "StateProbe match=1 next=2");
     leader.propose("x").unwrap();
@@ -154,7 +159,8 @@ fn unreachable_member_is_probed() {
     leader.report_unreachable(id(2)).unwrap();
     assert_eq!(leader.progress_of(2), "StateProbe match=1 next=2");
     assert_eq!(leader.progress_of(3), "StateReplicate match=1 next=3 inflight=1");
-    // A member in probe state stays in it, and unknown ids are ignored.
+    // Reporting a member as unreachable has no effect if it is already being probed, or if its id
+    // is unknown.
     leader.report_unreachable(id(2)).unwrap();
     leader.report_unreachable(id(9)).unwrap();
     assert_eq!(leader.progress_of(2), "StateProbe match=1 next=2");
@@ -170,17 +176,19 @@ fn unreachable_report_is_ignored_on_a_follower() {
 // Tests of the window of in-flight appends.
 
 #[test]
-fn appends_stream_until_the_window_is_full() {
+fn appends_are_pipelined_until_the_inflight_window_is_full() {
     let mut leader = leader_with(|c| c.max_inflight_messages = 3);
     for _ in 0..6 {
         leader.propose("x").unwrap();
     }
     assert_eq!(appended(&leader.drain(), 2), [(2, 2), (3, 3), (4, 4)]);
     assert_eq!(leader.progress_of(2), "StateReplicate match=1 next=5 paused inflight=3[full]");
-    // An acknowledgement of the first two frees the window; the pending entries go in one message.
+    // Acknowledging the first two appends frees room in the in-flight window. The waiting entries
+    // are then sent in one append.
     leader.step(accepted(2, 1, 1, 3)).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(5, 7)]);
-    // A duplicate acknowledgement frees no room in the window.
+    // A late acknowledgement of an entry that is already acknowledged frees no room in the
+    // in-flight window.
     leader.propose("x").unwrap();
     leader.propose("x").unwrap();
     leader.drain();
@@ -189,7 +197,7 @@ fn appends_stream_until_the_window_is_full() {
 }
 
 #[test]
-fn full_window_allows_one_empty_append_per_heartbeat() {
+fn full_inflight_window_allows_one_empty_append_per_heartbeat() {
     let mut leader = leader_with(|c| c.max_inflight_messages = 1);
     leader.propose("x").unwrap();
     leader.propose("x").unwrap();
@@ -200,7 +208,8 @@ fn full_window_allows_one_empty_append_per_heartbeat() {
         let sent = leader.drain();
         assert_eq!(texts(&sent), ["1->2 MsgApp Term:1 Log:1/2 Commit:1"]);
     }
-    // The messages in the window were lost: the rejection of the empty append shows it.
+    // The member rejects the empty append, which shows that the in-flight append was lost. The
+    // leader resends the entries.
     leader.step(rejected(2, 1, 1, 2, (1, 1))).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(2, 6)]);
 }
@@ -214,7 +223,8 @@ fn leader_reads_no_entries_for_a_member_with_a_full_inflight_window() {
         leader.acknowledge(3);
         leader.drain();
     }
-    // The entries that member 2 lacks are applied, so only the storage has them.
+    // The entries that member 2 is missing are already applied, so the leader could read them only
+    // from the storage. Make such reads fail.
     leader.storage().break_down(Call::Entries);
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(0, 0)]);
@@ -230,7 +240,8 @@ fn inflight_window_is_also_limited_by_bytes() {
     leader.propose(payload(60)).unwrap();
     leader.propose(payload(60)).unwrap();
     leader.propose(payload(60)).unwrap();
-    // The append that reaches the limit for in-flight bytes is still sent.
+    // The second append takes the in-flight bytes over the limit, but is still sent. The third must
+    // wait.
     assert_eq!(appended(&leader.drain(), 2), [(2, 2), (3, 3)]);
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(0, 0), (4, 4)][1..]);
@@ -242,8 +253,8 @@ fn acknowledgements_release_inflight_bytes() {
         c.max_inflight_bytes = 100;
         c.max_message_bytes = 100;
     });
-    // If acknowledgements did not release their bytes, the in-flight window would fill permanently
-    // (mutant 44).
+    // If acknowledgements did not release their bytes, the in-flight window would fill permanently.
+    // Detects mutant 44 in `tests/mutants`.
     for round in 0..200 {
         for bytes in [1, 40, 70] {
             leader.propose(payload(bytes)).unwrap();
@@ -295,14 +306,15 @@ fn appends_respect_max_message_bytes() {
     check(3 * one, &[(2, 4), (5, 7)]);
     check(3 * one - 1, &[(2, 3), (4, 5), (6, 7)]);
     check(u64::MAX, &[(2, 7)]);
-    // An entry above the limit is sent alone. With a limit of zero, each entry is.
+    // An entry above the size limit is sent in an append of its own. With a limit of zero, that
+    // applies to every entry.
     let alone = [(2, 2), (3, 3), (4, 4), (5, 5), (6, 6), (7, 7)];
     check(one - 1, &alone);
     check(0, &alone);
 }
 
 #[test]
-fn committed_entries_come_in_pages_without_a_gap() {
+fn committed_entries_are_returned_in_size_limited_batches_without_gaps() {
     for limit in [0, 1, 16, 33, 50, 1000] {
         let mut storage = Member::storage_with(&[1, 2, 3], &[1; 30], 30);
         storage.compact(raftcore::Index(3)).unwrap();
@@ -317,7 +329,7 @@ fn committed_entries_come_in_pages_without_a_gap() {
             node.handle(ready);
             pages += 1;
         }
-        // Every entry is applied once, in order (mutant 43).
+        // Every entry is applied once, in order. Detects mutant 43 in `tests/mutants`.
         let indexes: Vec<u64> = node.applied.iter().map(|entry| entry.index.0).collect();
         assert_eq!(indexes, (4..=30).collect::<Vec<_>>(), "limit {limit}");
         assert!(limit == 1000 || pages > 1);
@@ -325,7 +337,7 @@ fn committed_entries_come_in_pages_without_a_gap() {
 }
 
 #[test]
-fn committed_pages_spanning_stored_and_unstable_entries_have_no_gap() {
+fn committed_batches_spanning_stored_and_unstable_entries_have_no_gap() {
     for limit in 1..80 {
         let mut node = Member::with_log_and(1, &[1, 2, 3], &[1; 5], 0, |c| {
             c.max_committed_bytes_per_ready = limit;
@@ -339,7 +351,7 @@ fn committed_pages_spanning_stored_and_unstable_entries_have_no_gap() {
 }
 
 #[test]
-fn a_page_does_not_skip_a_large_entry_for_a_small_one_behind_it() {
+fn committed_batch_does_not_skip_a_large_entry_to_fit_a_later_small_one() {
     // Five stored entries of 9 bytes, and four of 4 bytes that are not stored yet.
     let small = |index| Entry {
         term: raftcore::Term(1),
@@ -363,14 +375,15 @@ fn a_page_does_not_skip_a_large_entry_for_a_small_one_behind_it() {
 }
 
 #[test]
-fn committed_size_limit_covers_all_unacknowledged_batches() {
+fn committed_size_limit_counts_all_batches_that_are_not_yet_applied() {
     let mut node = Member::with_log_and(1, &[1, 2, 3], &[1; 9], 0, |c| {
         c.async_storage_writes = true;
         c.max_committed_bytes_per_ready = 30;
     });
     node.manual = true;
     node.step(append(2, 1, 1, (1, 9), &[], 9)).unwrap();
-    // Each entry has 9 bytes: three fit, and the next page waits until they are applied.
+    // Each entry has 9 bytes, so three fit into the 30-byte limit. The next batch of committed
+    // entries waits until those three are applied.
     node.drain();
     assert_eq!(node.applies.len(), 1);
     assert_eq!(node.applies[0].entries.len(), 3);
@@ -378,7 +391,11 @@ fn committed_size_limit_covers_all_unacknowledged_batches() {
         node.run_append();
     }
     node.drain();
-    assert_eq!(node.applies.len(), 1, "still the same page");
+    assert_eq!(
+        node.applies.len(),
+        1,
+        "no second batch should be handed out before the first is applied"
+    );
     node.run_apply();
     node.drain();
     assert_eq!(node.applies[0].entries.first().unwrap().index.0, 4);
@@ -409,7 +426,7 @@ fn oversized_proposal_is_accepted_when_nothing_is_uncommitted() {
     let mut leader = leader_with(|c| c.max_uncommitted_bytes = 100);
     leader.propose(payload(5000)).unwrap();
     assert!(leader.propose("x").is_err());
-    assert!(leader.propose("").is_ok(), "an empty proposal is accepted above the limit");
+    assert!(leader.propose("").is_ok(), "the size limit must not block an empty proposal");
     leader.drain();
     leader.acknowledge(2);
     leader.drain();
@@ -424,8 +441,8 @@ fn uncommitted_bytes_are_reset_when_the_leader_steps_down() {
     leader.step(message(2, 1, 2, Body::TimeoutNow)).unwrap();
     leader.drain();
     leader.lead_all();
-    // The count of uncommitted bytes must not carry over from the earlier term or underflow (mutant
-    // 54).
+    // The count of uncommitted bytes must not carry over from the earlier term or underflow.
+    // Detects mutant 54 in `tests/mutants`.
     assert_eq!(leader.status().uncommitted_bytes, 0);
     leader.propose(payload(100)).unwrap();
     assert_eq!(leader.status().uncommitted_bytes, 100);
@@ -438,8 +455,8 @@ fn uncommitted_bytes_are_reset_when_the_leader_steps_down() {
 #[test]
 fn new_leader_counts_inherited_entries_as_uncommitted_bytes() {
     for restarts in [false, true] {
-        // Two members have stored the entry of the lost leader. Neither knows whether it is
-        // committed.
+        // The node has stored an entry of the previous leader, and does not know whether that entry
+        // is committed.
         let mut node = Member::with(1, &[1, 2, 3], |c| c.max_uncommitted_bytes = 100);
         let inherited = Entry { data: payload(90).into(), ..entry(1, 2) };
         node.step(append(3, 1, 1, (0, 0), &[(1, 1)], 1)).unwrap();
@@ -464,7 +481,7 @@ fn new_leader_counts_inherited_entries_as_uncommitted_bytes() {
 }
 
 #[test]
-fn new_leader_stops_counting_inherited_entries_at_max_uncommitted_bytes() {
+fn new_leader_stops_counting_uncommitted_bytes_once_over_the_limit() {
     let mut node = Member::with_log_and(1, &[1, 2, 3], &[1; 1000], 1, |c| {
         c.max_uncommitted_bytes = 100;
         c.max_committed_bytes_per_ready = 1;
@@ -475,13 +492,14 @@ fn new_leader_stops_counting_inherited_entries_at_max_uncommitted_bytes() {
 }
 
 #[test]
-fn entries_committed_before_an_election_are_not_uncommitted_bytes() {
+fn entries_committed_before_an_election_do_not_count_as_uncommitted_bytes() {
     let mut node = Member::with_log_and(1, &[1, 2, 3], &[1, 1, 1], 2, |c| {
         c.max_uncommitted_bytes = 100;
     });
     node.become_leader();
     node.propose(payload(50)).unwrap();
-    // Each stored entry has three bytes.
+    // The count is the 50 proposed bytes plus the 3 bytes of the one stored entry that is
+    // uncommitted.
     assert_eq!(node.status().uncommitted_bytes, 53);
     node.drain();
     assert_eq!((node.status().applied.0, node.status().uncommitted_bytes), (2, 53));
@@ -493,7 +511,8 @@ fn overwritten_entries_do_not_count_as_uncommitted_bytes() {
     leader.propose(payload(100)).unwrap();
     leader.drain();
     let (term, last) = (leader.term(), leader.last_index());
-    // The proposed entry was overwritten, so applying entries will never reduce the count.
+    // A new leader overwrites the proposed entry, so it is never applied. When this node becomes
+    // leader again, `uncommitted_bytes` must not count that entry.
     leader.step(append(2, 1, term + 1, (term, last - 1), &[(term + 1, last)], last)).unwrap();
     leader.drain();
     leader.lead_all();
@@ -527,7 +546,8 @@ fn a_commit_index_that_was_sent_is_not_sent_again() {
     leader.step(accepted(2, 1, 1, 3)).unwrap();
     let sent = leader.drain();
     assert_eq!(appended(&sent, 3), [(0, 0)], "all members get the new commit index");
-    // An append has already sent commit index 3 to node 3.
+    // The leader has already sent commit index 3 to node 3. So it sends nothing in reply to these
+    // acknowledgements.
     leader.step(accepted(3, 1, 1, 2)).unwrap();
     leader.step(accepted(3, 1, 1, 3)).unwrap();
     assert!(leader.drain().is_empty());
@@ -539,28 +559,30 @@ fn paused_member_gets_the_commit_index_after_it_responds() {
     leader.propose("a").unwrap();
     leader.drain();
     leader.step(accepted(2, 1, 1, 2)).unwrap();
-    // Node 3's window was full when the entry was committed.
+    // Node 3 is not sent the new commit index yet, because its in-flight window is full.
     assert!(appended(&leader.drain(), 3).is_empty());
     leader.step(accepted(3, 1, 1, 2)).unwrap();
     assert_eq!(texts(&leader.drain()), ["1->3 MsgApp Term:1 Log:1/2 Commit:2"]);
 }
 
 #[test]
-fn heartbeat_lowers_sent_commit_so_the_commit_index_is_resent() {
+fn leader_resends_a_commit_index_that_a_heartbeat_could_not_carry() {
     let mut leader = leader_with(|_| ());
     leader.propose("a").unwrap();
     leader.drain();
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     leader.drain();
-    // Node 3 was sent commit index 2, but the heartbeat carries 1, its match index. The earlier
-    // message may be lost, so the leader resends the commit index after the heartbeat response.
+    // The leader sent node 3 two appends: one with entry 2, and one with commit index 2. The second
+    // may have been lost. A heartbeat cannot make up for that, because its commit index is capped
+    // at node 3's match index, 1. So the leader must resend the commit index when node 3
+    // acknowledges the first append.
     leader.tick_times(1);
     leader.drain();
     leader.step(accepted(3, 1, 1, 2)).unwrap();
     assert_eq!(texts(&leader.drain()), ["1->3 MsgApp Term:1 Log:1/2 Commit:2"]);
 }
 
-/// A leader of five whose windows have room for one message, and which sends immediately.
+/// The leader of a group of five that allows only one in-flight append per member.
 fn leader_of_five() -> Member {
     let mut leader = Member::with(1, &[1, 2, 3, 4, 5], |c| c.max_inflight_messages = 1);
     leader.lead_all();
@@ -568,7 +590,7 @@ fn leader_of_five() -> Member {
 }
 
 #[test]
-fn full_window_blocks_even_newly_proposed_entries() {
+fn full_inflight_window_blocks_newly_proposed_entries() {
     let mut leader = leader_of_five();
     leader.propose("a").unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(2, 2)]);
@@ -576,19 +598,21 @@ fn full_window_blocks_even_newly_proposed_entries() {
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
     leader.propose("b").unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(0, 0)]);
-    // Then only a heartbeat response arrives, while the entry waits for room in the window.
+    // A second heartbeat response arrives, this time without a proposal. The in-flight window is
+    // still full, so the leader cannot send entry "b" and sends an empty append.
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(0, 0)]);
 }
 
 #[test]
-fn freed_window_sends_all_waiting_entries() {
+fn leader_sends_all_waiting_entries_once_the_inflight_window_has_room() {
     let mut leader = leader_of_five();
     for payload in ["a", "b", "c"] {
         leader.propose(payload).unwrap();
         leader.drain();
     }
-    // One acknowledgement in a group of five commits nothing, so only the waiting entry is sent.
+    // Member 2's acknowledgement frees its in-flight window, but commits nothing in a group of
+    // five. So the leader's only reaction is to send member 2 the waiting entries.
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     assert_eq!(appended(&leader.drain(), 2), [(3, 4)]);
 }
@@ -597,15 +621,18 @@ fn freed_window_sends_all_waiting_entries() {
 fn response_that_needs_no_reaction_produces_no_ready() {
     let mut leader = leader_of_five();
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
-    assert!(!leader.has_ready(), "it lacks nothing");
+    assert!(!leader.has_ready(), "member 2 has all entries, so the leader has nothing to send");
     leader.propose("a").unwrap();
     leader.drain();
     leader.step(accepted(2, 1, 1, 2)).unwrap();
-    assert!(!leader.has_ready(), "the member has all entries, which commits nothing");
+    assert!(
+        !leader.has_ready(),
+        "there should be no Ready: the member is up to date and nothing was committed"
+    );
 }
 
 #[test]
-fn each_member_gets_entries_according_to_its_own_window() {
+fn each_member_gets_entries_according_to_its_own_inflight_window() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.max_inflight_messages = 1);
     leader.lead_all();
     for payload in ["a", "b"] {
@@ -619,7 +646,7 @@ fn each_member_gets_entries_according_to_its_own_window() {
 }
 
 #[test]
-fn a_leader_sends_itself_nothing_when_a_part_of_its_log_is_durable() {
+fn leader_with_a_partly_durable_log_sends_no_append_to_itself() {
     let mut leader = leader_with(|_| ());
     leader.propose("a").unwrap();
     let ready = leader.take_ready();
@@ -630,12 +657,13 @@ fn a_leader_sends_itself_nothing_when_a_part_of_its_log_is_durable() {
 }
 
 #[test]
-fn a_member_that_has_everything_before_its_append_is_built_gets_no_entries() {
+fn deferred_append_is_empty_if_the_member_has_caught_up_meanwhile() {
     let mut leader = leader_of_five();
     leader.propose("a").unwrap();
     leader.propose("b").unwrap();
     leader.drain();
-    // The message was assumed to be lost, but was only late.
+    // Member 2 is reported as unreachable, but its acknowledgements were only delayed and arrive
+    // afterwards.
     leader.report_unreachable(id(2)).unwrap();
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     leader.step(accepted(2, 1, 1, 3)).unwrap();

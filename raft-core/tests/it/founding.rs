@@ -1,5 +1,5 @@
-//! Groups that wrongly mix bootstrapped founders with founders that take their membership from the
-//! storage.
+//! Tests of misconfigured groups in which some initial members (founders) are bootstrapped, while
+//! others take their membership from the storage.
 
 use raftcore::{Error, MemoryStorage, Peer, Refusal, RoleKind, wire};
 
@@ -14,8 +14,8 @@ fn bootstrapped(member: u64, storage: MemoryStorage, founders: &[u64]) -> Member
     member
 }
 
-/// Founders 1 and 2 start from a stored membership and commit `writes` entries in term 1. Founder 3
-/// is bootstrapped.
+/// Creates a misconfigured group. Members 1 and 2 start from a stored membership and commit
+/// `writes` entries in term 1. Member 3 is bootstrapped instead.
 fn mixed(writes: usize) -> Group {
     let mut group = Group::of([1, 2].map(|member| Member::new(member, &[1, 2, 3])));
     group.elect(1);
@@ -31,7 +31,7 @@ fn assert_refuses(group: &Group) {
 }
 
 #[test]
-fn bootstrapped_node_refuses_a_term_one_leader_and_all_later_leaders() {
+fn bootstrapped_node_refuses_every_leader_of_a_group_that_was_not_bootstrapped() {
     for writes in 0..5 {
         let mut group = mixed(writes);
         group.run(2);
@@ -43,8 +43,11 @@ fn bootstrapped_node_refuses_a_term_one_leader_and_all_later_leaders() {
 }
 
 #[test]
-fn a_bootstrapped_founder_refuses_entries_that_contradict_its_bootstrap() {
-    // With two writes, both logs have three entries of term 1, and no message shows a difference.
+fn bootstrapped_node_refuses_entries_that_contradict_its_bootstrap_entries() {
+    // Node 3 should notice that its bootstrap entries differ from the leader's first entries. With
+    // two writes it cannot, so that case is left out. The leader would have an empty entry and two
+    // writes, and node 3 has three bootstrap entries. Both logs would end at index 3 in term 1, so
+    // they would seem to match.
     for (writes, restarts) in [(0, false), (1, true), (3, false), (4, true)] {
         let mut group = mixed(writes);
         if restarts {
@@ -57,7 +60,7 @@ fn a_bootstrapped_founder_refuses_entries_that_contradict_its_bootstrap() {
 }
 
 #[test]
-fn a_bootstrapped_founder_that_has_refused_a_leader_does_not_campaign() {
+fn bootstrapped_node_does_not_campaign_after_meeting_an_unbootstrapped_leader() {
     let mut group = mixed(1);
     group.run(2);
     group.isolate(3);
@@ -66,7 +69,7 @@ fn a_bootstrapped_founder_that_has_refused_a_leader_does_not_campaign() {
 }
 
 #[test]
-fn wrongly_bootstrapped_joiner_refuses_the_leader() {
+fn wrongly_bootstrapped_new_member_refuses_the_leader() {
     for list in [&[3][..], &[1, 2, 3]] {
         let mut group = Group::of([1, 2].map(|n| bootstrapped(n, MemoryStorage::new(), &[1, 2])));
         group.elect(1);
@@ -94,7 +97,7 @@ fn a_bootstrap_after_a_vote_keeps_the_term_and_the_vote() {
 }
 
 #[test]
-fn conf_changes_of_a_bootstrapped_group_omit_the_prior_membership() {
+fn bootstrapped_group_logs_conf_changes_exactly_as_proposed() {
     let mut group = Group::of([1, 2].map(|n| bootstrapped(n, MemoryStorage::new(), &[1, 2])));
     group.elect(1);
     group[2].restart();
@@ -107,7 +110,7 @@ fn conf_changes_of_a_bootstrapped_group_omit_the_prior_membership() {
 }
 
 #[test]
-fn joiner_learns_stored_members_missing_from_the_bootstrap_list() {
+fn new_member_learns_of_founders_listed_only_in_their_storage() {
     let storage = MemoryStorage::with_conf_state(voters(&[1, 2]));
     let mut group = Group::of([1, 2].map(|n| bootstrapped(n, storage.clone(), &[1])));
     group.join(Member::on(3, MemoryStorage::new(), |_| ()));

@@ -20,14 +20,15 @@ const MOST: f64 = 30.0;
 /// The CPU time of this thread in nanoseconds, or the wall-clock time where the system does not
 /// report it.
 fn now(start: Instant) -> f64 {
-    // Linux updates a thread's CPU time when it reschedules the thread.
+    // Yield first, so that Linux brings this thread's CPU time up to date.
     std::thread::yield_now();
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     let nanoseconds = stat.split(' ').next().and_then(|first| first.parse().ok());
     nanoseconds.unwrap_or_else(|| start.elapsed().as_nanos() as f64)
 }
 
-/// Measures `run` on the input that `prepare` makes for `count` and for ten times as many.
+/// Asserts that the cost of `run` grows linearly. It times `run` on the inputs that `prepare`
+/// creates for `count` and for ten times `count`.
 #[track_caller]
 fn assert_linear<T>(count: u64, prepare: impl Fn(u64) -> T, run: impl Fn(T)) {
     let cost = |count| {
@@ -44,7 +45,8 @@ fn assert_linear<T>(count: u64, prepare: impl Fn(u64) -> T, run: impl Fn(T)) {
     let ratio = large / small;
     assert!(
         ratio < MOST,
-        "{count} take {:.2} ms, ten times as many {:.2} ms: {ratio:.0} times as long",
+        "cost is not linear: size {count} takes {:.2} ms, and ten times that size takes {:.2} \
+         ms, {ratio:.0} times as long",
         small / 1e6,
         large / 1e6
     );
@@ -54,7 +56,7 @@ fn entry(index: u64) -> Entry {
     Entry { term: Term(1), index: Index(index), data: "x".into(), ..Entry::default() }
 }
 
-/// A log of a group of two, committed to its end, that was written entry by entry.
+/// A storage for a group of two with `count` committed entries, which were appended one at a time.
 fn stored(count: u64) -> MemoryStorage {
     let mut storage = MemoryStorage::with_conf_state(ConfState::with_voters([1, 2]));
     for index in 1..=count {
@@ -85,7 +87,7 @@ fn drain(node: &mut Node<MemoryStorage>) -> Vec<Message> {
 }
 
 #[test]
-fn appending_one_by_one_is_linear() {
+fn appending_entries_one_by_one_takes_linear_time() {
     assert_linear(2_000, |count| count, |count| drop(black_box(stored(count))));
 }
 
@@ -102,7 +104,7 @@ fn applying_a_stored_log_after_a_restart_is_linear() {
 }
 
 #[test]
-fn proposing_one_by_one_is_linear() {
+fn proposing_entries_one_by_one_takes_linear_time() {
     let leader = |count| {
         let storage = MemoryStorage::with_conf_state(ConfState::with_voters([1]));
         let mut node = Node::new(&config(1), storage).unwrap();
@@ -119,7 +121,7 @@ fn proposing_one_by_one_is_linear() {
 }
 
 #[test]
-fn the_catch_up_of_a_follower_is_linear() {
+fn catching_up_a_follower_takes_linear_time() {
     let group = |count| {
         let empty = MemoryStorage::with_conf_state(ConfState::with_voters([1, 2]));
         let follower = Node::new(&config(2), empty).unwrap();
@@ -144,8 +146,8 @@ fn the_catch_up_of_a_follower_is_linear() {
 }
 
 #[test]
-fn compacting_little_by_little_is_linear() {
-    // The log is one batch, which each compaction shortens.
+fn compacting_one_entry_at_a_time_takes_linear_time() {
+    // Append all entries in one batch, so that each compaction has to shorten that batch.
     let log = |count| {
         let mut storage = MemoryStorage::new();
         storage.append(&(1..=count).map(entry).collect::<Entries>()).unwrap();
@@ -159,7 +161,7 @@ fn compacting_little_by_little_is_linear() {
     }
 }
 
-/// A member of a group with this many voters and a learner, which campaigns.
+/// A candidate in a group with `count` voters and one learner.
 fn candidate(count: u64, read_only: ReadOnly) -> Node<MemoryStorage> {
     let members = with_learners(&(1..=count).collect::<Vec<_>>(), &[count + 1]);
     let mut config = config(1);
@@ -191,8 +193,8 @@ fn counting_votes_is_linear_in_the_number_of_members() {
 
 #[test]
 fn confirming_a_read_is_linear_in_the_number_of_members() {
-    // With leases, each response is also counted for the lease. All but one of the necessary
-    // members have confirmed the read.
+    // Prepare a leader whose pending read needs one more confirmation for a quorum. Lease reads are
+    // on, so that each heartbeat response also updates the lease.
     let half_confirmed = |count| {
         let mut node = candidate(count, ReadOnly::LeaseBased);
         (2..=count / 2 + 1).for_each(|from| give_vote(&mut node, from));
@@ -218,7 +220,7 @@ fn confirming_a_read_is_linear_in_the_number_of_members() {
 }
 
 #[test]
-fn entries_append_is_linear_while_slices_are_shared() {
+fn appending_entries_takes_linear_time_while_a_reader_holds_some() {
     assert_linear(2000, std::convert::identity, |count| {
         let mut log = Entries::new();
         for index in 1..=count {

@@ -1,8 +1,10 @@
-//! Messages that no correct member sends; some of them crash other implementations. Each is refused
-//! with a specific error, changes nothing, and is counted by its reason.
+//! Tests with messages that no correct member sends; some of them crash other Raft implementations.
+//! Each message is refused with a specific error, changes nothing, and is counted in the metrics
+//! under that error's kind.
 //!
-//! The term rule applies first: whatever its content, a message with a higher term raises the
-//! receiver's term, and a message with a lower term is ignored.
+//! A node first checks a message's kind, its ids, and that its term is well formed. It then
+//! compares terms, before it validates the content. So a message with invalid content still raises
+//! the receiver's term if its term is higher, and is ignored if its term is lower.
 
 use std::sync::Arc;
 
@@ -44,8 +46,8 @@ fn leader() -> Member {
     node
 }
 
-/// Asserts that the message is refused with this error, both typed and encoded, and does not change
-/// the node.
+/// Asserts that the node refuses the message with the `expected` error and stays unchanged. The
+/// message is passed both as a typed value and as encoded bytes.
 #[track_caller]
 fn check(node: &mut Member, message: Message, expected: Refusal) {
     let kind = expected.kind();
@@ -68,8 +70,9 @@ fn check_bytes(node: &mut Member, flat: wire::schema::Message, expected: Refusal
     assert_eq!(fingerprint(node), before, "{flat:?}");
 }
 
-/// Asserts that the message is ignored with an earlier term. With a later term it must raise the
-/// node's term and be refused with this kind of error.
+/// Asserts how a node handles the invalid message that `make` builds for a given term. With an
+/// earlier term, the message must be ignored. With a later term, it must raise the node's term and
+/// be refused with an error of this `kind`.
 #[track_caller]
 fn check_term_rule(make: impl Fn(u64) -> Message, kind: raftcore::RefusalKind) {
     for mut node in [follower(), candidate(), leader()] {
@@ -78,7 +81,9 @@ fn check_term_rule(make: impl Fn(u64) -> Message, kind: raftcore::RefusalKind) {
         assert_eq!(fingerprint(&node), before, "stale, to {case}");
         match node.step(make(9)) {
             Err(Error::Refused(refusal)) => assert_eq!(refusal.kind(), kind, "{case}"),
-            other => panic!("{other:?} from a later term, to {case}"),
+            other => panic!(
+                "a message with a later term should be refused, but got {other:?} for {case}"
+            ),
         }
         assert_eq!((node.role(), node.term()), (RoleKind::Follower, 9), "{case}");
     }
@@ -88,7 +93,7 @@ fn flat(kind: i32) -> wire::schema::Message {
     wire::schema::Message { kind, to: 1, from: 2, term: 3, ..Default::default() }
 }
 
-/// An append with exactly these entries.
+/// Builds an append message from node 2 to node 1 that carries the entries `new` unchanged.
 fn append_of(term: u64, prev: (u64, u64), new: Vec<Entry>) -> Message {
     let body = Append { prev: at(prev.0, prev.1), entries: new.into(), commit: Index(0) };
     message(2, 1, term, Body::Append(body))
@@ -136,7 +141,11 @@ fn undecodable_message_is_refused() {
         );
     }
     let zero = node.step_encoded(Bytes::new());
-    assert_eq!(zero, Err(Refusal::LocalKind(MessageKind::Hup).into()), "no field at all");
+    assert_eq!(
+        zero,
+        Err(Refusal::LocalKind(MessageKind::Hup).into()),
+        "empty input should decode as the local kind Hup and be refused"
+    );
     assert_eq!(node.metrics().refused(raftcore::RefusalKind::Malformed), 3);
     assert_eq!(fingerprint(&node), before);
 }
@@ -200,8 +209,9 @@ fn message_with_the_receivers_id_as_sender_is_refused() {
             }
         }
     }
-    // A forwarded message can return to its sender, and a transfer request has its target as
-    // sender.
+    // A message may have the receiver's own id in its `from` field in two cases. A request may have
+    // been forwarded back to the node that made it. And in a leadership transfer request, `from`
+    // holds the target of the transfer.
     let mut leader = leader();
     leader.step(proposal(1, 1, &["x"])).unwrap();
     leader.step(read_request(1, 1, "a")).unwrap();
@@ -238,7 +248,7 @@ fn message_without_a_term_is_refused() {
 }
 
 #[test]
-fn only_a_pre_vote_rejection_may_respond_without_a_term() {
+fn pre_vote_rejection_with_term_zero_is_accepted() {
     let mut node = Member::with(1, &[1, 2, 3], |c| c.pre_vote = true);
     node.campaign().unwrap();
     node.drain();
@@ -298,7 +308,9 @@ fn heartbeat_with_commit_index_beyond_the_log_is_refused() {
 
 #[test]
 fn refused_heartbeat_still_resets_the_election_timer() {
-    // This can really happen if the member lost its disk. It must not campaign again and again.
+    // A heartbeat's commit index can be beyond the receiver's log even without forgery: this
+    // happens to a member that lost its disk. The member refuses these heartbeats, but must not
+    // keep campaigning while they arrive.
     let mut node = follower();
     for _ in 0..10 {
         node.tick_times(9);
@@ -326,7 +338,7 @@ fn commit_index_near_the_64_bit_limit_is_refused() {
 }
 
 #[test]
-fn index_and_term_limits_are_exact() {
+fn the_maximum_index_and_term_are_accepted_and_the_next_values_are_refused() {
     const LAST: u64 = u64::MAX / 2;
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(install(2, 1, 1, snapshot((1, LAST), voters(&[1, 2, 3])))).unwrap();
@@ -351,7 +363,7 @@ fn node_in_term_zero_refuses_messages_without_a_term() {
 }
 
 #[test]
-fn leader_ignores_leader_messages_of_its_own_term() {
+fn leader_ignores_a_rival_leader_in_the_same_term() {
     let mut leader = leader();
     let before = fingerprint(&leader);
     for index in NEAR_THE_END {
@@ -371,20 +383,21 @@ fn heartbeat_response_with_an_unknown_context_is_refused() {
     check(&mut node, echo(2, 1, 3, 1), Refusal::BadReadPosition);
     node.read_index("a").unwrap();
     node.drain();
-    // The context has a tick count, although leases are off.
+    // Only heartbeats for lease reads carry a tick count in their context. Lease reads are off, so
+    // a response that echoes a tick count is invalid.
     let with_tick = [&1u64.to_le_bytes()[..], &[0; 8]].concat();
     check(&mut node, heartbeat_response(2, 1, 3, &with_tick), Refusal::BadReadPosition);
     check(&mut node, echo(2, 1, 3, 2), Refusal::BadReadPosition);
     node.step(echo(2, 1, 3, 1)).unwrap();
     node.drain();
-    // A late duplicate of an already confirmed read position is valid.
+    // A late heartbeat response for a read that is already confirmed is not an error.
     node.step(echo(3, 1, 3, 1)).unwrap();
     assert_eq!(node.reads.len(), 1);
     check(&mut node, echo(2, 1, 3, 2), Refusal::BadReadPosition);
 }
 
 #[test]
-fn an_invalid_context_is_ignored_in_another_term_or_role() {
+fn heartbeat_response_context_is_checked_only_by_its_terms_leader() {
     let stale = heartbeat_response(2, 1, 2, b"x");
     let mut node = leader();
     let before = fingerprint(&node);
@@ -407,7 +420,8 @@ fn append_with_non_consecutive_entries_is_refused() {
     let gap = |expected, got| Refusal::EntryGap { expected: Index(expected), got: Index(got) };
     for mut node in [follower(), candidate()] {
         let new = |positions: &[(u64, u64)]| append(2, 1, 3, (1, 2), positions, 0);
-        // One entry at prev + 2 must not be acknowledged.
+        // The previous index is 2, so the first entry must have index 3. An entry with index 4
+        // would leave a gap, and must not be acknowledged.
         check(&mut node, new(&[(3, 4)]), gap(3, 4));
         check(&mut node, new(&[(3, 3), (3, 5)]), gap(4, 5));
         check(&mut node, new(&[(3, 2)]), gap(3, 2));
@@ -461,7 +475,8 @@ fn append_that_conflicts_with_committed_entries_is_refused() {
         assert_eq!(node.step(make(9)), Err(conflict(2).into()));
         assert_eq!((node.role(), node.term(), node.leader()), (RoleKind::Follower, 9, Some(2)));
     }
-    // Matching entries are acknowledged as usual. Compacted entries cannot be compared.
+    // An append whose entries match the committed entries is acknowledged as usual. It is also
+    // acknowledged after compaction, when the node has no entries left to check for a conflict.
     let mut node = follower();
     node.step(append(2, 1, 3, (1, 1), &[(1, 2), (3, 3)], 0)).unwrap();
     assert_eq!(texts(&node.drain()), ["1->2 MsgAppResp Term:3 Log:0/3"]);
@@ -484,7 +499,7 @@ fn log_index_near_the_64_bit_limit_is_refused() {
         let far = Snapshot { position: at(3, index), ..snapshot((3, 9), voters(&[1, 2, 3])) };
         check(&mut node, install(2, 1, 3, far), refusal);
     }
-    // The greatest allowed positions do no harm, although no real log reaches them.
+    // The highest allowed index is handled normally, although no real log reaches it.
     let mut node = follower();
     node.step(append(2, 1, 3, (3, u64::MAX / 2), &[], u64::MAX / 2)).unwrap();
     let expected = [format!("1->2 MsgAppResp Term:3 Log:3/{} Rejected (Hint: 4)", u64::MAX / 2)];
@@ -524,7 +539,8 @@ fn acknowledgement_beyond_the_leaders_log_is_refused() {
         check(&mut node, accepted(2, 1, 3, index), refusal.clone());
         check(&mut node, rejected(2, 1, 3, index, (1, 1)), refusal);
     }
-    // With an earlier term the response is ignored. With a later term it only deposes the leader.
+    // An acknowledgement beyond the log is ignored if it has an earlier term. If it has a later
+    // term, it only deposes the leader.
     let mut node = leader();
     let before = fingerprint(&node);
     node.step(accepted(2, 1, 2, 50)).unwrap();
@@ -534,7 +550,11 @@ fn acknowledgement_beyond_the_leaders_log_is_refused() {
     for mut node in [follower(), candidate()] {
         let before = fingerprint(&node);
         node.step(accepted(2, 1, 3, 50)).unwrap();
-        assert_eq!(fingerprint(&node), before, "it is not for this role");
+        assert_eq!(
+            fingerprint(&node),
+            before,
+            "a follower or candidate should ignore an append response"
+        );
     }
 }
 
@@ -703,10 +723,11 @@ fn random_bytes_never_fault_a_node() {
     assert!(member.metrics().received(MessageKind::Append) < 20_000);
 }
 
-/// A faulty leader can overwrite entries while they are being written, and then send them again.
-/// The first write must then mark them durable, because they are not written again.
+/// While a follower is writing entries, a faulty leader overwrites them and then sends the original
+/// entries again. The follower does not write the original entries a second time. So it must mark
+/// them durable when the first write completes.
 #[test]
-fn entries_truncated_and_received_again_during_a_write_become_durable() {
+fn pending_write_covers_entries_that_are_overwritten_and_then_restored() {
     let mut node = follower();
     node.step(append(2, 1, 9, (3, 4), &[(3, 5), (3, 6)], 3)).unwrap();
     let ready = node.take_ready();

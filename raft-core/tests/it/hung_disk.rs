@@ -1,4 +1,5 @@
-//! A leader whose disk hangs, with asynchronous storage writes: its heartbeats would continue.
+//! Tests of a leader whose disk hangs. With asynchronous storage writes its heartbeats continue, so
+//! it must detect the hang and give up leadership itself.
 
 use raftcore::{Config, MessageKind, RoleKind};
 
@@ -6,7 +7,8 @@ use crate::support::{Group, Member};
 
 const ELECTION_TIMEOUT: u32 = 10;
 
-/// A leader of these members whose storage threads have stopped, with work pending.
+/// Returns the leader of a group with these members. The leader's storage threads hang, so one
+/// proposed entry remains unwritten.
 fn hung_leader(members: &[u64]) -> Member {
     let mut leader = Member::with(1, members, |config| config.async_storage_writes = true);
     leader.lead_all();
@@ -45,7 +47,11 @@ fn hung_leader_transfers_to_the_most_up_to_date_voter_or_steps_down() {
     let mut leader = hung_leader(&[1, 2, 3]);
     leader.acknowledge(3);
     leader.tick_times(ELECTION_TIMEOUT);
-    assert_eq!(transferee(&leader), None, "the write may have begun just now");
+    assert_eq!(
+        transferee(&leader),
+        None,
+        "no transfer is expected yet, because the write may have only just begun"
+    );
     leader.tick_times(ELECTION_TIMEOUT);
     assert_eq!(transferee(&leader), Some(3));
     leader.tick_times(ELECTION_TIMEOUT);

@@ -1,5 +1,6 @@
-//! A member joins a group whose founders take their membership from the storage. No entry lists the
-//! founders, so the member must either learn them or not campaign.
+//! Tests of joining a group that was not bootstrapped: its initial members (founders) read their
+//! membership from their storage. No log entry lists the founders. A new member must therefore not
+//! campaign unless it learns the founders in another way.
 
 use std::sync::mpsc::{Receiver, channel};
 
@@ -30,7 +31,7 @@ fn change_at(group: &mut Group, member: u64, change: &AnyConfChange) {
     group.run(2);
 }
 
-/// Proposes changes of one member each at the leader.
+/// Proposes a series of single-member changes at the leader, one for each word in `steps`.
 fn change(group: &mut Group, steps: &str) {
     for step in steps.split(' ') {
         group.run_to_leader();
@@ -38,7 +39,9 @@ fn change(group: &mut Group, steps: &str) {
     }
 }
 
-/// As `change`, in encoded form. The entries are those that earlier releases and etcd's raft write.
+/// Like `change`, but encodes each change before proposing it. The resulting entries do not record
+/// the membership before the change, so they match the entries that earlier releases and etcd's
+/// raft write.
 fn change_encoded(group: &mut Group, steps: &str) {
     for step in steps.split(' ') {
         group.run_to_leader();
@@ -71,10 +74,11 @@ fn campaigns_apart(group: &mut Group, apart: &[u64]) -> bool {
     group.members.values().any(|member| member.role() != RoleKind::Follower)
 }
 
-// The leader adds the prior membership to a change.
+// The following tests cover the prior-membership field. The leader adds this field to a membership
+// change entry, to record the membership before the change.
 
 #[test]
-fn a_joiner_has_the_members_of_the_leader_after_each_kind_of_change() {
+fn new_member_has_the_leaders_membership_after_each_kind_of_conf_change() {
     let explicit = many(Transition::JointExplicit, "v4 r3");
     for change in [one("v4"), one("l4"), many(Transition::Auto, "v4 v5"), explicit] {
         for (decodes, is_async) in [(false, false), (true, false), (false, true), (true, true)] {
@@ -90,7 +94,7 @@ fn a_joiner_has_the_members_of_the_leader_after_each_kind_of_change() {
 }
 
 #[test]
-fn a_joiner_that_is_cut_off_does_not_lead_alone() {
+fn partitioned_new_member_does_not_elect_itself() {
     let mut group = founders();
     start(&mut group, 4);
     change(&mut group, "v4");
@@ -100,7 +104,7 @@ fn a_joiner_that_is_cut_off_does_not_lead_alone() {
 }
 
 #[test]
-fn joiners_of_a_joint_change_elect_a_leader_when_the_founders_have_left() {
+fn members_added_in_a_joint_change_elect_a_leader_after_the_initial_members_leave() {
     let mut group = founders();
     for joiner in [4, 5] {
         start(&mut group, joiner);
@@ -113,7 +117,7 @@ fn joiners_of_a_joint_change_elect_a_leader_when_the_founders_have_left() {
 }
 
 #[test]
-fn joiner_learns_the_members_from_a_change_proposed_by_a_follower() {
+fn new_member_learns_the_membership_from_a_change_proposed_by_a_follower() {
     let mut group = founders();
     start(&mut group, 4);
     change_at(&mut group, 2, &one("v4"));
@@ -121,7 +125,7 @@ fn joiner_learns_the_members_from_a_change_proposed_by_a_follower() {
 }
 
 #[test]
-fn a_joiner_knows_the_members_again_after_each_kind_of_restart() {
+fn new_member_recovers_the_membership_after_each_kind_of_restart() {
     for (applied, membership_index) in [(0, None), (2, None), (3, None), (3, Some(0)), (2, Some(2))]
     {
         let mut group = founders();
@@ -136,7 +140,7 @@ fn a_joiner_knows_the_members_again_after_each_kind_of_restart() {
 }
 
 #[test]
-fn a_joiner_that_vetoes_the_first_change_learns_the_members_from_the_next() {
+fn joiner_learns_the_membership_even_if_an_earlier_change_was_vetoed() {
     let mut group = founders();
     group.members.values_mut().for_each(|member| member.veto = true);
     change(&mut group, "v9");
@@ -151,7 +155,7 @@ fn a_joiner_that_vetoes_the_first_change_learns_the_members_from_the_next() {
 }
 
 #[test]
-fn snapshot_without_explicit_membership_gets_the_founders_from_the_log() {
+fn snapshot_created_without_a_conf_state_gets_the_initial_members_from_the_log() {
     let mut group = founders();
     start(&mut group, 4);
     change(&mut group, "v4");
@@ -160,7 +164,7 @@ fn snapshot_without_explicit_membership_gets_the_founders_from_the_log() {
 }
 
 #[test]
-fn joiner_learns_the_members_from_a_change_by_an_earlier_compacted_leader() {
+fn new_member_learns_the_membership_from_the_log_after_a_leader_change() {
     let mut group = founders();
     group[1].compact();
     change(&mut group, "v4");
@@ -171,7 +175,7 @@ fn joiner_learns_the_members_from_a_change_by_an_earlier_compacted_leader() {
 }
 
 #[test]
-fn joiner_with_a_wrong_member_list_adopts_the_leaders_membership() {
+fn new_member_with_a_wrong_member_list_adopts_the_leaders_membership() {
     for list in [&[1, 2, 3][..], &[1, 2, 3, 4], &[1, 4], &[1, 2, 3, 4, 5]] {
         let mut group = founders();
         group.join(Member::new(4, list));
@@ -181,16 +185,16 @@ fn joiner_with_a_wrong_member_list_adopts_the_leaders_membership() {
 }
 
 #[test]
-fn founder_with_a_different_member_list_warns_at_the_next_change() {
+fn node_with_wrong_initial_members_reports_an_error_at_the_next_conf_change() {
     let mut group = founders();
     group.join(Member::new(3, &[1, 3]));
     let errors = errors(&mut group[3]);
     group.elect(2);
     change(&mut group, "u1");
     let errors: Vec<String> = errors.try_iter().map(|error| error.to_string()).collect();
-    let expected = "this node has voters=(1 3) after the change at index 4, but the leader had \
-        voters=(1 2 3): the group can split. Compare the membership of all members, and replace \
-        those that are wrong";
+    let expected = "this node has voters=(1 3) after the membership change at index 4, but the \
+        leader had voters=(1 2 3): the group can split. Compare the membership on all members, and \
+        replace each member whose membership is wrong";
     assert_eq!(errors, [expected]);
 }
 
@@ -207,7 +211,7 @@ fn replaying_the_log_over_a_newer_stored_membership_emits_no_error() {
 }
 
 #[test]
-fn leave_joint_entry_carries_no_prior_membership() {
+fn leave_joint_entry_does_not_record_the_previous_membership() {
     let mut group = founders();
     change_at(&mut group, 1, &many(Transition::JointExplicit, "l4"));
     change_at(&mut group, 2, &ConfChangeV2::leave_joint().into());
@@ -215,7 +219,7 @@ fn leave_joint_entry_carries_no_prior_membership() {
 }
 
 #[test]
-fn prior_membership_in_a_reproposed_entry_is_ignored() {
+fn joiner_ignores_a_membership_that_another_group_recorded() {
     let mut other = Group::of([Member::new(7, &[7])]);
     other.elect(7);
     change_at(&mut other, 7, &one("l4"));
@@ -227,9 +231,13 @@ fn prior_membership_in_a_reproposed_entry_is_ignored() {
     assert_eq!(group[4].members(), UNKNOWN);
 }
 
-// Changes in encoded form, and logs of earlier releases.
+// A membership change entry normally records the membership that preceded the change. The following
+// tests use entries without that record. Such entries come from changes that were proposed in
+// encoded form, and from the logs of earlier releases.
 
-/// A group that members 4 and 5 joined through encoded changes, so they do not know the founders.
+/// Returns a group in which members 4 and 5 do not know the initial members. Members 4 and 5 are
+/// added by changes that are proposed in encoded form, so their entries do not record the
+/// membership before the change.
 fn with_joiners_lacking_founders() -> Group {
     let mut group = founders();
     for joiner in [4, 5] {
@@ -240,8 +248,10 @@ fn with_joiners_lacking_founders() -> Group {
 }
 
 #[test]
-fn a_change_in_encoded_form_keeps_its_bytes_at_the_leader_and_at_a_follower() {
-    // The context ends with the same bytes as the request for the prior membership.
+fn encoded_conf_change_proposed_on_a_leader_or_follower_is_appended_unmodified() {
+    // A proposer can append an empty field (the bytes 0x7a 0x00) to an encoded change. That field
+    // asks the leader to record the membership from before the change. In this test the change's
+    // context ends with the same two bytes, and the leader must not mistake them for the field.
     let change = ConfChangeV2 { context: b"\x7a\x00"[..].into(), ..one("l4").into() };
     let (kind, data) = wire::encode_conf_change(&change.into());
     for member in [1, 2] {
@@ -253,7 +263,7 @@ fn a_change_in_encoded_form_keeps_its_bytes_at_the_leader_and_at_a_follower() {
 }
 
 #[test]
-fn joiners_that_cannot_know_the_founders_replicate_and_report_it_and_do_not_campaign() {
+fn joiner_does_not_campaign_while_it_does_not_know_the_members() {
     for steps in ["v4 v5", "l4 v4 l5 v5", "v9 r9 v4 v5", "v4 v5 r3"] {
         for decodes in [false, true] {
             let mut group = founders();
@@ -276,7 +286,7 @@ fn joiners_that_cannot_know_the_founders_replicate_and_report_it_and_do_not_camp
 }
 
 #[test]
-fn a_joiner_that_cannot_know_the_founders_votes_and_refuses_a_transfer() {
+fn new_member_with_unknown_membership_votes_but_refuses_a_leadership_transfer() {
     let mut group = founders();
     start(&mut group, 4);
     change_encoded(&mut group, "v4");
@@ -288,7 +298,7 @@ fn a_joiner_that_cannot_know_the_founders_votes_and_refuses_a_transfer() {
 }
 
 #[test]
-fn a_joiner_that_cannot_know_the_founders_stores_no_members_in_a_snapshot() {
+fn joiner_creates_snapshots_without_members_until_it_knows_them_all() {
     let mut group = founders();
     start(&mut group, 4);
     change_encoded(&mut group, "v4");
@@ -302,7 +312,7 @@ fn a_joiner_that_cannot_know_the_founders_stores_no_members_in_a_snapshot() {
 }
 
 #[test]
-fn joiner_learns_unknown_founders_from_an_update_or_a_stored_list() {
+fn joiner_learns_the_initial_members_from_its_storage_or_an_update_node_entry() {
     let mut group = with_joiners_lacking_founders();
     group[4].storage_mut().inner.set_conf_state(voters(&[1, 2, 3]));
     group[4].restart();
@@ -313,7 +323,7 @@ fn joiner_learns_unknown_founders_from_an_update_or_a_stored_list() {
 }
 
 #[test]
-fn a_leader_that_has_joined_tells_the_next_joiners_that_the_log_lacks_a_founder() {
+fn joiner_detects_missing_founders_when_the_leader_is_no_founder() {
     let mut group = founders();
     group.join(Member::new(4, &[1, 2, 3]));
     change_encoded(&mut group, "v4");
@@ -334,7 +344,8 @@ fn a_leader_that_has_joined_tells_the_next_joiners_that_the_log_lacks_a_founder(
     assert!(!campaigns_apart(&mut group, &[5, 6]));
 }
 
-/// Restarts a member with the storage that an earlier release would have written.
+/// Restarts a member without a vote in its hard state, as if an earlier release had written its
+/// storage.
 fn restart_without_vote(member: &mut Member) {
     let storage = &mut member.storage_mut().inner;
     storage.set_hard_state(raftcore::HardState { vote: None, ..storage.hard_state() });
@@ -343,7 +354,7 @@ fn restart_without_vote(member: &mut Member) {
 }
 
 #[test]
-fn upgraded_joiner_drops_its_partial_membership_when_a_founder_leads() {
+fn upgraded_joiner_discards_its_incomplete_membership_when_it_hears_from_a_leader() {
     let mut group = with_joiners_lacking_founders();
     for joiner in [4, 5] {
         restart_without_vote(&mut group[joiner]);
@@ -357,7 +368,7 @@ fn upgraded_joiner_drops_its_partial_membership_when_a_founder_leads() {
 }
 
 #[test]
-fn upgraded_joiners_do_not_campaign_before_contact_with_a_founder() {
+fn upgraded_joiners_do_not_campaign_without_knowing_the_founders() {
     let mut group = with_joiners_lacking_founders();
     group.members.values_mut().for_each(restart_without_vote);
     let errors = errors(&mut group[5]);
@@ -366,7 +377,7 @@ fn upgraded_joiners_do_not_campaign_before_contact_with_a_founder() {
 }
 
 #[test]
-fn replay_in_small_pages_never_returns_a_partial_membership() {
+fn log_replay_in_small_batches_never_yields_a_partial_membership() {
     let mut group = with_joiners_lacking_founders();
     group.elect(2);
     group[5].config.max_committed_bytes_per_ready = 1;
@@ -378,7 +389,7 @@ fn replay_in_small_pages_never_returns_a_partial_membership() {
 }
 
 #[test]
-fn reapplied_changes_are_not_mistaken_for_the_founders() {
+fn reapplied_conf_changes_are_not_mistaken_for_the_initial_membership() {
     let mut group = with_joiners_lacking_founders();
     for step in ["v4", "v5"] {
         group[5].apply_conf_change(&one(step).into()).unwrap();
@@ -387,7 +398,7 @@ fn reapplied_changes_are_not_mistaken_for_the_founders() {
 }
 
 #[test]
-fn snapshot_from_before_the_joiner_learned_the_members_has_no_membership() {
+fn snapshot_lists_no_members_if_the_membership_at_its_index_is_unknown() {
     let mut group = with_joiners_lacking_founders();
     change(&mut group, "u1");
     let storage = &mut group[4].storage_mut().inner;
@@ -396,8 +407,9 @@ fn snapshot_from_before_the_joiner_learned_the_members_has_no_membership() {
     assert_eq!(cured.conf_state, voters(&[1, 2, 3, 4, 5]));
 }
 
-/// A group whose founders were explicitly added again, and which member 4 then joined and now
-/// leads.
+/// Returns a group with the initial members 1 to 3, led by member 4, which joined later. Before
+/// member 4 was added, redundant membership changes added members 1 to 3 again. So the log has an
+/// entry that adds each of the four members.
 fn added_again_and_led_by_a_joiner() -> Group {
     let mut group = founders();
     start(&mut group, 4);
@@ -407,7 +419,7 @@ fn added_again_and_led_by_a_joiner() -> Group {
 }
 
 #[test]
-fn joiner_knows_readded_founders_before_it_applies_the_change_adding_its_leader() {
+fn joiner_learns_members_one_by_one_if_the_log_adds_them_all() {
     let mut group = added_again_and_led_by_a_joiner();
     group.join(Member::on(5, MemoryStorage::new(), |c| c.max_committed_bytes_per_ready = 1));
     let (send, memberships) = channel();
@@ -422,7 +434,7 @@ fn joiner_knows_readded_founders_before_it_applies_the_change_adding_its_leader(
 }
 
 #[test]
-fn a_joiner_that_has_missed_the_change_that_adds_its_leader_reports_nothing() {
+fn lagging_joiner_accepts_a_leader_that_joined_in_its_absence() {
     let mut group = added_again_and_led_by_a_joiner();
     group.elect(1);
     start(&mut group, 5);
@@ -436,7 +448,7 @@ fn a_joiner_that_has_missed_the_change_that_adds_its_leader_reports_nothing() {
 }
 
 #[test]
-fn joiners_elect_a_leader_while_a_founder_that_was_added_again_is_down() {
+fn new_members_elect_a_leader_while_the_readded_initial_member_is_down() {
     let mut group = Group::new(1);
     group.elect(1);
     start(&mut group, 2);
@@ -448,7 +460,7 @@ fn joiners_elect_a_leader_while_a_founder_that_was_added_again_is_down() {
 }
 
 #[test]
-fn readded_founder_can_lead_after_a_restart_without_a_stored_membership() {
+fn founder_that_the_log_adds_can_lead_after_a_restart() {
     for applied in [0, 2] {
         let mut group = Group::of([Member::on(1, MemoryStorage::new(), |_| ())]);
         group[1].apply_conf_change(&one("v1").into()).unwrap();
@@ -460,7 +472,7 @@ fn readded_founder_can_lead_after_a_restart_without_a_stored_membership() {
 }
 
 #[test]
-fn learner_that_joined_before_the_founders_were_readded_can_later_lead() {
+fn joiner_can_lead_even_if_the_log_adds_it_before_the_founders() {
     let mut group = founders();
     start(&mut group, 4);
     change_encoded(&mut group, "l4 v1 v2 v3 v4 r3 r2 r1");
@@ -470,7 +482,7 @@ fn learner_that_joined_before_the_founders_were_readded_can_later_lead() {
 }
 
 #[test]
-fn joiners_lead_after_founders_that_were_added_again_have_left() {
+fn joiners_elect_a_leader_after_founders_listed_in_the_log_leave() {
     for (decodes, is_old) in [(false, false), (true, false), (false, true), (true, true)] {
         let mut group = founders();
         for joiner in [4, 5] {
@@ -491,7 +503,7 @@ fn joiners_lead_after_founders_that_were_added_again_have_left() {
 }
 
 #[test]
-fn joiners_with_the_founders_list_lead_after_the_founders_have_left() {
+fn joiners_given_the_initial_members_elect_a_leader_after_those_members_leave() {
     let mut group = founders();
     for joiner in [4, 5] {
         group.join(Member::new(joiner, &[1, 2, 3]));
@@ -503,10 +515,10 @@ fn joiners_with_the_founders_list_lead_after_the_founders_have_left() {
     assert_eq!(group[4].members(), "voters=(4 5)");
 }
 
-/// The Go binding's `Node` may take a Ready before the program first calls it, so this test takes
-/// one before it applies the initial members.
+/// The Go binding's `Node` may take a Ready before the application's first call. To imitate that,
+/// this test takes a Ready before it applies the changes that add the initial members.
 #[test]
-fn joiners_that_apply_the_founders_at_each_start_lead_after_the_founders_have_left() {
+fn joiners_elect_a_leader_if_the_application_declares_founders_at_startup() {
     let apply_founders = |member: &mut Member| {
         let ready = member.ready().unwrap();
         for founder in ["v1", "v2", "v3"] {
@@ -540,7 +552,7 @@ fn recover(group: &mut Group, survivor: u64) {
 }
 
 #[test]
-fn lost_quorum_recovery_works_on_any_survivor_and_informs_the_next_joiner() {
+fn lost_quorum_recovery_works_on_any_survivor_and_new_members_learn_the_result() {
     for change in [change, change_encoded] {
         for (steps, survivor) in [("u1", 2), ("v4", 2), ("v4", 4), ("l4", 4), ("v5 v4", 4)] {
             let mut group = founders();
@@ -560,7 +572,7 @@ fn lost_quorum_recovery_works_on_any_survivor_and_informs_the_next_joiner() {
 }
 
 #[test]
-fn a_second_recovery_on_the_stored_result_of_the_first_does_nothing() {
+fn second_lost_quorum_recovery_does_nothing_once_the_new_membership_is_stored() {
     let mut group = founders();
     recover(&mut group, 1);
     group[1].storage_mut().inner.set_conf_state(voters(&[1]));
@@ -571,7 +583,7 @@ fn a_second_recovery_on_the_stored_result_of_the_first_does_nothing() {
 }
 
 #[test]
-fn recovery_entry_at_index_one_is_not_mistaken_for_a_bootstrap() {
+fn quorum_recovery_entry_at_index_one_is_not_mistaken_for_a_bootstrap_entry() {
     let mut group = Group::new(3);
     recover(&mut group, 1);
     start(&mut group, 4);
@@ -581,7 +593,7 @@ fn recovery_entry_at_index_one_is_not_mistaken_for_a_bootstrap() {
 }
 
 #[test]
-fn a_survivor_that_has_compacted_its_log_without_knowing_the_members_is_recovered() {
+fn lost_quorum_recovery_works_with_a_compacted_log_and_unknown_membership() {
     let mut group = with_joiners_lacking_founders();
     group[4].compact();
     recover(&mut group, 4);

@@ -1,5 +1,6 @@
-//! Check-quorum and the lease that follows from it (thesis, sections 4.2.3 and 6.2), and the
-//! exceptions: responses to a stale leader, forgetting the leader, a transfer.
+//! Tests of check-quorum and of the leader lease, during which members ignore vote requests
+//! (thesis, sections 4.2.3 and 6.2). Also covers the exceptions to the lease: responses to a stale
+//! leader, `forget_leader`, and leadership transfers.
 
 use raftcore::{
     Body, ConfChangeV2, Config, Event, Message, MessageKind, ReadOnly, Refusal, RoleKind,
@@ -16,7 +17,7 @@ fn with_check_quorum(config: &mut Config) {
     config.check_quorum = true;
 }
 
-/// One election timeout of a leader's own clock.
+/// The election timeout, in ticks.
 const TIMEOUT: u32 = 10;
 
 // Tests of check-quorum.
@@ -32,7 +33,7 @@ fn leader_with_an_active_quorum_stays_leader() {
         heartbeat_response(3, 1, 1, b""),
     ];
     for round in 0..10 {
-        // Responses of two of the four others are enough.
+        // Responses from two of the four followers are enough for a quorum.
         let pair = if round % 2 == 0 { &signs[..2] } else { &signs[2..] };
         pair.iter().for_each(|sign| leader.step(sign.clone()).unwrap());
         leader.tick_times(TIMEOUT);
@@ -45,10 +46,18 @@ fn leader_without_an_active_quorum_steps_down_in_the_same_term() {
     let mut leader = Member::with(1, &[1, 2, 3, 4, 5], with_check_quorum);
     leader.lead_all();
     leader.tick_times(TIMEOUT);
-    assert_eq!(leader.role(), RoleKind::Leader, "the members responded in this interval");
+    assert_eq!(
+        leader.role(),
+        RoleKind::Leader,
+        "the leader should stay, because the members responded in this interval"
+    );
     leader.step(heartbeat_response(2, 1, 1, b"")).unwrap();
     leader.tick_times(TIMEOUT - 1);
-    assert_eq!(leader.role(), RoleKind::Leader, "not before the election timeout");
+    assert_eq!(
+        leader.role(),
+        RoleKind::Leader,
+        "the leader must not step down before the election timeout"
+    );
     leader.tick_times(1);
     assert_eq!((leader.role(), leader.term()), (RoleKind::Follower, 1));
     assert_eq!((leader.leader(), leader.vote()), (None, Some(1)));
@@ -74,7 +83,7 @@ fn learners_do_not_count_for_check_quorum() {
 }
 
 #[test]
-fn check_quorum_needs_both_halves_of_a_joint_configuration() {
+fn check_quorum_needs_both_majorities_of_a_joint_configuration() {
     let check = |heard: &[u64], expect: RoleKind| {
         let mut leader = Member::of(1, joint(&[1, 2, 3], &[1, 4, 5]), with_check_quorum);
         leader.lead_all();
@@ -91,7 +100,7 @@ fn check_quorum_needs_both_halves_of_a_joint_configuration() {
 }
 
 #[test]
-fn the_loss_of_the_quorum_is_reported() {
+fn leader_that_loses_its_quorum_emits_quorum_lost() {
     let mut leader = Member::with(1, &[1, 2, 3], with_check_quorum);
     leader.lead_all();
     let (send, receive) = std::sync::mpsc::channel();
@@ -101,7 +110,7 @@ fn the_loss_of_the_quorum_is_reported() {
     assert!(events.contains(&Event::QuorumLost { term: raftcore::Term(1) }), "{events:?}");
 }
 
-// Tests of the lease, during which a member that has a leader ignores candidates.
+// Tests of the leader lease: a member that has recently heard from a leader ignores candidates.
 
 #[test]
 fn a_follower_in_lease_ignores_candidates_and_their_term() {
@@ -117,7 +126,7 @@ fn a_follower_in_lease_ignores_candidates_and_their_term() {
 }
 
 #[test]
-fn a_leader_in_lease_ignores_candidates_too() {
+fn leader_in_lease_ignores_vote_and_pre_vote_requests() {
     let mut leader = Member::with(1, &[1, 2, 3], with_check_quorum);
     leader.lead_all();
     let before = fingerprint(&leader);
@@ -177,7 +186,11 @@ fn candidate_wins_once_the_voters_leases_have_expired() {
     group.mute(MessageKind::Heartbeat);
     group[3].campaign().unwrap();
     group.settle();
-    assert_eq!(group[3].role(), RoleKind::Candidate, "ignored while node 1 is trusted");
+    assert_eq!(
+        group[3].role(),
+        RoleKind::Candidate,
+        "node 3 should get no votes during node 1's lease"
+    );
     group[2].set_randomized_election_timeout(2 * TIMEOUT);
     group[2].tick_times(TIMEOUT);
     group[3].campaign().unwrap();
@@ -204,7 +217,7 @@ fn stale_leader_gets_a_response_with_check_quorum_or_pre_vote() {
 }
 
 #[test]
-fn only_stale_appends_and_heartbeats_are_answered() {
+fn stale_requests_can_go_unanswered() {
     let mut plain = Member::with_log(1, &[1, 2, 3], &[5], 0);
     plain.step(append(2, 1, 1, (0, 0), &[], 0)).unwrap();
     assert!(plain.drain().is_empty());
@@ -216,7 +229,7 @@ fn only_stale_appends_and_heartbeats_are_answered() {
 }
 
 #[test]
-fn leader_learns_a_stuck_candidates_higher_term_from_its_response() {
+fn leader_steps_down_when_a_candidate_answers_with_a_higher_term() {
     let mut group = Group::with(3, with_check_quorum);
     group.elect(1);
     group.isolate(3);
@@ -226,8 +239,8 @@ fn leader_learns_a_stuck_candidates_higher_term_from_its_response() {
     }
     let stuck = group[3].term();
     group.heal();
-    // Node 3's vote requests are ignored during node 1's lease, but node 3 responds to node 1's
-    // heartbeat.
+    // Node 3's vote requests cannot spread its higher term, because they are ignored during node
+    // 1's lease. But node 3's response to a heartbeat carries that term, so node 1 steps down.
     group.tick(1, 1);
     assert_eq!((group[1].role(), group[1].term()), (RoleKind::Follower, stuck));
     group.run(60);
@@ -248,11 +261,15 @@ fn a_follower_that_forgets_its_leader_votes_at_once() {
     node.step(pre_vote(3, 1, 2, (0, 0))).unwrap();
     assert_eq!(texts(&node.drain()), ["1->3 MsgPreVoteResp Term:2 Log:0/0"]);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
-    assert_eq!(node.leader(), Some(2), "a message from the leader makes it known again");
+    assert_eq!(
+        node.leader(),
+        Some(2),
+        "a heartbeat should make the node recognise its leader again"
+    );
 }
 
 #[test]
-fn forget_leader_changes_the_soft_state_unless_the_leader_reappears() {
+fn ready_shows_no_leader_after_the_application_calls_forget_leader() {
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     node.drain();
@@ -306,7 +323,8 @@ fn with_lease(config: &mut Config) {
     config.read_only = ReadOnly::LeaseBased;
 }
 
-/// A leader of three that has committed in its term, and the last heartbeat that it sent.
+/// Returns the leader of a group of three, with an entry committed in its term, and the last
+/// heartbeat that it sent.
 fn leader_with_lease() -> (Member, Message) {
     leader_with(with_lease)
 }
@@ -334,9 +352,12 @@ fn answers_at_once(leader: &mut Member) -> bool {
 }
 
 #[test]
-fn lease_needs_a_quorum_response_and_counts_from_the_heartbeat() {
+fn lease_needs_a_quorum_response_and_starts_when_the_heartbeat_was_sent() {
     let (mut leader, asked) = leader_with_lease();
-    assert!(!answers_at_once(&mut leader), "elected, but no heartbeat was acknowledged yet");
+    assert!(
+        !answers_at_once(&mut leader),
+        "the leader should have no lease before a heartbeat is acknowledged"
+    );
     leader.step(answer(2, &asked)).unwrap();
     assert!(answers_at_once(&mut leader));
     // The lease lasts ten ticks, minus one for clock drift and two for rounding to ticks.
@@ -344,7 +365,7 @@ fn lease_needs_a_quorum_response_and_counts_from_the_heartbeat() {
     assert!(answers_at_once(&mut leader));
     leader.tick_times(1);
     assert!(!answers_at_once(&mut leader));
-    // The other member's response to the same heartbeat is late and does not extend the lease.
+    // Member 3 responds late to the same old heartbeat, which does not extend the lease.
     leader.step(answer(3, &asked)).unwrap();
     assert!(!answers_at_once(&mut leader));
 }
@@ -362,7 +383,7 @@ fn read_without_a_lease_needs_a_heartbeat_round() {
 }
 
 #[test]
-fn a_lease_needs_a_quorum_of_voters_of_both_halves() {
+fn lease_in_a_joint_configuration_needs_both_majorities() {
     let members = raftcore::ConfState { learners: vec![6], ..joint(&[1, 2, 3], &[1, 4, 5]) };
     let mut leader = Member::of(1, members, with_lease);
     leader.lead_all();
@@ -412,13 +433,17 @@ fn learner_removed_and_readded_as_voter_does_not_count_for_the_lease() {
     leader.step(answer(2, &asked)).unwrap();
     leader.step(answer(4, &asked)).unwrap();
     leader.apply_conf_change(&change_v2(Transition::JointExplicit, "r4 v4")).unwrap();
-    assert!(!answers_at_once(&mut leader), "the echo of 4 is from before its removal: two of four");
+    assert!(
+        !answers_at_once(&mut leader),
+        "member 4's response from before its removal must not count, which leaves the lease with \
+         only two of four voters"
+    );
     leader.step(answer(4, &asked)).unwrap();
     assert!(answers_at_once(&mut leader));
 }
 
 #[test]
-fn lease_heartbeat_context_must_be_echoed_in_full() {
+fn heartbeat_response_with_a_partial_context_is_refused_and_grants_no_lease() {
     let (mut leader, _) = leader_with_lease();
     leader.read_index("waits").unwrap();
     let sent = leader.drain();
@@ -429,7 +454,7 @@ fn lease_heartbeat_context_must_be_echoed_in_full() {
         let before = fingerprint(&leader);
         let refused = leader.step(heartbeat_response(2, 1, 1, context));
         if context.is_empty() {
-            assert_eq!(refused, Ok(()), "an empty context is accepted but gives no lease");
+            assert_eq!(refused, Ok(()), "a heartbeat response without a context is not an error");
         } else {
             assert_eq!(refused, Err(Refusal::BadReadPosition.into()), "{context:?}");
             assert_eq!(fingerprint(&leader), before);
@@ -439,20 +464,23 @@ fn lease_heartbeat_context_must_be_echoed_in_full() {
 }
 
 #[test]
-fn removed_and_readded_leader_still_counts_for_its_own_lease() {
+fn leader_that_is_removed_and_added_again_counts_towards_its_lease_quorum() {
     let (mut leader, asked) = leader_with(|config| {
         with_lease(config);
         config.step_down_on_removal = false;
     });
     leader.step(answer(2, &asked)).unwrap();
     leader.apply_conf_change(&change_v2(Transition::Auto, "r1")).unwrap();
-    assert!(!answers_at_once(&mut leader), "it needs both of the others");
+    assert!(
+        !answers_at_once(&mut leader),
+        "a removed leader needs responses from both remaining voters for its lease"
+    );
     leader.apply_conf_change(&change_v2(Transition::Auto, "v1")).unwrap();
     assert!(answers_at_once(&mut leader));
 }
 
 #[test]
-fn joint_configuration_of_one_voter_always_has_the_lease() {
+fn sole_voter_keeps_its_lease_in_a_joint_configuration() {
     let mut leader = Member::of(1, joint(&[1], &[1]), with_lease);
     leader.lead_all();
     assert!(answers_at_once(&mut leader));
@@ -465,7 +493,8 @@ fn leadership_transfer_disables_the_lease_for_the_term() {
     let (mut leader, asked) = leader_with_lease();
     leader.step(answer(2, &asked)).unwrap();
     leader.transfer_leader(crate::support::id(2)).unwrap();
-    // The transfer target may win an election despite the lease, at any time in this term.
+    // Even after the transfer times out, its target may still win an election at any time. So the
+    // leader must not regain its lease in this term.
     leader.tick_times(10);
     let sent = leader.drain();
     let asked = sent.iter().rev().find(|m| m.body.kind() == MessageKind::Heartbeat).unwrap();
@@ -485,7 +514,11 @@ fn restarted_member_does_not_vote_until_the_lease_has_expired() {
     node.step(vote(3, 1, 7, (9, 9))).unwrap();
     node.step(pre_vote(3, 1, 7, (9, 9))).unwrap();
     node.campaign().unwrap();
-    assert_eq!(fingerprint(&node), before, "it neither votes nor campaigns");
+    assert_eq!(
+        fingerprint(&node),
+        before,
+        "a restarted member must neither vote nor campaign during the lease"
+    );
     node.set_randomized_election_timeout(2 * TIMEOUT);
     node.tick_times(1);
     node.step(vote(3, 1, 7, (9, 9))).unwrap();
@@ -497,22 +530,32 @@ fn restarted_member_does_not_vote_until_the_lease_has_expired() {
 fn lease_blocks_votes_even_after_another_message_raised_the_term() {
     let mut node = Member::with(1, &[1, 2, 3], with_lease);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
-    // A late message raises the term. It is not a vote request, so the lease does not block it.
+    // A late pre-vote rejection raises the node's term. The lease does not prevent this: vote
+    // requests are the only messages that a lease makes the node ignore.
     node.step(pre_vote_response(3, 1, 6, false)).unwrap();
     node.drain();
     assert_eq!((node.term(), node.leader()), (6, None));
     node.step(vote(3, 1, 6, (9, 9))).unwrap();
     node.drain();
-    assert_eq!(node.vote(), None, "leader 2 may serve reads by this node's promise");
+    assert_eq!(
+        node.vote(),
+        None,
+        "the node must not vote, because leader 2 may still serve lease reads"
+    );
     node.step(transfer_vote(3, 1, 6, (9, 9))).unwrap();
     node.drain();
-    assert_eq!(node.vote(), Some(3), "leader 2 itself gave its lease up");
+    assert_eq!(
+        node.vote(),
+        Some(3),
+        "a transfer vote should be granted, because leader 2 gave up its lease"
+    );
 }
 
 #[test]
 fn lease_heartbeat_response_waits_until_its_term_is_durable() {
-    // The term must be stored first: after a crash, a member without stored state would not know
-    // that it must honour a lease.
+    // With lease reads, a heartbeat response is a promise not to vote for a while. The member must
+    // therefore store its term before it responds. Otherwise it could crash and restart with an
+    // empty storage, unaware that it may have made such a promise.
     let mut node = Member::with(1, &[1, 2, 3], with_lease);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     let ready = node.take_ready();
@@ -521,7 +564,7 @@ fn lease_heartbeat_response_waits_until_its_term_is_durable() {
 }
 
 #[test]
-fn lease_heartbeat_response_always_waits_for_the_sync() {
+fn with_leases_heartbeat_responses_wait_for_the_sync_but_forwarded_proposals_do_not() {
     let mut node = Member::with(1, &[1, 2, 3], with_lease);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     node.propose("passed on at once").unwrap();
@@ -531,7 +574,7 @@ fn lease_heartbeat_response_always_waits_for_the_sync() {
 }
 
 #[test]
-fn lease_reads_need_no_heartbeat_round_and_survive_a_leader_failure() {
+fn leader_serves_reads_locally_only_while_its_lease_lasts() {
     let mut group = Group::with(3, with_lease);
     group.run_to_leader();
     let leader = group.leader().unwrap();
@@ -555,13 +598,15 @@ fn lease_expires_during_quiesced_ticks() {
     leader.step(answer(2, &asked)).unwrap();
     (0..7).for_each(|_| leader.tick_quiesced());
     assert!(answers_at_once(&mut leader));
-    // The followers' promises expire by their own clocks, even while the leader is quiesced.
+    // Quiesced (idle) ticks must count towards the lease's expiry. The lease relies on the
+    // followers' promises not to vote, and those promises expire by the followers' clocks even
+    // while the leader is idle.
     leader.tick_quiesced();
     assert!(!answers_at_once(&mut leader));
 }
 
 #[test]
-fn timeouts_are_due_after_quiesced_ticks() {
+fn quiesced_ticks_count_towards_the_election_timeout() {
     let mut node = Member::new(1, &[1, 2, 3]);
     for _ in 0..100 {
         node.tick_quiesced();

@@ -13,8 +13,8 @@ use crate::support::{
 
 const ALL: [u64; 3] = [1, 2, 3];
 
-/// A stored state: this membership, two entries of term 1, and these entries of term 2. One entry
-/// is committed, and term 2 has a vote for another node.
+/// Creates a storage with the membership `members`, two entries of term 1, and then the `tail`
+/// entries of term 2. The hard state has term 2, a vote for node 3, and commit index 1.
 fn stored(members: ConfState, tail: &[Entry]) -> MemoryStorage {
     let mut storage = MemoryStorage::with_conf_state(members);
     storage.append(&[entry(1, 1), entry(1, 2)].into_iter().collect()).unwrap();
@@ -39,7 +39,10 @@ fn check_leads(what: &str, mut node: Member, before: &[Entry]) {
     node.drain();
     assert_eq!(node.payloads().last().map(String::as_str), Some("after"), "{what}");
     let log = log(&node.node.storage().inner);
-    assert!(log.iter().take(before.len()).eq(before), "{what}: the log is kept");
+    assert!(
+        log.iter().take(before.len()).eq(before),
+        "{what}: the recovery should keep the existing log entries"
+    );
     assert!(log.iter().skip(before.len()).all(|entry| entry.term > Term(2)), "{what}: a new term");
 }
 
@@ -67,23 +70,32 @@ fn situations() -> Vec<(&'static str, ConfState, Vec<Entry>)> {
         ("outgoing voter", joint(&[4, 5], &ALL), vec![]),
         ("a next learner", outgoing, vec![]),
         ("a joint learner", ConfState { learners: vec![1], ..joint(&[4, 5], &[2, 3]) }, vec![]),
-        ("no member any more", voters(&[2, 3]), vec![]),
-        ("a member to come", voters(&ALL), tail(&["v4", "l5"])),
-        ("removed in the tail", voters(&ALL), tail(&["r1", "r2"])),
-        ("demoted in the tail", voters(&ALL), tail(&["l1"])),
-        ("promoted in the tail", learner(), tail(&["v1"])),
-        ("joint in the tail", voters(&ALL), vec![enters("r1 v4 l2")]),
-        ("joint in a joint one", joint(&[4, 5], &ALL), vec![enters("r1 v4 l2")]),
+        ("already removed from the group", voters(&[2, 3]), vec![]),
+        ("uncommitted changes add other members", voters(&ALL), tail(&["v4", "l5"])),
+        ("uncommitted changes remove nodes 1 and 2", voters(&ALL), tail(&["r1", "r2"])),
+        ("demoted by an uncommitted change", voters(&ALL), tail(&["l1"])),
+        ("promoted by an uncommitted change", learner(), tail(&["v1"])),
+        (
+            "an uncommitted change enters a joint configuration",
+            voters(&ALL),
+            vec![enters("r1 v4 l2")],
+        ),
+        (
+            "already joint, with an uncommitted change that enters a joint configuration",
+            joint(&[4, 5], &ALL),
+            vec![enters("r1 v4 l2")],
+        ),
     ]
 }
 
 #[test]
-fn every_survivor_becomes_the_only_member() {
+fn survivor_in_any_state_becomes_the_only_member_after_recovery() {
     for (what, members, tail) in situations() {
         for asynchronous in [false, true] {
             let storage = stored(members.clone(), &tail);
             check(what, Member::on(1, storage.clone(), |c| c.async_storage_writes = asynchronous));
-            // The application has applied some of the committed entries, or all.
+            // Repeat the recovery on a node whose application has already applied the committed
+            // entry.
             check(what, Member::on(1, storage, |c| c.applied = Index(1)));
             let mut compacted = stored(members.clone(), &tail);
             compacted.create_snapshot(Index(1), Some(members.clone()), "state").unwrap();
@@ -101,8 +113,8 @@ fn recovery_succeeds_when_the_application_rejects_pending_changes() {
         node.recover_lost_quorum().unwrap();
         while let Some(ready) = node.ready().unwrap() {
             node.node.storage_mut().inner.persist(&ready).unwrap();
-            // The application applies the recovery's changes, and vetoes the changes that were
-            // uncommitted.
+            // Apply only the membership changes that `recover_lost_quorum` appended. Not applying
+            // the older, uncommitted changes amounts to vetoing them.
             for entry in ready.committed.iter().filter(|entry| entry.term > Term(2)) {
                 node.apply_conf_change_entry(entry).unwrap();
             }
@@ -118,7 +130,8 @@ fn recovery_can_be_repeated_after_a_crash_at_any_write() {
         let mut node = Member::on(1, stored(members, &tail), |_| ());
         node.recover_lost_quorum().unwrap();
         let ready = node.take_ready();
-        // A crash after this many entries, with or without the hard state.
+        // Simulate a crash after `written` entries were stored. In the last case the hard state is
+        // stored as well.
         for written in 0..=ready.entries.len() + 1 {
             let mut storage = node.node.storage().inner.clone();
             storage.append(&ready.entries.iter().take(written).cloned().collect()).unwrap();
@@ -131,7 +144,7 @@ fn recovery_can_be_repeated_after_a_crash_at_any_write() {
 }
 
 #[test]
-fn recovery_does_nothing_on_the_only_member() {
+fn quorum_recovery_changes_nothing_in_a_group_of_one() {
     let mut node = Member::on(1, stored(voters(&[1]), &[]), |_| ());
     let before = fingerprint(&node);
     node.recover_lost_quorum().unwrap();
@@ -139,7 +152,7 @@ fn recovery_does_nothing_on_the_only_member() {
 }
 
 #[test]
-fn recovery_does_not_add_a_restarted_bootstrapped_member_again() {
+fn recovery_after_bootstrap_and_restart_does_not_add_the_survivor_again() {
     let peer = |n| Peer { id: id(n), context: format!("at {n}").into() };
     let mut node = Member::on(1, MemoryStorage::new(), |_| ());
     node.bootstrap(&[peer(1), peer(2), peer(3)]).unwrap();
@@ -147,7 +160,12 @@ fn recovery_does_not_add_a_restarted_bootstrapped_member_again() {
     node.restart();
     node.recover_lost_quorum().unwrap();
     let ready = node.take_ready();
-    assert_eq!(ready.entries.len(), 2, "2 and 3 are removed, and 1 is not added again");
+    assert_eq!(
+        ready.entries.len(),
+        2,
+        "expected only two entries, which remove members 2 and 3, and none that adds member 1 \
+         again"
+    );
 }
 
 #[test]

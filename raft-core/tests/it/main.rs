@@ -1,7 +1,8 @@
 //! The integration tests of the core, through its public API.
 //!
-//! There is one binary, with one file for each topic. Tests cite the section of the paper or thesis
-//! that they cover, or the number of the mutant (see `tests/mutants`) that they detect.
+//! The integration tests form one binary, with one file for each topic. Tests cite the section of
+//! the paper or thesis that they cover, or the number of the mutant (a deliberately injected bug,
+//! see `tests/mutants`) that they detect.
 
 mod support;
 

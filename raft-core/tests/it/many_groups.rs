@@ -1,4 +1,5 @@
-//! Many groups in one process: the memory of a member, and buffers that all members share.
+//! Tests for running many groups in one process: the memory that one node uses, and Ready buffers
+//! that all nodes share.
 
 use std::sync::Arc;
 
@@ -19,8 +20,8 @@ fn drain(node: &mut Node<MemoryStorage>) {
     }
 }
 
-/// Checks the size of a node without its allocations. Growth needs a good reason: a process can
-/// have millions of nodes.
+/// Checks the size of the `Node` struct, without its heap allocations. Raise these limits only for
+/// a good reason, because a process can have millions of nodes.
 #[test]
 fn node_struct_stays_small() {
     let check = |what: &str, bytes: usize, most: usize| {
@@ -33,7 +34,7 @@ fn node_struct_stays_small() {
 }
 
 #[test]
-fn persist_taking_moves_the_entries_out_of_the_ready() {
+fn persist_taking_moves_the_entries_from_the_ready_into_the_storage() {
     let mut node = alone(1);
     node.campaign().unwrap();
     let mut written = 0;
@@ -51,11 +52,10 @@ fn persist_taking_moves_the_entries_out_of_the_ready() {
     assert_eq!(written, 1);
 }
 
-/// Entries share a block with those that are proposed after them. After a compaction, only the
-/// block that the leader still writes to stays in memory, and an idle leader releases that one,
-/// too.
+/// A leader stores consecutive proposals in a shared block of memory. After a compaction, only the
+/// block that the leader still appends to stays allocated. An idle leader frees that block as well.
 #[test]
-fn idle_leader_frees_its_proposal_block() {
+fn idle_leader_frees_the_memory_of_old_proposals() {
     struct Payload(Arc<Vec<u8>>);
     impl AsRef<[u8]> for Payload {
         fn as_ref(&self) -> &[u8] {
@@ -82,10 +82,15 @@ fn idle_leader_frees_its_proposal_block() {
     assert_eq!(alive(), 0);
     node.propose(Bytes::from_owner(Payload(Arc::clone(&payloads)))).unwrap();
     drain_and_compact(&mut node);
-    assert_eq!(alive(), 1, "the next block is a small one");
+    assert_eq!(
+        alive(),
+        1,
+        "after an idle period, the leader should store proposals in a small memory block again"
+    );
 }
 
-/// A log that is compacted to a few entries of a large batch releases the memory of the others.
+/// Compacting most entries of a large batch frees their memory, although the rest of the batch
+/// stays in the log.
 #[test]
 fn compaction_frees_the_memory_of_dropped_entries() {
     let payload: Arc<[u8]> = Arc::from(*b"kept");
@@ -119,14 +124,18 @@ fn one_ready_buffer_can_be_shared_by_many_nodes() {
             buffers = node.give_back().unwrap();
             assert_eq!((&buffers.hard_state, &buffers.soft_state), (&None, &None));
             assert!(buffers.entries.is_empty() && buffers.committed.is_empty());
-            assert_eq!(buffers.number(), 0, "the Ready is empty for its next user");
+            assert_eq!(
+                buffers.number(),
+                0,
+                "the returned Ready should be empty, so that the next node can use it"
+            );
         }
         assert_eq!(written.iter().map(Entry::position).collect::<Vec<_>>(), [at(1, 1)]);
     }
 }
 
 #[test]
-fn lending_a_non_empty_ready_has_no_effect() {
+fn lend_ignores_a_ready_that_is_not_empty() {
     let mut node = alone(1);
     node.campaign().unwrap();
     let unfinished = node.ready().unwrap().unwrap();
@@ -137,7 +146,7 @@ fn lending_a_non_empty_ready_has_no_effect() {
 }
 
 #[test]
-fn pending_messages_keep_their_order_across_lend_and_give_back() {
+fn pending_messages_keep_their_order_when_ready_buffers_are_lent_and_returned() {
     let storage = MemoryStorage::with_conf_state(voters(&[1, 2, 3]));
     let mut node = Node::new(&Config::new(1, 1), storage).unwrap();
     node.step(heartbeat(2, 1, 1, 0)).unwrap();

@@ -1,5 +1,6 @@
-//! Membership changes (paper, section 6; thesis, chapter 4): one at a time, effective when applied,
-//! direct or through a joint configuration. `poison` covers changes that cannot be applied.
+//! Tests of membership changes (paper, section 6; thesis, chapter 4). Changes happen one at a time,
+//! directly or through a joint configuration, and take effect when they are applied. `poison.rs`
+//! covers changes that cannot be applied.
 
 use raftcore::{
     AnyConfChange, Body, ConfChangeOutcome, ConfChangeV2, ConfState, DropReason, EntryKind, Error,
@@ -51,14 +52,16 @@ fn acknowledge_all(leader: &mut Member) {
 fn replaced(outcome: ConfChangeOutcome) -> ReplaceReason {
     match outcome {
         ConfChangeOutcome::Replaced { reason, .. } => reason,
-        other => panic!("the change should have been replaced: {other:?}"),
+        other => {
+            panic!("the membership change should have been replaced with an empty entry: {other:?}")
+        }
     }
 }
 
 // Tests of single membership changes.
 
 #[test]
-fn a_change_takes_effect_when_it_is_applied() {
+fn conf_change_takes_effect_only_when_it_is_applied() {
     let mut leader = leader_of(&[1, 2, 3]);
     assert_eq!(propose(&mut leader, &one("v4")), ConfChangeOutcome::Appended(at(1, 2)));
     leader.drain();
@@ -88,7 +91,7 @@ fn members_can_be_added_removed_promoted_and_demoted() {
 }
 
 #[test]
-fn each_form_of_change_has_its_own_kind_of_entry() {
+fn conf_change_v1_and_v2_are_appended_with_their_own_entry_kinds() {
     for (change, kind) in
         [(one("v4"), EntryKind::ConfChange), (many(Auto, "v4"), EntryKind::ConfChangeV2)]
     {
@@ -97,7 +100,8 @@ fn each_form_of_change_has_its_own_kind_of_entry() {
         let ready = leader.take_ready();
         let (entry, plain) = (ready.entries.last().unwrap(), conf_entry(1, 2, &change));
         assert_eq!((entry.position(), entry.kind), (plain.position(), kind));
-        // The entry also carries the prior membership: see `founding`.
+        // The entry's data is the encoded change followed by the membership before the change: see
+        // `src/founding.rs`.
         assert!(entry.data.starts_with(&plain.data));
         assert_eq!(raftcore::wire::decode_conf_change(entry), Ok(Some(change)));
         leader.handle(ready);
@@ -105,11 +109,12 @@ fn each_form_of_change_has_its_own_kind_of_entry() {
 }
 
 #[test]
-fn a_second_conf_change_is_replaced_until_the_first_is_applied() {
+fn a_conf_change_becomes_an_empty_entry_while_an_earlier_one_is_unapplied() {
     let mut leader = leader_of(&[1, 2, 3]);
     propose(&mut leader, &one("v4"));
     let outcome = propose(&mut leader, &one("v5"));
-    // The second change is replaced with an empty entry (mutant 21).
+    // The second membership change is replaced with an empty entry. Detects mutant 21 in
+    // `tests/mutants`.
     let pending = ReplaceReason::Pending { at: at(1, 2).index, applied: at(1, 1).index };
     assert_eq!(replaced(outcome), pending);
     let ready = leader.take_ready();
@@ -139,7 +144,8 @@ fn only_the_first_conf_change_in_a_proposal_is_accepted() {
 fn new_leader_accepts_no_conf_change_until_its_inherited_log_is_applied() {
     let mut leader = Member::with_log(1, &[1, 2, 3], &[1, 1], 0);
     leader.become_leader();
-    // An uncommitted entry may be a change (mutant 23).
+    // The new leader has not applied the entries that it inherited, and must assume that one of
+    // them is a membership change. This check detects mutant 23 in `tests/mutants`.
     let pending = ReplaceReason::Pending { at: at(1, 2).index, applied: at(0, 0).index };
     assert_eq!(replaced(propose(&mut leader, &one("v4"))), pending);
     acknowledge_all(&mut leader);
@@ -148,7 +154,7 @@ fn new_leader_accepts_no_conf_change_until_its_inherited_log_is_applied() {
 }
 
 #[test]
-fn a_change_of_an_earlier_leader_is_still_pending_for_the_next() {
+fn uncommitted_conf_change_of_an_earlier_leader_blocks_a_new_conf_change() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.step(append_one(2, 1, (0, 0), conf_entry(1, 1, &one("v4")), 0)).unwrap();
     leader.drain();
@@ -193,7 +199,8 @@ fn removing_a_member_can_commit_pending_entries() {
     leader.propose("waits").unwrap();
     leader.drain();
     leader.step(accepted(2, 1, 1, 2)).unwrap();
-    // The change is at index 2. Once it is applied, index 3 commits without another member.
+    // The entry at index 2 removes member 2. Once it is applied, the leader is the only voter and
+    // commits index 3 alone.
     leader.drain();
     assert_eq!((leader.members().as_str(), leader.commit()), ("voters=(1)", 3));
     assert_eq!(leader.payloads(), ["waits"]);
@@ -218,12 +225,14 @@ fn removed_and_readded_member_gets_fresh_progress() {
         let mut leader = leader_of(&[1, 2, 3]);
         change(&mut leader, &one("r3"));
         leader.apply_conf_change(&change_v2(Auto, &readd[3..])).unwrap();
-        // The leader must not keep the progress from before the removal (mutant 55).
+        // The leader must not keep the member's progress from before the removal. Detects mutant 55
+        // in `tests/mutants`.
         let progress = leader.progress_of(3);
         assert!(progress.starts_with("StateProbe match=0 next=2"), "{progress}");
     }
-    // Now remove and add the member in one change. It stays an outgoing voter, so it keeps its
-    // progress.
+    // Remove a member and add it again in one joint change. If the member is a learner, the leader
+    // resets its `Progress`. If it is a voter, the leader keeps its `Progress`, because the member
+    // stays among the outgoing voters.
     let mut leader = leader_of(&[1, 2, 3]);
     change(&mut leader, &one("l4"));
     leader.acknowledge(4);
@@ -249,7 +258,7 @@ fn applying_a_change_twice_is_harmless() {
 }
 
 #[test]
-fn not_applying_a_change_is_a_veto() {
+fn application_vetoes_a_conf_change_by_not_applying_it() {
     let mut leader = leader_of(&[1, 2, 3]);
     leader.veto = true;
     change(&mut leader, &one("r3"));
@@ -261,7 +270,7 @@ fn not_applying_a_change_is_a_veto() {
 }
 
 #[test]
-fn a_step_with_id_zero_is_vetoed() {
+fn conf_change_for_node_id_zero_leaves_the_membership_unchanged() {
     let mut leader = leader_of(&[1, 2, 3]);
     change(&mut leader, &many(Auto, "v0"));
     assert_eq!(leader.members(), "voters=(1 2 3)");
@@ -283,12 +292,16 @@ fn a_leader_that_removes_or_demotes_itself_steps_down() {
         leader.drain();
         assert_eq!((leader.role(), leader.leader()), (RoleKind::Follower, None), "{text}");
         leader.tick_times(100);
-        assert_eq!(leader.role(), RoleKind::Follower, "and does not campaign");
+        assert_eq!(
+            leader.role(),
+            RoleKind::Follower,
+            "a removed or demoted leader must not campaign"
+        );
     }
 }
 
 #[test]
-fn removed_leader_that_stays_leader_does_not_count_itself() {
+fn removed_leader_that_stays_leader_does_not_count_itself_in_the_quorum() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.step_down_on_removal = false);
     leader.lead_all();
     leader.propose_conf_change(&one("r1")).unwrap();
@@ -332,7 +345,8 @@ fn multi_step_change_uses_an_auto_leave_joint_configuration() {
     leader.acknowledge(2);
     leader.drain();
     assert_eq!(leader.members(), "voters=(1 2 4)&&(1 2 3) learners=(5) autoleave");
-    // The entry that leaves the joint configuration has no data, and is proposed once (mutant 24).
+    // The entry that leaves the joint configuration has no data, and is proposed once. Detects
+    // mutant 24 in `tests/mutants`.
     assert_eq!(leader.last_index(), 3);
     let order = conf_entry(1, 3, &AnyConfChange::Many(ConfChangeV2::leave_joint()));
     assert_eq!((order.kind, order.data.len()), (EntryKind::ConfChangeV2, 0));
@@ -345,7 +359,7 @@ fn multi_step_change_uses_an_auto_leave_joint_configuration() {
 }
 
 #[test]
-fn transition_decides_whether_a_joint_configuration_is_entered_and_left() {
+fn transition_mode_selects_simple_auto_leave_or_explicit_joint_change() {
     let check = |transition, text: &str, expect: &str| {
         let mut leader = leader_of(&[1, 2, 3]);
         leader.apply_conf_change(&change_v2(transition, text)).unwrap();
@@ -364,7 +378,7 @@ fn explicit_joint_configuration_waits_for_a_leave_joint_change() {
     change(&mut leader, &many(JointExplicit, "v4 l3"));
     let members = "voters=(1 2 4)&&(1 2 3) learners_next=(3)";
     assert_eq!((leader.members().as_str(), leader.last_index()), (members, 2));
-    // A joint configuration is left before the next change.
+    // A new membership change is not accepted until the joint configuration has been left.
     let outcome = propose(&mut leader, &one("v5"));
     assert_eq!(replaced(outcome), ReplaceReason::AlreadyJoint);
     acknowledge_all(&mut leader);
@@ -386,16 +400,22 @@ fn any_conf_change_is_appended_with_validation_off() {
 
 #[test]
 fn joint_election_needs_both_majorities() {
-    // Arguments: the voters that grant and reject node 1's request, and its expected role.
+    // Node 1 campaigns. The voters in `granted` vote for it, and those in `refused` reject it. Node
+    // 1 must then have the role `expect`.
     let check = |granted: &[u64], refused: &[u64], expect: RoleKind| {
         let mut node = Member::of(1, joint(&[1, 2, 3], &[1, 4, 5]), |_| ());
         node.campaign().unwrap();
-        assert_eq!(node.drain().len(), 4, "all of both halves are asked");
+        assert_eq!(
+            node.drain().len(),
+            4,
+            "all incoming and outgoing voters should get a vote request"
+        );
         granted.iter().for_each(|from| node.step(vote_response(*from, 1, 1, true)).unwrap());
         refused.iter().for_each(|from| node.step(vote_response(*from, 1, 1, false)).unwrap());
         assert_eq!(node.role(), expect, "{granted:?} against {refused:?}");
     };
-    // These cases detect mutants 18 and 19.
+    // A majority of only one voter set must not win the election. Detects mutants 18 and 19 in
+    // `tests/mutants`.
     check(&[2, 3], &[], RoleKind::Candidate);
     check(&[4, 5], &[], RoleKind::Candidate);
     check(&[2, 4], &[], RoleKind::Leader);
@@ -417,12 +437,12 @@ fn joint_commit_needs_both_majorities() {
 }
 
 #[test]
-fn next_leader_leaves_an_unfinished_joint_configuration() {
+fn new_leader_exits_the_joint_configuration_that_its_predecessor_entered() {
     let mut group = Group::new(3);
     group.elect(1);
     propose(&mut group[1], &many(JointImplicit, "l4"));
-    // All members have committed the joint configuration; the entry that leaves it is lost with
-    // node 1.
+    // Run until the joint configuration is committed. Then drop all messages in flight, so that
+    // only node 1 has the entry that leaves the joint configuration.
     group.settle_until(|group| group[2].members().contains("&&"));
     group.wire.clear();
     group.isolate(1);
@@ -451,7 +471,8 @@ fn auto_leave_is_retried_after_an_aborted_transfer() {
 
 #[test]
 fn auto_leave_is_proposed_only_once() {
-    // Entries are applied one at a time, and more entries follow the change.
+    // The leader applies one entry per Ready, and normal entries follow the membership change. None
+    // of them may trigger a second leave-joint proposal.
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.max_committed_bytes_per_ready = 1);
     leader.lead_all();
     propose(&mut leader, &many(JointImplicit, "l3"));
@@ -461,8 +482,8 @@ fn auto_leave_is_proposed_only_once() {
     leader.drain();
     leader.acknowledge(2);
     leader.drain();
-    // The log has the change at index 2, four normal entries, and exactly one leave-joint entry
-    // (mutant 24).
+    // The log has the membership change at index 2, four normal entries, and exactly one
+    // leave-joint entry. Detects mutant 24 in `tests/mutants`.
     assert_eq!((leader.commit(), leader.last_index()), (6, 7));
     acknowledge_all(&mut leader);
     assert_eq!((leader.members().as_str(), leader.last_index()), ("voters=(1 2) learners=(3)", 7));
@@ -481,7 +502,7 @@ fn status_reports_the_auto_leave_flag() {
 }
 
 #[test]
-fn member_in_learners_next_still_votes() {
+fn member_in_learners_next_can_still_campaign() {
     let members = ConfState { learners_next: vec![3], ..joint(&[1, 2], &[1, 2, 3]) };
     let mut node = Member::of(3, members, |_| ());
     node.campaign().unwrap();
@@ -498,13 +519,22 @@ fn a_change_proposed_by_a_follower_is_forwarded_and_checked_by_the_leader() {
     assert_eq!(outcome, ConfChangeOutcome::Forwarded { leader: id(1) });
     propose(&mut group[3], &one("v5"));
     group.settle();
-    assert_eq!(group[3].members(), "voters=(1 2 3 4)", "the second one was replaced");
-    // The log does not contain the founders: a new member learns them from a snapshot.
+    assert_eq!(
+        group[3].members(),
+        "voters=(1 2 3 4)",
+        "the leader should have replaced the second change with an empty entry"
+    );
+    // Compact the leader's log, so that the new member learns the group's initial members from a
+    // snapshot.
     group[1].compact();
     group.join(Member::on(4, MemoryStorage::new(), |_| ()));
     group.run(3);
     group.assert_agreement();
-    assert_eq!(group[4].members(), "voters=(1 2 3 4)", "learned from the snapshot");
+    assert_eq!(
+        group[4].members(),
+        "voters=(1 2 3 4)",
+        "the new member should learn the membership from the snapshot"
+    );
 }
 
 #[test]
@@ -522,7 +552,7 @@ fn a_learner_is_promoted_and_then_elected() {
 }
 
 #[test]
-fn a_group_replaces_all_its_members_one_by_one_and_at_once() {
+fn group_replaces_all_members_by_adding_singly_and_removing_in_one_change() {
     let mut group = Group::with(3, |c| c.step_down_on_removal = true);
     group.elect(1);
     for newcomer in 4..=6 {
@@ -552,7 +582,8 @@ fn a_group_replaces_all_its_members_one_by_one_and_at_once() {
 
 #[test]
 fn conf_change_older_than_a_restored_snapshot_is_ignored() {
-    // The entries that are being applied are older than the snapshot that was restored since.
+    // The node receives a newer snapshot while the application still holds a Ready with an older
+    // membership change to apply.
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(append_one(2, 1, (0, 0), conf_entry(1, 1, &one("r3")), 1)).unwrap();
     let ready = node.take_ready();
@@ -570,7 +601,8 @@ fn conf_change_received_from_a_peer_is_applied_like_a_local_one() {
     leader.step(conf_proposal(2, 1, &one("v4"))).unwrap();
     acknowledge_all(&mut leader);
     assert_eq!(leader.members(), "voters=(1 2 3 4)");
-    // A follower that receives a change in an append applies it, too.
+    // Now check a follower. It receives the change in an append, and applies it once it is
+    // committed.
     let mut follower = Member::new(2, &[1, 2, 3]);
     follower.step(append_one(1, 2, (0, 0), conf_entry(1, 1, &one("v4")), 1)).unwrap();
     follower.step(append(1, 2, 1, (1, 1), &[(1, 2)], 2)).unwrap();
@@ -595,7 +627,7 @@ fn conf_states_with_the_same_members_in_any_order_are_equivalent() {
 }
 
 #[test]
-fn with_the_defaults_the_group_takes_writes_after_its_leader_has_removed_itself() {
+fn with_default_config_writes_succeed_after_the_leader_removes_itself() {
     let mut group =
         Group::with(3, |config| *config = raftcore::Config::new(config.id, config.seed));
     group.elect(1);

@@ -87,7 +87,8 @@ fn every_combination_of_settings_is_refused_or_works() {
     assert!(works > 100, "{works}");
 }
 
-/// Whether a node can be created with this configuration. If so, it must lead, replicate and apply.
+/// Returns whether a node can be created with this configuration. If it can, asserts that the node
+/// becomes the leader, and replicates and applies proposals.
 fn refused_or_works(config: Config) -> bool {
     let storage = FaultyStorage::new(MemoryStorage::with_conf_state(voters(&[1, 2])));
     if let Err(error) = Node::new(&config, storage) {
@@ -118,7 +119,7 @@ fn refused_or_works(config: Config) -> bool {
 #[test]
 fn inconsistent_stored_state_has_a_specific_error() {
     let check = |change: &dyn Fn(&mut MemoryStorage, &mut Config), expected: ConfigError| {
-        // Entries 4 to 6 of terms 1, 2, 2 after a compaction at 3.
+        // The log is compacted up to index 3. It holds entries 4 to 6, whose terms are 1, 2 and 2.
         let mut storage = Member::storage_with(&ALL, &[1, 1, 1, 1, 2, 2], 5);
         storage.create_snapshot(Index(3), None, "state").unwrap();
         storage.compact(Index(3)).unwrap();
@@ -168,7 +169,7 @@ fn inconsistent_stored_state_has_a_specific_error() {
 #[test]
 fn stored_commit_index_below_the_compacted_index_is_accepted() {
     // With storage threads, entries may be applied and compacted before the commit index is stored.
-    // Compacted entries are committed.
+    // The node accepts such a storage, because compacted entries must have been committed.
     let mut storage = Member::storage_with(&ALL, &[1, 1, 1, 1], 2);
     storage.create_snapshot(Index(3), None, "state").unwrap();
     storage.compact(Index(3)).unwrap();
@@ -186,7 +187,9 @@ fn stored_log_beyond_the_index_limit_is_refused() {
         let conf_state = voters(&[1]);
         storage.apply_snapshot(Snapshot { position, conf_state, ..Snapshot::default() }).unwrap();
         if is_taken {
-            // The node continues from the compacted index.
+            // A node starts only if its stored log ends below index 2^63. This snapshot is at the
+            // last such index. The running node may go further, so it commits an entry after the
+            // snapshot.
             let mut node = Member::on(1, storage, |_| ());
             node.campaign().unwrap();
             node.drain();
@@ -207,8 +210,8 @@ fn stored_log_with_decreasing_terms_is_refused() {
         config.applied = Index::ZERO;
         match Node::new(&config, FaultyStorage::new(storage)) {
             Err(Error::Misuse(Misuse::Config(ConfigError::StoredLog { .. }))) => {}
-            // The terms are read by binary search, which can miss a lower term between two equal
-            // ones. The error then comes when the entries are read.
+            // `Node::new` reads the terms by binary search, which can miss a lower term between two
+            // equal ones. Such a log causes an error only later, when its entries are read.
             Ok(_) => assert_eq!(terms, [3, 3, 1, 3]),
             Err(error) => panic!("{error}"),
         }
@@ -217,7 +220,8 @@ fn stored_log_with_decreasing_terms_is_refused() {
 
 // Tests of `ready` and `advance`.
 
-/// A follower with one Ready taken: two entries, one committed.
+/// Returns a follower and its outstanding Ready. The Ready has two new entries, of which the first
+/// is committed.
 fn with_ready() -> (Member, raftcore::Ready) {
     let mut node = Member::new(1, &ALL);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 1)).unwrap();
@@ -260,7 +264,11 @@ fn advance_with_a_stale_ready_is_refused() {
     assert_eq!(fingerprint(&node), before);
     node.step(append(2, 1, 1, (1, 2), &[(1, 3)], 2)).unwrap();
     let next = node.take_ready();
-    assert_eq!(node.advance(copy), Err(Misuse::StaleReady.into()), "another one is outstanding");
+    assert_eq!(
+        node.advance(copy),
+        Err(Misuse::StaleReady.into()),
+        "an old Ready should be refused while a newer one is outstanding"
+    );
     node.handle(next);
     node.drain();
     assert_eq!(node.commit(), 2);
@@ -318,11 +326,12 @@ fn appending_entries_before_their_snapshot_fails() {
     node.step(append(2, 1, 1, (1, 9), &[(1, 10)], 10)).unwrap();
     let ready = node.take_ready();
     let log = &mut node.storage_mut().inner;
-    // The storage detects the gap.
+    // The storage refuses the entries, because without the snapshot they would leave a gap in the
+    // log.
     let gap = StorageError::Gap { expected: Index(3), got: Index(10) };
     assert_eq!(log.append(&ready.entries), Err(gap));
     log.apply_snapshot(snapshot((1, 9), voters(&ALL))).unwrap();
-    // The entries are still missing, and the node detects this.
+    // The snapshot is stored but the entries are not, so `advance` must fail.
     let expected = Misuse::NotPersisted { expected: at(1, 10), last: Index(9) };
     assert_eq!(node.advance(ready), Err(expected.into()));
     let again = node.take_ready();
@@ -373,7 +382,11 @@ fn appending_entries_with_a_gap_fails() {
     assert_eq!(log.append(&entries(&[(1, 4), (1, 4)])), gap(5, 4), "twice the same");
     log.compact(Index(3)).unwrap();
     log.append(&entries(&[(2, 2), (2, 3)])).unwrap();
-    assert_eq!(stored_terms(&node), [0; 0], "compacted entries stay compacted");
+    assert_eq!(
+        stored_terms(&node),
+        [0; 0],
+        "appending at compacted indexes must not restore those entries"
+    );
 }
 
 #[test]
@@ -390,9 +403,9 @@ fn creating_a_snapshot_out_of_range_fails() {
 }
 
 #[test]
-fn compaction_beyond_the_applied_index_is_an_error_until_a_snapshot_comes() {
+fn compacting_unapplied_entries_makes_ready_fail_until_a_snapshot_is_installed() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1], 3);
-    // The compacted entries were never applied (mutant 40).
+    // Compact entries that were never applied. Detects mutant 40 in `tests/mutants`.
     node.storage_mut().inner.compact(Index(2)).unwrap();
     let before = fingerprint(&node);
     assert_eq!(node.ready(), Err(Error::Storage(StorageError::Compacted)));
@@ -402,14 +415,14 @@ fn compaction_beyond_the_applied_index_is_an_error_until_a_snapshot_comes() {
     assert_eq!(node.status().applied, Index(9));
 }
 
-// Tests of a faulted node.
+// Tests of a faulted node (one that has stopped after a fatal error).
 
 #[test]
 fn faulted_node_returns_its_fault_from_every_call() {
     let mut node = Member::new(1, &ALL);
     let fault = raftcore::Fault::Panic("caught elsewhere".into());
     node.fault_with(fault.clone());
-    node.fault_with(raftcore::Fault::Invariant("the first one counts"));
+    node.fault_with(raftcore::Fault::Invariant("a second fault, which must not replace the first"));
     let faulted = Error::Faulted(fault.clone());
     assert_eq!(node.fault(), Some(&fault));
     assert_eq!(node.tick(), Err(faulted.clone()));
@@ -422,11 +435,11 @@ fn faulted_node_returns_its_fault_from_every_call() {
     assert_eq!(node.bootstrap(&[]), Err(faulted.clone()));
     assert_eq!(node.forget_leader(), Err(faulted));
     assert!(!node.has_ready());
-    assert_eq!(node.role(), RoleKind::Follower, "the node's state can still be read");
+    assert_eq!(node.role(), RoleKind::Follower, "a faulted node should still report its role");
 }
 
 #[test]
-fn ready_modified_by_the_application_is_cleared_before_reuse() {
+fn fields_that_the_application_sets_do_not_leak_into_the_next_ready() {
     let mut other = Member::with(2, &[2], |config| config.async_storage_writes = true);
     other.become_leader();
     other.manual = true;
@@ -442,7 +455,9 @@ fn ready_modified_by_the_application_is_cleared_before_reuse() {
     assert_eq!(first.number(), 1);
     assert!(first.describe().contains("1->2 MsgVote Term:1 Log:0/0"), "{}", first.describe());
     node.handle(first);
-    // This node never returns work for storage threads.
+    // This node does not use asynchronous storage writes, so it never sets `append` or `apply` in a
+    // Ready. Set them here, as a faulty application might. The node reuses the Ready's memory, and
+    // must clear both fields for the next Ready.
     for (append, apply) in [(append, None), (None, apply)] {
         assert!(append.is_some() || apply.is_some());
         let term = node.term() + 1;

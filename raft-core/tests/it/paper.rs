@@ -7,7 +7,8 @@ use crate::support::{
     message, rejected, snapshot, stored_terms, texts, vote, vote_response, voters,
 };
 
-/// Node 1 of three in each of its roles, in term 2.
+/// Returns node 1 of a three-node group as a follower, as a candidate and as a leader, each in
+/// term 2.
 fn in_each_role() -> Vec<Member> {
     let mut follower = Member::with_log(1, &[1, 2, 3], &[1, 2], 0);
     follower.step(heartbeat(2, 1, 2, 0)).unwrap();
@@ -52,7 +53,11 @@ fn any_message_with_a_higher_term_makes_the_node_a_follower() {
             assert_eq!(member.role(), RoleKind::Follower, "{kind:?} to {role:?}");
             assert_eq!(member.leader(), is_leader.then_some(3), "{kind:?} to {role:?}");
             if kind != MessageKind::Vote {
-                assert_eq!(member.vote(), None, "a vote belongs to one term: {kind:?}");
+                assert_eq!(
+                    member.vote(),
+                    None,
+                    "the vote should be cleared in the new term after {kind:?}"
+                );
             }
         }
     }
@@ -94,7 +99,7 @@ fn node_without_a_leader_campaigns_after_every_timeout() {
     for term in 1..=3 {
         let timeout = node.randomized_election_timeout();
         node.tick_times(timeout - 1);
-        assert_eq!(node.term(), term - 1, "one tick too early");
+        assert_eq!(node.term(), term - 1, "the node must not campaign one tick before its timeout");
         node.tick_times(1);
         assert_eq!((node.role(), node.term(), node.vote()), (RoleKind::Candidate, term, Some(1)));
         let expected = [
@@ -137,7 +142,7 @@ fn an_election_is_decided_by_a_majority_of_the_voters() {
         for voter in 2 + granted..2 + granted + refused {
             node.step(vote_response(voter, 1, 1, false)).unwrap();
         }
-        let case = format!("{granted} for and {refused} against of {n}");
+        let case = format!("{granted} votes granted and {refused} rejected, among {n} voters");
         assert_eq!((node.role(), node.term()), (expect, 1), "{case}");
     };
     use RoleKind::{Candidate, Follower, Leader};
@@ -148,7 +153,7 @@ fn an_election_is_decided_by_a_majority_of_the_voters() {
     check(3, 1, 0, Leader);
     check(3, 0, 1, Candidate);
     check(3, 0, 2, Follower);
-    // Exactly half of the votes is not a majority (mutant 49).
+    // Exactly half of the votes is not a majority. Detects mutant 49 in `tests/mutants`.
     check(4, 1, 0, Candidate);
     check(4, 1, 1, Candidate);
     check(4, 1, 2, Follower);
@@ -195,7 +200,7 @@ fn new_term_clears_the_vote() {
 }
 
 #[test]
-fn a_follower_of_a_leader_gives_no_vote_in_its_term() {
+fn follower_with_a_known_leader_rejects_vote_requests_in_the_same_term() {
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(heartbeat(2, 1, 1, 0)).unwrap();
     node.drain();
@@ -217,12 +222,12 @@ fn candidate_steps_down_for_a_leader_of_its_term() {
         node.drain();
         node.step(word).unwrap();
         assert_eq!((node.role(), node.leader(), node.term()), (RoleKind::Follower, Some(2), 2));
-        assert_eq!(node.vote(), Some(1), "its vote in this term is given");
+        assert_eq!(node.vote(), Some(1), "the node should keep its vote for itself in this term");
     }
 }
 
 #[test]
-fn election_timeout_is_randomized_between_one_and_two_timeouts() {
+fn election_timeout_varies_from_the_configured_value_to_double_that() {
     let mut node = Member::new(1, &[1, 2, 3]);
     let mut seen = std::collections::BTreeSet::new();
     for _ in 0..300 {
@@ -248,7 +253,7 @@ fn different_seeds_give_different_election_timeouts() {
             })
             .collect::<Vec<_>>()
     };
-    assert_eq!(draw(1), draw(1), "the same seed, the same run");
+    assert_eq!(draw(1), draw(1), "the same seed should give the same election timeouts");
     assert_ne!(draw(1), draw(2));
 }
 
@@ -340,7 +345,8 @@ fn follower_commits_up_to_the_leader_commit_or_its_last_new_entry() {
     };
     check(&[], 0, 0);
     check(&[], 1, 1);
-    // Entries 2 and 3 are in the log, but not known to be the leader's (mutant 14).
+    // The follower must not commit its entries 2 and 3, because they are not known to match the
+    // leader's. Detects mutant 14 in `tests/mutants`.
     check(&[], 3, 1);
     check(&[(1, 2)], 3, 2);
     check(&[(1, 2), (1, 3)], 3, 3);
@@ -363,17 +369,20 @@ fn committed_entries_are_applied_in_order_and_once() {
 
 #[test]
 fn follower_checks_the_previous_index_and_term_of_an_append() {
-    // The follower has the terms 1, 2 at the indexes 1, 2. The first is committed.
+    // The follower's log has two entries: term 1 at index 1, and term 2 at index 2. Only the first
+    // entry is committed.
     let check = |prev: (u64, u64), expect: &str| {
         let mut follower = Member::with_log(1, &[1, 2, 3], &[1, 2], 1);
         follower.step(append(2, 1, 3, prev, &[], 0)).unwrap();
         assert_eq!(texts(&follower.drain()), [format!("1->2 MsgAppResp Term:3 Log:{expect}")]);
     };
-    // An append whose previous entry is committed or matches is accepted.
+    // An append is accepted if its previous index is committed on the follower, or if the
+    // follower's entry at that index has the same term.
     check((0, 0), "0/1");
     check((1, 1), "0/1");
     check((2, 2), "0/2");
-    // The term differs, or there is no entry.
+    // An append is rejected if the follower's entry at the previous index has a different term or
+    // does not exist.
     check((1, 2), "1/2 Rejected (Hint: 1)");
     check((3, 3), "2/3 Rejected (Hint: 2)");
 }
@@ -393,7 +402,8 @@ fn append_overwrites_only_conflicting_entries() {
     check((1, 1), &[(3, 2), (3, 3)], &[1, 3, 3], &[(3, 2), (3, 3)]);
     check((1, 1), &[(3, 2)], &[1, 3], &[(3, 2)]);
     check((0, 0), &[(3, 1)], &[3], &[(3, 1)]);
-    // Equal entries do not truncate the log (mutant 12).
+    // An append whose entries are already in the log does not truncate the log. Detects mutant 12
+    // in `tests/mutants`.
     check((0, 0), &[(1, 1)], &[1, 2], &[]);
     check((0, 0), &[], &[1, 2], &[]);
     check((0, 0), &[(1, 1), (2, 2), (3, 3)], &[1, 2, 3], &[(3, 3)]);
@@ -415,8 +425,8 @@ fn a_leader_brings_every_log_of_figure_7_into_agreement() {
         let lead = Member::with_log(1, &all, &leader, 0);
         let follower = Member::with_log(2, &all, log, 0);
         let mut group = Group::of([lead, follower, Member::new(3, &all)]);
-        // Campaign until the leader's term is the highest. The node with the empty log grants its
-        // vote.
+        // Node 1 campaigns repeatedly until its term is above node 2's. It wins with the vote of
+        // node 3, whose log is empty.
         for _ in 0..3 {
             group[1].campaign().unwrap();
             group.settle();
@@ -431,7 +441,7 @@ fn a_leader_brings_every_log_of_figure_7_into_agreement() {
 // Section 5.4: safety.
 
 #[test]
-fn a_vote_request_names_the_last_entry() {
+fn vote_request_carries_the_candidates_last_index_and_term() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1, 1, 2], 0);
     node.campaign().unwrap();
     let expected = ["1->2 MsgVote Term:3 Log:2/3", "1->3 MsgVote Term:3 Log:2/3"];
@@ -451,7 +461,8 @@ fn a_vote_is_given_only_to_a_log_at_least_as_up_to_date() {
     check(&[1], (1, 1), true);
     check(&[1], (1, 2), true);
     check(&[1, 1], (1, 1), false);
-    // The term is compared before the length (mutant 5).
+    // The voter compares the last terms of the logs before their lengths. Detects mutant 5 in
+    // `tests/mutants`.
     check(&[1, 1, 1], (2, 1), true);
     check(&[1, 2], (1, 9), false);
     check(&[2], (1, 1), false);
@@ -459,10 +470,11 @@ fn a_vote_is_given_only_to_a_log_at_least_as_up_to_date() {
 }
 
 #[test]
-fn an_entry_of_an_earlier_term_is_never_committed_by_counting() {
+fn entry_of_an_earlier_term_is_never_committed_by_counting_replicas() {
     let mut leader = Member::with_log(1, &[1, 2, 3], &[1, 2], 0);
     leader.become_leader();
-    // Both followers have index 2, but that entry is from term 2, and the current term is 3.
+    // Both followers acknowledge index 2. The leader of term 3 must not commit that entry, because
+    // it is from term 2.
     leader.step(accepted(2, 1, 3, 2)).unwrap();
     leader.step(accepted(3, 1, 3, 2)).unwrap();
     assert_eq!(leader.commit(), 0);
@@ -470,7 +482,8 @@ fn an_entry_of_an_earlier_term_is_never_committed_by_counting() {
     assert_eq!(leader.commit(), 3);
 }
 
-/// Figure 8: node 1 has replicated entry 2 to a majority in term 4, but not its own entry 3.
+/// Builds the state of figure 8(c) in the paper. Node 1 leads term 4 and has replicated the older
+/// entry 2 to a majority, but not entry 3 of its own term.
 fn figure_8c() -> Group {
     let all: Vec<u64> = (1..=5).collect();
     let logs: [&[u64]; 5] = [&[1, 2], &[1, 2], &[1], &[1], &[1, 3]];
@@ -487,7 +500,7 @@ fn figure_8c() -> Group {
     group.settle_until(|group| group[1].role() == RoleKind::Leader);
     group.cut(1, 2);
     group.settle_until(|group| group[1].match_of(3) == 2);
-    // Entry 3 is sent, and never arrives.
+    // The leader sends entry 3, but the message is dropped.
     group.collect();
     group.wire.clear();
     assert_eq!(group[1].role(), RoleKind::Leader);
@@ -498,10 +511,14 @@ fn figure_8c() -> Group {
 #[test]
 fn figure_8_an_old_entry_on_a_majority_is_not_committed_and_may_be_overwritten() {
     let mut group = figure_8c();
-    assert_eq!(group[1].commit(), 0, "entry 2 of term 2 is on nodes 1, 2, 3");
+    assert_eq!(
+        group[1].commit(),
+        0,
+        "entry 2 is from an earlier term, so it must not be committed although a majority has it"
+    );
     group.heal();
     group.isolate(1);
-    // Node 5 does not know term 4 yet, and must try again.
+    // Node 5 does not know term 4 yet, so its first campaign fails and it needs a second one.
     group[5].campaign().unwrap();
     group.settle();
     group.elect(5);
@@ -512,7 +529,7 @@ fn figure_8_an_old_entry_on_a_majority_is_not_committed_and_may_be_overwritten()
 }
 
 #[test]
-fn figure_8_with_an_entry_of_its_own_term_on_a_majority_the_old_one_is_safe() {
+fn figure_8_old_entry_is_safe_once_a_current_term_entry_is_on_a_majority() {
     let mut group = figure_8c();
     group.heal();
     group.isolate(5);
@@ -523,7 +540,11 @@ fn figure_8_with_an_entry_of_its_own_term_on_a_majority_the_old_one_is_safe() {
     for _ in 0..3 {
         group[5].campaign().unwrap();
         group.settle();
-        assert_ne!(group[5].role(), RoleKind::Leader, "its log is older than a majority's");
+        assert_ne!(
+            group[5].role(),
+            RoleKind::Leader,
+            "node 5 must not be elected, because a majority has a newer log"
+        );
     }
 }
 

@@ -13,7 +13,8 @@ use crate::support::{
 
 use Transition::{Auto, JointExplicit};
 
-/// A leader of this group, in a joint configuration if `change` enters one.
+/// Returns the leader of a group with these members. `enter` is empty, or describes a membership
+/// change that the leader applies to enter a joint configuration.
 fn leader_of(members: &[u64], enter: &str) -> Member {
     let mut leader = Member::new(1, members);
     leader.lead_all();
@@ -24,8 +25,9 @@ fn leader_of(members: &[u64], enter: &str) -> Member {
     leader
 }
 
-/// Every kind of change that can be encoded but not applied: the group, the change that made it
-/// joint, the change, and the error.
+/// Every kind of membership change that can be encoded but not applied. Each case has the group's
+/// voters, an earlier change that enters a joint configuration (or none), the invalid change, and
+/// the expected error.
 fn inapplicable() -> Vec<(&'static [u64], &'static str, AnyConfChange, ChangeError)> {
     vec![
         (&[1], "", one("r1"), ChangeError::RemovedAllVoters),
@@ -40,7 +42,8 @@ fn inapplicable() -> Vec<(&'static [u64], &'static str, AnyConfChange, ChangeErr
     ]
 }
 
-/// Bytes that are no membership change: the kind of entry, its data, and the error.
+/// Entry data that cannot be decoded as a membership change. Each case has the entry kind, the
+/// data, and the expected error.
 fn undecodable() -> Vec<(EntryKind, &'static [u8], DecodeError)> {
     vec![
         (EntryKind::ConfChange, &[0x10, 0x04, 0x18, 0x02], DecodeError::UnknownChangeKind(4)),
@@ -70,9 +73,10 @@ fn proposing_an_invalid_conf_change_is_a_misuse_error() {
 }
 
 #[test]
-fn a_change_that_cannot_be_applied_is_refused_from_a_peer() {
+fn inapplicable_conf_change_forwarded_by_a_peer_is_refused() {
     for (members, enter, change, error) in inapplicable() {
-        // A node outside the group may forward a proposal.
+        // In some cases the sender, node 2, is not a member. That does not affect the result,
+        // because a node outside the group may forward a proposal.
         let mut leader = leader_of(members, enter);
         let before = fingerprint(&leader);
         let expected = Refusal::BadConfChange(BadConfChange::Inapplicable(error));
@@ -110,7 +114,7 @@ fn undecodable_conf_change_is_refused_in_every_role() {
 }
 
 #[test]
-fn one_bad_change_refuses_the_whole_proposal() {
+fn proposal_with_one_invalid_conf_change_is_refused_as_a_whole() {
     let mut leader = leader_of(&[1], "");
     let before = fingerprint(&leader);
     let (_, _, bad, _) = inapplicable().swap_remove(0);
@@ -174,10 +178,10 @@ fn every_node_skips_an_invalid_conf_change() {
 }
 
 #[test]
-fn a_joint_change_without_changes_is_harmless_where_the_group_is_not_joint() {
+fn request_to_exit_a_nonexistent_joint_configuration_becomes_an_empty_entry() {
     let mut leader = leader_of(&[1, 2, 3], "");
-    // As in etcd's raft, the empty change is read as leave-joint, and so is replaced with an empty
-    // entry.
+    // As in etcd's raft, an empty change means "leave the joint configuration". The group is not in
+    // one, so the change is replaced with an empty entry.
     let outcome = leader.propose_conf_change(&many(JointExplicit, "")).unwrap();
     let reason = raftcore::ReplaceReason::NotJoint;
     let position = crate::support::at(1, 2);

@@ -1,4 +1,5 @@
-//! The results of a proposal.
+//! Tests of what happens to a proposal: it is appended, forwarded to the leader, dropped or
+//! refused.
 
 use bytes::Bytes;
 use raftcore::{DropReason, Entry, Error, Event, Misuse, Proposed, Refusal, RoleKind};
@@ -34,7 +35,7 @@ fn propose_on_a_leader_returns_the_term_and_index() {
 }
 
 #[test]
-fn follower_forwards_a_proposal_without_a_term() {
+fn follower_forwards_proposals_in_messages_with_term_zero() {
     let mut follower = follower_of_2();
     assert_eq!(follower.propose("a"), Ok(Proposed::Forwarded { leader: id(2) }));
     let expected = r#"1->2 MsgProp Term:0 Log:0/0 Entries:[0/0 EntryNormal "a"]"#;
@@ -110,7 +111,7 @@ fn each_drop_reason_is_returned_and_counted() {
 }
 
 #[test]
-fn forwarding_disabled_does_not_keep_a_leader_from_proposing() {
+fn leader_accepts_proposals_even_when_forwarding_is_off() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.forward_proposals = false);
     leader.lead_all();
     leader.propose("x").unwrap();
@@ -152,7 +153,7 @@ fn propose_many_without_payloads_is_refused() {
 
 #[test]
 fn payload_too_large_for_a_message_is_a_misuse_error() {
-    // Zeroed pages that are never accessed use no memory.
+    // The huge payload needs no real memory, because its zeroed pages are never accessed.
     let bytes = i32::MAX as usize;
     let huge = Bytes::from(vec![0u8; bytes]);
     let mut leader = leader();
@@ -162,7 +163,8 @@ fn payload_too_large_for_a_message_is_a_misuse_error() {
     assert_eq!(leader.propose_many(vec![Bytes::new(), huge.clone()]), Err(expected.clone()));
     assert_eq!(leader.read_index(huge.clone()), Err(expected));
     assert_eq!(fingerprint(&leader), before);
-    // The greatest payload leaves room for the rest of the message.
+    // The largest allowed payload is 64 KiB below the maximum message size, to leave room for the
+    // message's other fields.
     let largest = bytes - (1 << 16);
     let mut candidate = Member::new(1, &[1, 2, 3]);
     let too_large = Error::from(Misuse::TooLarge { bytes: largest + 1 });
@@ -181,8 +183,8 @@ fn deposed_leader_forwards_proposals_to_the_new_leader() {
 
 #[test]
 fn uncommitted_proposal_of_a_deposed_leader_can_be_lost() {
-    // The result contains the term and the index: another term at this index means that the
-    // proposal was lost.
+    // `propose` returns the entry's term and index. If an entry with another term is applied at
+    // that index, the proposal was lost.
     let mut group = Group::new(3);
     group.elect(1);
     group.isolate(1);
@@ -198,7 +200,7 @@ fn uncommitted_proposal_of_a_deposed_leader_can_be_lost() {
 }
 
 #[test]
-fn separate_proposals_are_sent_in_one_batch() {
+fn one_acknowledgement_commits_several_separate_proposals() {
     let mut leader = leader();
     for data in ["a", "b"] {
         leader.propose(data).unwrap();

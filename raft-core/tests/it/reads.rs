@@ -21,7 +21,8 @@ fn read_state(index: u64, context: &'static str) -> ReadState {
     ReadState { index: Index(index), context: context.into() }
 }
 
-/// The read positions in the contexts of the heartbeats to one member.
+/// Returns the context of each heartbeat sent to member `to`, decoded as a position in the leader's
+/// read queue. An empty context gives `None`.
 fn positions(sent: &[Message], to: u64) -> Vec<Option<u64>> {
     let to = sent.iter().filter(|m| m.to == id(to));
     to.filter_map(|m| match &m.body {
@@ -36,7 +37,7 @@ fn positions(sent: &[Message], to: u64) -> Vec<Option<u64>> {
 // Tests of reads confirmed by heartbeats.
 
 #[test]
-fn a_read_is_confirmed_when_a_quorum_echoes_its_position() {
+fn read_is_confirmed_when_a_quorum_responds_to_its_heartbeat() {
     let mut leader = leader_of(&[1, 2, 3]);
     leader.read_index("a").unwrap();
     let sent = leader.drain();
@@ -74,7 +75,7 @@ fn heartbeat_response_confirms_only_reads_queued_before_the_heartbeat() {
     leader.drain();
     assert_eq!(leader.reads, [read_state(1, "a"), read_state(1, "b")]);
     assert_eq!(leader.status().pending_reads, 1);
-    // The echo of an older position is late and confirms nothing.
+    // A late response to an earlier heartbeat confirms no further read.
     leader.step(echo(3, 1, 1, 1)).unwrap();
     leader.step(echo(3, 1, 1, 2)).unwrap();
     leader.drain();
@@ -91,7 +92,8 @@ fn reads_between_two_readies_share_one_heartbeat_round() {
         leader.read_index(context).unwrap();
     }
     assert_eq!(positions(&leader.drain(), 2), [Some(3)]);
-    // The next regular heartbeat also confirms the read, so no extra heartbeat is needed.
+    // A tick follows this read before the next Ready. The tick's regular heartbeat also confirms
+    // the read, so the leader sends no extra heartbeat.
     leader.read_index("d").unwrap();
     leader.tick_times(1);
     assert_eq!(positions(&leader.drain(), 2), [Some(4)]);
@@ -110,13 +112,14 @@ fn without_coalescing_each_read_sends_its_own_heartbeats() {
 }
 
 #[test]
-fn heartbeat_carries_the_read_position_while_a_read_is_pending() {
+fn heartbeat_carries_the_queue_position_of_a_pending_read() {
     let mut leader = leader_of(&[1, 2, 3]);
     leader.tick_times(1);
     assert_eq!(positions(&leader.drain(), 2), [None]);
     leader.read_index("a").unwrap();
     leader.drain();
-    // The first round was lost. The next heartbeat repeats the request.
+    // The heartbeats that `read_index` triggered were never delivered. So the next regular
+    // heartbeat must carry the same context: the read's position in the read queue.
     leader.tick_times(1);
     assert_eq!(positions(&leader.drain(), 2), [Some(1)]);
     leader.step(echo(2, 1, 1, 1)).unwrap();
@@ -134,7 +137,8 @@ fn reads_with_the_same_context_are_different_reads() {
     leader.drain();
     leader.read_index("same").unwrap();
     leader.drain();
-    // The echo of the first read's heartbeat does not confirm the second read (mutant 33).
+    // A response to the first read's heartbeat does not confirm the second read. Detects mutant 33
+    // in `tests/mutants`.
     leader.step(echo(2, 1, 1, 1)).unwrap();
     leader.drain();
     assert_eq!(leader.reads, [read_state(1, "same")]);
@@ -158,7 +162,7 @@ fn read_in_a_group_of_five_needs_two_heartbeat_responses() {
 }
 
 #[test]
-fn learners_heartbeat_response_confirms_no_read() {
+fn response_from_a_learner_does_not_help_confirm_a_read() {
     let mut leader = Member::of(1, with_learners(&[1, 2], &[3, 4]), |_| ());
     leader.lead_all();
     leader.read_index("a").unwrap();
@@ -197,7 +201,9 @@ fn a_read_waits_for_the_leaders_first_commit() {
     leader.become_leader();
     leader.read_index("a").unwrap();
     leader.step(read_request(3, 1, "b")).unwrap();
-    // An earlier leader may have answered reads beyond this commit index (mutant 32).
+    // The new leader must not start confirming reads before it commits an entry in its term. An
+    // earlier leader may have served reads beyond the new leader's commit index. Detects mutant 32
+    // in `tests/mutants`.
     assert!(positions(&leader.drain(), 2).is_empty());
     assert_eq!(leader.status().pending_reads, 2);
     leader.step(heartbeat_response(2, 1, 2, b"")).unwrap();
@@ -221,9 +227,14 @@ fn heartbeat_responses_from_an_earlier_term_confirm_no_read() {
     leader.become_leader();
     leader.acknowledge(2);
     leader.drain();
-    assert_eq!((leader.term(), leader.status().pending_reads), (3, 0), "the requester must retry");
+    assert_eq!(
+        (leader.term(), leader.status().pending_reads),
+        (3, 0),
+        "the read from the earlier term should have been dropped"
+    );
     leader.read_index("b").unwrap();
-    // This response is from term 1, for a different read with the same position (mutant 34).
+    // These heartbeat responses are from term 1. They belong to an earlier read that had the same
+    // queue position, and must not confirm the new read. Detects mutant 34 in `tests/mutants`.
     leader.step(echo(2, 1, 1, 1)).unwrap();
     leader.step(echo(3, 1, 1, 1)).unwrap();
     leader.drain();
@@ -261,7 +272,10 @@ fn reads_are_confirmed_by_the_quorum_of_the_new_membership() {
     leader.apply_conf_change(&change_v2(Transition::JointExplicit, "v4 v5 r2 r3")).unwrap();
     leader.step(echo(2, 1, 1, 1)).unwrap();
     leader.drain();
-    assert!(leader.reads.is_empty(), "the majority of 1, 4 and 5 is needed too");
+    assert!(
+        leader.reads.is_empty(),
+        "the read should also need a majority of the incoming voters 1, 4 and 5"
+    );
     leader.apply_conf_change(&ConfChangeV2::leave_joint()).unwrap();
     leader.step(echo(4, 1, 1, 1)).unwrap();
     leader.drain();
@@ -337,7 +351,7 @@ fn a_read_of_a_cut_off_leader_is_never_confirmed() {
 // Tests of `LeaseUnverified`, the lease reads of etcd's raft. `lease.rs` tests `LeaseBased`.
 
 #[test]
-fn an_unverified_lease_answers_at_once_but_not_before_the_first_commit() {
+fn lease_unverified_mode_serves_reads_without_sending_heartbeats() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| {
         c.check_quorum = true;
         c.read_only = ReadOnly::LeaseUnverified;
@@ -396,7 +410,7 @@ fn pending_reads_are_bounded() {
 }
 
 #[test]
-fn postponed_reads_are_bounded_too() {
+fn reads_waiting_for_the_first_commit_are_limited_by_max_pending_reads() {
     let mut leader = Member::with(1, &[1, 2, 3], |c| c.max_pending_reads = 1);
     leader.become_leader();
     leader.step(read_request(2, 1, "a")).unwrap();
@@ -407,7 +421,7 @@ fn postponed_reads_are_bounded_too() {
 // Tests of the follower's side of a read.
 
 #[test]
-fn any_context_of_a_heartbeat_is_echoed_as_it_is() {
+fn follower_echoes_any_heartbeat_context_unchanged() {
     // Leaders on older versions of etcd's raft put the application's context into heartbeats.
     for context in [&b""[..], b"x", b"12345678", &[0; 100]] {
         let mut follower = Member::new(1, &[1, 2, 3]);

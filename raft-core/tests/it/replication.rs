@@ -1,5 +1,5 @@
-//! Replication between a leader and one member: how they find the last equal entry, what a response
-//! means, and the effect of late and repeated messages.
+//! Tests of replication between a leader and one member: finding the last entry that both logs
+//! share, handling responses, and handling late or repeated messages.
 
 use raftcore::{MessageKind, RoleKind};
 
@@ -25,11 +25,15 @@ fn sent_and_received_messages_are_counted_by_kind() {
     leader.become_leader();
     let count =
         |leader: &Member, kind| (leader.metrics().sent(kind), leader.metrics().received(kind));
-    assert_eq!(count(&leader, MessageKind::Append), (2, 0), "its first entry, to the two others");
+    assert_eq!(
+        count(&leader, MessageKind::Append),
+        (2, 0),
+        "the new leader should send its first entry to both followers"
+    );
     assert_eq!(
         count(&leader, MessageKind::AppendResponse),
         (0, 0),
-        "the leader's own acknowledgement is not a message"
+        "the leader's acknowledgement of its own entry must not be counted as a message"
     );
     leader.acknowledge(2);
     assert_eq!(count(&leader, MessageKind::AppendResponse), (0, 1));
@@ -37,8 +41,8 @@ fn sent_and_received_messages_are_counted_by_kind() {
 
 // Finding where the logs agree (paper, end of section 5.3).
 
-/// The index at which a leader with this log probes next, after its last index is rejected with
-/// this hint.
+/// The index at which a leader with this log probes next, after a follower rejects an append at the
+/// leader's last index. `hint` is the index and term that the rejection carries.
 fn next_probe(leader: &[u64], hint: (u64, u64)) -> u64 {
     let mut node = Member::with_log(1, &[1, 2, 3], leader, 0);
     node.become_leader();
@@ -49,7 +53,8 @@ fn next_probe(leader: &[u64], hint: (u64, u64)) -> u64 {
 
 #[test]
 fn the_leader_skips_whole_terms_that_cannot_match() {
-    // Where the leader's term is above that of the hint, the logs differ.
+    // The leader skips its entries whose term is above the term in the rejection's hint, because
+    // they cannot match the follower's.
     assert_eq!(next_probe(&[1, 3, 3, 3, 5, 5, 5, 5, 5], (6, 2)), 1);
     assert_eq!(next_probe(&[1, 1, 1, 1, 1, 1, 1], (4, 1)), 4);
     assert_eq!(next_probe(&[2, 2, 2, 5], (2, 1)), 0);
@@ -71,9 +76,12 @@ fn the_follower_hints_at_the_last_entry_that_could_match() {
         );
         assert_eq!(texts(&node.drain()), [expected], "{follower:?} asked for {prev:?}");
     };
-    // For an append beyond the end of the log, the hint is the last entry.
+    // If the append's previous index is beyond the follower's log, the rejection hint is the
+    // follower's last entry.
     check(&[1, 1, 2], (6, 9), "2/3");
-    // Entries with a higher term than the append's cannot be the leader's.
+    // Terms never decrease along a log. So up to the append's previous entry, no entry of the
+    // leader has a higher term than that entry. The follower's entries with a higher term therefore
+    // cannot match, and the hint skips them.
     check(&[1, 3, 3, 4, 4, 5, 5, 5, 6], (3, 8), "3/3");
     check(&[1, 3, 3, 4, 4, 5, 5, 5, 6], (2, 8), "1/1");
     check(&[4, 4, 4], (2, 3), "0/0");
@@ -89,7 +97,8 @@ fn long_divergent_logs_are_matched_in_a_few_probes() {
             Member::with_log(2, &all, follower, 0),
             Member::new(3, &all),
         ]);
-        // Node 3 has an empty log, so it grants every vote.
+        // Elect node 1 without letting it replicate. It can always win, because node 3 has an empty
+        // log and so grants every vote.
         group.mute(MessageKind::Append);
         while group[1].role() != RoleKind::Leader {
             group[1].campaign().unwrap();
@@ -122,7 +131,8 @@ fn rejection_does_not_change_the_match_index() {
     leader.step(rejected(2, 1, 2, 3, (2, 1))).unwrap();
     leader.drain();
     assert_eq!((leader.match_of(2), leader.next_of(2)), (0, 3));
-    // The rejection shows only that the sender is alive (mutant 16).
+    // A rejection shows that the follower is alive, but acknowledges no entry. Detects mutant 16 in
+    // `tests/mutants`.
     assert_eq!(leader.progress_of(2), "StateProbe match=0 next=3 paused");
     assert_eq!(leader.commit(), 0);
 }
@@ -135,7 +145,8 @@ fn late_rejection_does_not_move_next_below_the_match_index() {
     leader.drain();
     let before = leader.progress_of(2);
     for index in 0..=4 {
-        // The rejected entries were acknowledged since (mutant 10).
+        // This rejection is stale, because the follower has since acknowledged the rejected index.
+        // Detects mutant 10 in `tests/mutants`.
         leader.step(rejected(2, 1, 2, index, (0, 0))).unwrap();
         assert_eq!(leader.progress_of(2), before, "rejected {index}");
     }
@@ -143,7 +154,7 @@ fn late_rejection_does_not_move_next_below_the_match_index() {
 }
 
 #[test]
-fn rejected_inflight_append_starts_a_probe_after_the_match_index() {
+fn rejected_pipelined_append_makes_the_leader_probe_from_the_match_index() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     for _ in 0..3 {
@@ -190,12 +201,13 @@ fn acknowledgement_at_the_match_index_ends_a_probe() {
 }
 
 #[test]
-fn a_leader_counts_its_own_entries_when_they_are_stored() {
+fn a_leader_counts_towards_the_commit_quorum_only_once_its_own_write_is_durable() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("x").unwrap();
     let ready = leader.take_ready();
-    // One follower has the entry, but the leader's own write is not durable yet (mutant 7).
+    // The entry is not committed yet: one follower has it, but the leader's own write is not
+    // durable. Detects mutant 7 in `tests/mutants`.
     leader.step(accepted(2, 1, 1, 2)).unwrap();
     assert_eq!(leader.commit(), 1);
     leader.handle(ready);
@@ -215,7 +227,7 @@ fn follower_majority_commits_an_entry_that_the_leader_has_not_stored() {
 }
 
 #[test]
-fn self_acknowledgement_is_ignored_in_the_next_term() {
+fn a_deposed_leader_does_not_commit_when_its_write_from_the_old_term_completes() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("x").unwrap();
@@ -250,13 +262,14 @@ fn heartbeat_commit_index_is_capped_at_the_match_index() {
     leader.step(accepted(2, 1, 1, 3)).unwrap();
     leader.drain();
     leader.tick_times(1);
-    // Node 3 may have other entries at 2 and 3 (mutant 15).
+    // The heartbeat to node 3 carries only commit index 1, because node 3 may have different
+    // entries at indexes 2 and 3. Detects mutant 15 in `tests/mutants`.
     let expected =
         ["1->2 MsgHeartbeat Term:1 Log:0/0 Commit:3", "1->3 MsgHeartbeat Term:1 Log:0/0 Commit:1"];
     assert_eq!(texts(&leader.drain()), expected);
 }
 
-// Late and repeated messages.
+// Tests of delayed and duplicated messages.
 
 #[test]
 fn stale_append_acknowledges_the_commit_index_and_truncates_nothing() {
@@ -269,7 +282,7 @@ fn stale_append_acknowledges_the_commit_index_and_truncates_nothing() {
 }
 
 #[test]
-fn appends_in_any_order_and_repeated_make_the_same_log() {
+fn reordered_and_repeated_appends_produce_the_same_log() {
     let all = [
         append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 0),
         append(2, 1, 1, (1, 2), &[(1, 3)], 1),
@@ -302,7 +315,8 @@ fn truncated_log_accepts_new_entries() {
     let mut follower = Member::with_log(1, &[1, 2, 3], &[1, 1, 1, 1], 1);
     follower.step(append(2, 1, 2, (1, 1), &[(2, 2)], 1)).unwrap();
     follower.drain();
-    // Append at the truncated index, and then after it (mutant 51).
+    // The log was just truncated to index 2. Append an entry at index 3, then let a newer leader
+    // overwrite that entry and add index 4. Detects mutant 51 in `tests/mutants`.
     follower.step(append(2, 1, 2, (2, 2), &[(2, 3)], 2)).unwrap();
     follower.step(append(3, 1, 3, (2, 2), &[(3, 3), (3, 4)], 3)).unwrap();
     follower.drain();
@@ -350,7 +364,7 @@ fn group_agrees_on_the_log_across_leader_changes() {
 }
 
 #[test]
-fn entries_of_a_minority_are_overwritten_when_it_comes_back() {
+fn entries_of_a_partitioned_minority_are_overwritten_when_it_reconnects() {
     let mut group = Group::new(3);
     group.elect(1);
     group.isolate(1);
@@ -364,7 +378,7 @@ fn entries_of_a_minority_are_overwritten_when_it_comes_back() {
 }
 
 #[test]
-fn entries_of_an_old_term_are_committed_together_with_the_new_leaders() {
+fn old_term_entries_are_committed_together_with_the_new_leaders_first_entry() {
     let mut group = Group::new(3);
     group.elect(1);
     group.mute(MessageKind::AppendResponse);

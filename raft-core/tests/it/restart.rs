@@ -24,7 +24,7 @@ fn a_node_continues_with_its_term_vote_log_and_commit_index() {
 }
 
 #[test]
-fn a_restarted_node_has_nothing_to_persist_and_only_applies() {
+fn restarted_node_applies_committed_entries_but_has_nothing_to_persist() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1], 2);
     let ready = node.take_ready();
     assert_eq!((ready.hard_state, ready.must_sync), (None, false));
@@ -46,7 +46,8 @@ fn applied_entries_are_not_returned_again_after_a_restart() {
 
 #[test]
 fn applied_index_raises_a_stale_stored_commit_index() {
-    // A write of the commit index alone needs no sync.
+    // The stored commit index can be behind the applied index, because a write that changes only
+    // the commit index is not synced.
     let mut node = Member::with_log_and(1, &ALL, &[1, 1, 1, 1], 1, |c| c.applied = Index(3));
     assert_eq!((node.commit(), node.has_ready()), (3, false));
     node.step(heartbeat(2, 1, 1, 4)).unwrap();
@@ -55,7 +56,7 @@ fn applied_index_raises_a_stale_stored_commit_index() {
 }
 
 #[test]
-fn sole_founder_remembers_added_members_after_a_restart() {
+fn sole_initial_member_remembers_added_members_after_a_restart() {
     let mut storage = MemoryStorage::with_conf_state(voters(&[1]));
     let log = [conf_entry(1, 1, &one("v2")), conf_entry(1, 2, &one("v3"))];
     storage.append(&log.into_iter().collect()).unwrap();
@@ -70,7 +71,7 @@ fn sole_founder_remembers_added_members_after_a_restart() {
 }
 
 #[test]
-fn a_node_continues_after_its_snapshot() {
+fn node_restarts_from_its_snapshot_and_the_entries_after_it() {
     let mut storage = Member::storage_with(&ALL, &[1, 1, 1, 2], 4);
     storage.create_snapshot(Index(3), None, "state").unwrap();
     storage.compact(Index(3)).unwrap();
@@ -84,7 +85,7 @@ fn a_node_continues_after_its_snapshot() {
 }
 
 #[test]
-fn a_snapshot_alone_is_enough_to_start_from() {
+fn node_starts_from_a_storage_that_holds_only_a_snapshot() {
     let mut storage = MemoryStorage::new();
     storage.apply_snapshot(snapshot((1, 11), voters(&ALL))).unwrap();
     let mut node = Member::on(1, storage, |_| ());
@@ -104,7 +105,8 @@ fn a_snapshot_may_be_of_a_newer_term_than_the_hard_state() {
 
 #[test]
 fn joint_configuration_survives_a_restart() {
-    // Both halves must be restored, not only the incoming voters (mutant 26).
+    // A restart must restore the outgoing voters of a joint configuration as well as the incoming
+    // voters. Detects mutant 26 in `tests/mutants`.
     let members = ConfState {
         learners: vec![5],
         learners_next: vec![3],
@@ -116,7 +118,7 @@ fn joint_configuration_survives_a_restart() {
     let mut node = Member::on(1, storage, |_| ());
     let expected = "voters=(1 2 4)&&(1 2 3) learners=(5) learners_next=(3) autoleave";
     assert_eq!(node.members(), expected);
-    // The new leader finishes the change.
+    // After the restarted node becomes leader, it leaves the joint configuration automatically.
     node.become_leader();
     for from in [2, 4] {
         node.acknowledge(from);
@@ -148,7 +150,7 @@ fn a_group_that_restarts_at_each_step_of_a_joint_change_finishes_it() {
         let mut group = Group::new(3);
         group.elect(1);
         group[1].propose_conf_change(&many(Transition::JointImplicit, "l3 u2")).unwrap();
-        // After this many messages, all members lose power.
+        // Deliver `died_after` messages, and then simulate a power loss on all members.
         for _ in 0..died_after {
             group.collect();
             let Some(message) = group.wire.pop_front() else { break };
@@ -169,7 +171,7 @@ fn a_group_that_restarts_at_each_step_of_a_joint_change_finishes_it() {
 }
 
 #[test]
-fn committed_pages_continue_after_a_restart() {
+fn paged_delivery_of_committed_entries_resumes_after_a_restart() {
     let storage = Member::storage_with(&ALL, &[1; 20], 20);
     let mut node = Member::on(1, storage, |c| c.max_committed_bytes_per_ready = 25);
     let first = node.take_ready();
@@ -183,8 +185,9 @@ fn committed_pages_continue_after_a_restart() {
     assert_eq!(node.applied.last().unwrap().index, Index(20));
 }
 
-/// A follower that crashes after this many steps of handling a Ready: none, the write, the
-/// messages, the application of committed entries, the acknowledgement.
+/// Returns a follower that crashed and restarted after `steps` steps of handling a Ready, and the
+/// messages that it sent. The steps are: persist, send the messages, apply the committed entries,
+/// advance.
 fn dies_after(steps: usize) -> (Member, Vec<String>) {
     let mut node = Member::new(1, &ALL);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 2)).unwrap();
@@ -216,7 +219,7 @@ fn acknowledged_entries_survive_a_crash_at_any_ready_step() {
         let expected: &[&str] = if steps == 0 { &[] } else { &["1/1", "1/2"] };
         node.drain();
         assert_eq!(node.payloads(), expected, "died after {steps}");
-        // The leader repeats its messages.
+        // The leader resends its append to the restarted follower.
         node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 2)).unwrap();
         node.drain();
         assert_eq!(node.payloads(), ["1/1", "1/2"], "died after {steps}");
@@ -224,7 +227,7 @@ fn acknowledged_entries_survive_a_crash_at_any_ready_step() {
 }
 
 #[test]
-fn a_crash_between_entries_and_hard_state_leaves_a_state_to_start_from() {
+fn node_restarts_after_a_crash_between_writing_entries_and_hard_state() {
     let mut node = Member::new(1, &ALL);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1)], 1)).unwrap();
     node.drain();
@@ -232,7 +235,9 @@ fn a_crash_between_entries_and_hard_state_leaves_a_state_to_start_from() {
     let ready = node.take_ready();
     node.storage_mut().inner.append(&ready.entries).unwrap();
     node.restart();
-    // The node has sent nothing in term 4 yet, so it may vote for any candidate.
+    // The crash lost the hard state, but the log has an entry of term 4. So the node restarts in
+    // that term, without a vote. It has sent no message in term 4, so it may safely vote for any
+    // candidate.
     assert_eq!((node.term(), node.vote(), node.last_index()), (4, None, 2));
     node.step(vote(3, 1, 4, (4, 2))).unwrap();
     node.drain();
@@ -255,13 +260,13 @@ fn a_leader_that_restarts_is_a_follower_and_may_lead_again() {
 }
 
 #[test]
-fn a_commit_index_that_was_not_stored_is_learned_again() {
+fn unstored_commit_index_is_learned_again_after_a_restart() {
     let mut node = Member::new(1, &ALL);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1)], 0)).unwrap();
     node.drain();
     node.step(heartbeat(2, 1, 1, 1)).unwrap();
     let ready = node.take_ready();
-    assert!(!ready.must_sync, "a commit index alone needs no sync");
+    assert!(!ready.must_sync, "a Ready that changes only the commit index must not require a sync");
     node.restart();
     assert_eq!(node.commit(), 0);
     node.step(heartbeat(2, 1, 1, 1)).unwrap();
@@ -293,7 +298,7 @@ fn group_survives_a_rolling_restart() {
 }
 
 #[test]
-fn a_snapshot_and_the_entries_after_it_survive_together() {
+fn snapshot_and_the_entries_after_it_survive_a_restart() {
     let mut node = Member::new(1, &ALL);
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&ALL)))).unwrap();
     node.step(append(2, 1, 1, (1, 9), &[(1, 10)], 10)).unwrap();

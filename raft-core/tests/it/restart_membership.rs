@@ -1,5 +1,6 @@
-//! Random membership changes with restarts in between: a restarted node has the same members as one
-//! that never stopped, in whichever way the program stores them, or the start is refused.
+//! Tests restarts between random membership changes. However the application stores the membership,
+//! a restarted node must either refuse to start or have the same members as a node that never
+//! stopped.
 
 use fastrand::Rng;
 use raftcore::membership::ChangeError;
@@ -15,12 +16,13 @@ use crate::support::{conf_entry, entry, many, plain_config, voters};
 struct History {
     log: Vec<Entry>,
     members: Vec<ConfState>,
-    /// Whether the program rejected the change in this entry.
+    /// For each log index, whether the application rejected the membership change in that entry.
     rejected: Vec<bool>,
 }
 
 impl History {
-    /// `skips`: the log also has changes that no node can apply.
+    /// Generates a random history. If `rejects` is true, the application rejects some membership
+    /// changes. If `skips` is true, the log also contains invalid changes, which every node skips.
     fn new(random: &mut Rng, rejects: bool, skips: bool) -> Self {
         let founders = random.u64(1..=4);
         let mut now = Membership::from_conf_state(&ConfState::with_voters(1..=founders)).unwrap();
@@ -45,7 +47,8 @@ impl History {
         history
     }
 
-    /// A change that a leader would propose, with a new role for each member that it names.
+    /// Returns a random membership change that a leader might propose while the membership is
+    /// `now`, or `None`.
     fn change(random: &mut Rng, now: &Membership) -> Option<ConfChangeV2> {
         if now.is_joint() {
             return random.bool().then(ConfChangeV2::leave_joint);
@@ -66,7 +69,8 @@ impl History {
         random.bool().then(|| ConfChangeV2 { transition, changes, ..Default::default() })
     }
 
-    /// A change that only a leader without validation proposes.
+    /// Returns a membership change that cannot be applied to `now`. A leader would propose such a
+    /// change only if it did not validate proposals.
     fn inapplicable(random: &mut Rng, now: &Membership) -> Option<ConfChangeV2> {
         if now.is_joint() {
             return Self::change(random, &now.leave_joint().unwrap());
@@ -82,8 +86,9 @@ impl History {
         })
     }
 
-    /// Creates a storage with the log after index `base`, and a snapshot at `base` that holds the
-    /// membership as of index `members`.
+    /// Creates a storage that is compacted up to index `base` and holds all later entries. Its
+    /// stored membership is the one that the group had at index `members`, which may differ from
+    /// `base`.
     fn storage(&self, base: usize, members: usize) -> MemoryStorage {
         let mut storage = MemoryStorage::with_conf_state(self.members[members].clone());
         if base > 0 {
@@ -92,7 +97,8 @@ impl History {
             storage.apply_snapshot(Snapshot { position, conf_state, data: "".into() }).unwrap();
         }
         storage.append(&self.log[base..].iter().cloned().collect()).unwrap();
-        // The commit index was never synced.
+        // Store `base` as the commit index, as if later commit indexes had never been synced to
+        // disk.
         let commit = Index(base as u64);
         storage.set_hard_state(HardState { term: Term(1), vote: None, commit });
         storage
@@ -102,8 +108,10 @@ impl History {
         self.rejected[after + 1..=last].contains(&true)
     }
 
-    /// Whether the membership at `stored` is ambiguous: it could also be an earlier membership in a
-    /// history with the same log, a skipped removal of the last voter, and different final members.
+    /// Whether a restarting node could go wrong with the membership that was current after entry
+    /// `stored`. Without that index, the node might replay the log's changes from any entry. A
+    /// replay can skip a removal of the last voter, and so drift away from the true history.
+    /// Returns true if some replay makes such a skip, and then differs from the stored membership.
     fn has_other_reading(&self, stored: usize) -> bool {
         let start = Membership::from_conf_state(&self.members[stored]).unwrap();
         (0..self.log.len()).any(|from| {
@@ -141,13 +149,17 @@ impl History {
             node.advance(ready).unwrap();
         }
         let commit = node.hard_state().commit.0 as usize;
-        assert_eq!(members(&node), self.members[commit], "{what}: when all is applied");
+        assert_eq!(
+            members(&node),
+            self.members[commit],
+            "{what}: wrong membership after applying all committed entries"
+        );
         true
     }
 }
 
 #[test]
-fn a_restarted_node_has_the_members_of_one_that_never_stopped() {
+fn restarted_node_has_the_same_membership_as_a_node_that_never_stopped() {
     let (mut started, mut refused) = (0, 0);
     for seed in 1..=3000 {
         let mut random = Rng::with_seed(seed);
@@ -160,8 +172,9 @@ fn a_restarted_node_has_the_members_of_one_that_never_stopped() {
         config.applied = Index(applied as u64);
         let what = |style| format!("seed {seed}, {style}");
 
-        // Store the membership as of `applied` in three ways: beside the log, in a snapshot, and
-        // with its index.
+        // Start the node with the membership as of index `applied`. Supply that membership in three
+        // ways: (1) through `set_conf_state` alone, (2) in a snapshot, (3) through `set_conf_state`
+        // together with `Config::membership_index`.
         let mut beside = history.storage(base, base);
         beside.set_conf_state(history.members[applied].clone());
         let is_known = history.check(&what("as of applied"), &config, beside.clone(), applied);
@@ -173,15 +186,24 @@ fn a_restarted_node_has_the_members_of_one_that_never_stopped() {
         }
         assert!(history.check(&what("snapshot at applied"), &config, in_snapshot, applied));
         config.membership_index = Some(config.applied);
-        assert!(history.check(&what("as of applied, with index"), &config, beside, applied));
+        assert!(history.check(
+            &what("membership as of the applied index, with membership_index set"),
+            &config,
+            beside,
+            applied
+        ));
 
-        // Store a membership newer than `applied`, as happens if applied entries were not durable.
+        // Test a stored membership that is newer than `applied`. A crash can cause this state: the
+        // application loses its recently applied entries, but the stored membership survives.
         let mut ahead = history.storage(base, base);
         ahead.set_conf_state(history.members[newer].clone());
         config.membership_index = Some(Index(newer as u64));
         assert!(history.check(&what("newer than applied"), &config, ahead, newer));
 
-        // Store a membership older than `applied`. A program that rejects changes must not do that.
+        // Next, restart from the membership as it was at the earlier index `older`. The node must
+        // catch up by replaying the changes up to `applied`. The log does not show rejections, so a
+        // replay would apply a rejected change. An application must therefore store its membership
+        // after a rejection, and such cases are skipped.
         if history.has_rejected(older, applied) {
             continue;
         }
@@ -201,8 +223,10 @@ fn a_restarted_node_has_the_members_of_one_that_never_stopped() {
     assert!(started > 500 && refused > 500, "{started} started, {refused} refused");
 }
 
-/// Starts a node at `applied` from a committed log and the membership after `stored`, without its
-/// index. Returns the members when all is applied and whether the node warned, unless it refuses.
+/// Restarts a node whose whole log is committed. Its applied index is `applied`, its stored
+/// membership is the one at index `stored`, and `membership_index` is unset. Returns `None` if the
+/// node refuses to start. Otherwise applies the remaining entries, and returns the final membership
+/// and whether the node warned at startup.
 fn restart(history: &History, applied: usize, stored: usize) -> Option<(ConfState, bool)> {
     let mut storage = history.storage(0, stored);
     let commit = Index(history.log.len() as u64);
@@ -224,7 +248,8 @@ fn apply_committed(node: &mut Node<MemoryStorage>) {
     }
 }
 
-/// The warnings that a node delivers to a new observer immediately.
+/// Sets a new observer on the node, and returns the warnings that the observer receives
+/// immediately.
 fn warnings(node: &mut Node<MemoryStorage>) -> Vec<String> {
     let (send, events) = std::sync::mpsc::channel();
     node.set_observer(Some(Box::new(move |event| drop(send.send(event.clone())))));
@@ -233,7 +258,7 @@ fn warnings(node: &mut Node<MemoryStorage>) -> Vec<String> {
 }
 
 #[test]
-fn a_membership_that_is_newer_than_applied_is_accepted() {
+fn stored_membership_newer_than_the_applied_index_is_accepted() {
     let (mut refused, mut wrong) = (0, Vec::new());
     for seed in 1..=1000 {
         let mut random = Rng::with_seed(seed);
@@ -246,24 +271,33 @@ fn a_membership_that_is_newer_than_applied_is_accepted() {
             refused += 1;
             continue;
         };
-        // Without a warning the changes are applied twice, which a joint configuration can show.
+        // The stored membership may already include changes after the applied index. A node that
+        // notices this warns, and must end with the right members. A node that does not notice
+        // applies those changes again, and may end with the wrong ones. Such seeds are collected,
+        // unless the final configuration is joint.
         let is_right = Some(&members) == history.members.last();
         if !is_right && (has_warned || members.voters_outgoing.is_empty()) {
             assert!(!has_warned && history.has_other_reading(newer), "seed {seed}: {members:?}");
             wrong.push(seed);
         }
     }
-    assert_eq!(wrong, [538], "only the known fault of the next test gives other members");
-    // About 13 of 1000 histories are ambiguous.
+    assert_eq!(
+        wrong,
+        [538],
+        "only seed 538, a known bug (see the ignored test below), may end with wrong members"
+    );
+    // About 13 of the 1000 random histories have an ambiguous stored membership, so the node
+    // refuses to start.
     assert!(refused < 25, "{refused} were refused");
 }
 
-/// The founders were 1, 2 and 3. The stored membership (only node 1) is the one after the last
-/// entry, but the node assumes that it is the initial one. The removal of 4 and 2 would then leave
-/// no voter, and is skipped.
+/// The group starts with nodes 1, 2 and 3. The log adds voter 4, demotes 1 and 2, removes 4 and 2,
+/// promotes 1, and removes 3. The node restarts with the final membership, {1}, but mistakes it for
+/// the initial one. In the replay node 3 is absent, so demoting node 1 makes node 4 the only voter.
+/// The removal of 4 and 2 is therefore skipped.
 #[test]
-#[ignore = "a known fault: 4 stays a voter and 2 a learner, and the node does not warn"]
-fn a_newer_membership_in_which_a_change_is_skipped_is_right_or_causes_a_warning() {
+#[ignore = "known bug: node 4 stays a voter and node 2 a learner, and no warning is reported"]
+fn replaying_old_changes_on_a_newer_membership_gives_correct_members_or_warns() {
     let changes = ["l1 l2 v4", "leave", "r4 r2", "leave", "v1", "r3"];
     let mut node = Node::new(&plain_config(1), stored(&[1], &changes, 6)).unwrap();
     let has_warned = !warnings(&mut node).is_empty();
@@ -273,7 +307,7 @@ fn a_newer_membership_in_which_a_change_is_skipped_is_right_or_causes_a_warning(
 }
 
 #[test]
-fn changes_that_were_skipped_do_not_make_an_outdated_membership_look_right() {
+fn node_that_warns_at_restart_ends_with_the_right_members() {
     let mut assumed = 0;
     for seed in 1..=1000 {
         let mut random = Rng::with_seed(seed);
@@ -286,10 +320,11 @@ fn changes_that_were_skipped_do_not_make_an_outdated_membership_look_right() {
             }
         }
     }
-    assert!(assumed > 450, "{assumed} started with a warning");
+    assert!(assumed > 450, "only {assumed} nodes started with a warning, expected more than 450");
 }
 
-/// A storage with these members, and a log of these changes that is committed up to `commit`.
+/// Creates a storage whose voters are `members` and whose log holds the membership `changes`,
+/// committed up to index `commit`.
 fn stored(members: &[u64], changes: &[&str], commit: u64) -> MemoryStorage {
     let mut storage = MemoryStorage::with_conf_state(voters(members));
     let change = |text: &str| match text {
@@ -309,7 +344,7 @@ fn start(storage: MemoryStorage, applied: u64) -> Result<Node<MemoryStorage>, Er
 }
 
 #[test]
-fn a_change_that_every_node_skipped_does_not_refuse_the_restart() {
+fn membership_change_that_every_node_skipped_does_not_prevent_a_restart() {
     let cases: [(&[u64], &[&str]); 5] = [
         (&[1], &["r1"]),
         (&[1], &["r2", "r1"]),
@@ -323,53 +358,57 @@ fn a_change_that_every_node_skipped_does_not_refuse_the_restart() {
             .unwrap_or_else(|error| panic!("{changes:?}: {error}"));
         assert_eq!(node.status().membership.to_conf_state(), voters(members), "{changes:?}");
         let expected = format!(
-            "assuming that the stored membership is current as of index {last}: store its index as \
-             membership_index to be sure"
+            "assuming that the stored membership is current as of index {last}: to avoid this \
+             guess, store the membership's log index with it and pass that index as \
+             membership_index"
         );
         assert_eq!(warnings(&mut node), [expected]);
     }
 }
 
 #[test]
-fn a_repeated_addition_does_not_make_an_outdated_membership_look_right() {
+fn restart_refuses_an_outdated_membership_that_fits_only_the_last_change() {
     let refused = start(stored(&[1, 2], &["r1", "v2"], 2), 2).unwrap_err();
     assert_eq!(refused, ConfigError::MembershipOutdated { applied: Index(2) }.into());
 }
 
 #[test]
-fn a_skipped_removal_of_the_last_voter_does_not_let_a_founder_start_alone_silently() {
-    // The final members are 1 and 2, although the last steps alone would leave only node 1.
+fn restart_notices_an_outdated_membership_hidden_by_an_invalid_removal() {
+    // The storage holds the initial membership, {1}. The log adds voter 2, removes 1, removes 2 and
+    // adds 1. That seems to end in {1} again, so the stored membership looks current. But nodes
+    // skip the removal of 2, because 2 is then the only voter. The true result is {1, 2}.
     let storage = stored(&[1], &["v2", "r1", "r2", "v1"], 4);
     for applied in 1..=3 {
         let refused = start(storage.clone(), applied).unwrap_err();
         assert_eq!(refused, ConfigError::MembershipOutdated { applied: Index(applied) }.into());
     }
-    // Earlier releases accept this stored state, so the node starts and warns.
+    // With all four entries applied, the node starts but logs a warning. It does not refuse,
+    // because earlier releases accept this stored state.
     assert_eq!(warnings(&mut start(storage, 4).unwrap()).len(), 1);
 }
 
 #[test]
-fn an_uncommitted_removal_does_not_let_a_founder_start_alone() {
+fn restart_with_an_outdated_membership_is_refused_while_a_removal_is_uncommitted() {
     let refused = start(stored(&[1], &["v2", "r2"], 1), 1).unwrap_err();
     assert_eq!(refused, ConfigError::MembershipOutdated { applied: Index(1) }.into());
     assert!(start(stored(&[1], &["v2", "r2"], 2), 1).is_ok());
 }
 
 #[test]
-fn changes_that_a_restart_takes_from_the_log_are_reported_to_the_first_observer() {
+fn restart_warning_about_replayed_conf_changes_is_delivered_only_once() {
     let mut storage = stored(&[1], &["u1", "v2", "u2", "v3"], 4);
     storage.create_snapshot(Index(1), None, "").unwrap();
     let mut node = start(storage, 4).unwrap();
     node.set_observer(None);
     let expected = "took the membership changes at index 2, 4 from the log and starts with \
-        voters=(1 2 3): if the application vetoed one, store the membership after the applied \
-        entry, and its index as membership_index";
+        voters=(1 2 3): if the application vetoed one of those changes, store the membership as of \
+        the last applied entry, and pass that entry's index as membership_index";
     assert_eq!(warnings(&mut node), [expected]);
     assert_eq!(warnings(&mut node), [""; 0]);
 }
 
 #[test]
-fn a_restart_from_the_exact_membership_reports_nothing() {
+fn restart_from_an_up_to_date_membership_causes_no_warning() {
     let mut node = start(stored(&[1, 2], &["v2"], 1), 1).unwrap();
     assert_eq!(warnings(&mut node), [""; 0]);
 }
@@ -378,8 +417,9 @@ fn snapshot_members(storage: &mut MemoryStorage, index: u64) -> ConfState {
     storage.create_snapshot(Index(index), None, "").unwrap().conf_state
 }
 
-/// A node that has returned these committed changes in one Ready. For each word of `steps` the
-/// program applies the change at that index, or, for "set", stores the node's membership.
+/// Creates a node whose log holds `changes` as committed membership changes, and takes the Ready
+/// that contains them. Then runs `steps`, a space-separated list. The step "set" stores the node's
+/// current membership, and a number applies the change at that log index.
 fn handed_out(changes: &[&str], steps: &str, names_index: bool) -> Node<MemoryStorage> {
     let mut node = start(stored(&[1], changes, changes.len() as u64), 0).unwrap();
     let committed = node.ready().unwrap().unwrap().committed.clone();
@@ -400,7 +440,8 @@ fn handed_out(changes: &[&str], steps: &str, names_index: bool) -> Node<MemorySt
     node
 }
 
-/// The members in a new snapshot, and whether the node warns of them.
+/// Creates a snapshot at `index`, and returns the snapshot's membership. Also returns whether the
+/// node warned that this membership was derived by replaying membership changes from the log.
 fn snapshot_and_warning(node: &mut Node<MemoryStorage>, index: u64) -> (ConfState, bool) {
     let members = snapshot_members(node.storage_mut(), index);
     let (send, events) = std::sync::mpsc::channel();
@@ -412,7 +453,7 @@ fn snapshot_and_warning(node: &mut Node<MemoryStorage>, index: u64) -> (ConfStat
 }
 
 #[test]
-fn a_snapshot_has_each_applied_change_and_a_vetoed_one_only_with_a_warning() {
+fn creating_a_snapshot_warns_only_if_it_replays_membership_changes_from_the_log() {
     let cases: [(&str, &[u64], bool); 7] = [
         ("1 set 2 set", &[1, 2, 3], false),
         ("1 set 2", &[1, 2, 3], true),
@@ -431,7 +472,7 @@ fn a_snapshot_has_each_applied_change_and_a_vetoed_one_only_with_a_warning() {
 }
 
 #[test]
-fn unconfirmed_stored_membership_hides_no_change_from_a_snapshot() {
+fn snapshot_includes_changes_that_the_stored_membership_lacks() {
     let mut loaded = stored(&[], &["v2"], 1);
     loaded.set_conf_state(voters(&[1]));
     assert_eq!(snapshot_members(&mut loaded, 1), voters(&[1, 2]));
@@ -442,7 +483,7 @@ fn unconfirmed_stored_membership_hides_no_change_from_a_snapshot() {
 }
 
 #[test]
-fn stored_membership_keeps_vetoed_changes_out_of_a_snapshot() {
+fn snapshot_uses_the_stored_membership_and_so_omits_vetoed_changes() {
     for snapshots in [&[3][..], &[1, 2, 3]] {
         let mut node = handed_out(&["u1", "v2", "u1", "v3"], "set 4", true);
         for index in snapshots {
@@ -453,7 +494,7 @@ fn stored_membership_keeps_vetoed_changes_out_of_a_snapshot() {
 }
 
 #[test]
-fn membership_stored_after_a_later_change_is_not_valid_for_an_earlier_snapshot() {
+fn snapshot_omits_membership_changes_after_its_index_even_if_already_stored() {
     for names_index in [false, true] {
         let mut node = handed_out(&["v2", "r2"], "1 set 2 set", names_index);
         assert_eq!(snapshot_members(node.storage_mut(), 1), voters(&[1, 2]));
@@ -462,7 +503,7 @@ fn membership_stored_after_a_later_change_is_not_valid_for_an_earlier_snapshot()
 }
 
 #[test]
-fn without_a_hard_state_the_stored_membership_is_valid_until_entries_are_overwritten() {
+fn snapshot_includes_a_conf_change_that_overwrote_an_older_entry() {
     let mut node = start(stored(&[1], &["v2", "u1"], 0), 0).unwrap();
     let storage = node.storage_mut();
     storage.set_hard_state(HardState::default());
@@ -472,8 +513,9 @@ fn without_a_hard_state_the_stored_membership_is_valid_until_entries_are_overwri
 }
 
 #[test]
-fn a_snapshot_has_the_changes_after_the_membership_that_the_node_started_from() {
-    // The log is loaded first, and then the membership of an older checkpoint.
+fn snapshot_includes_membership_changes_logged_after_the_stored_membership() {
+    // The application loads the log into the storage, and then sets a membership from an older
+    // checkpoint.
     let mut storage = stored(&[], &["v2", "v3"], 2);
     storage.set_conf_state(voters(&[1, 2]));
     let mut node = start(storage, 1).unwrap();
@@ -481,7 +523,7 @@ fn a_snapshot_has_the_changes_after_the_membership_that_the_node_started_from() 
 }
 
 #[test]
-fn a_snapshot_lacks_a_change_that_was_vetoed_before_the_restart() {
+fn snapshot_omits_a_change_that_was_vetoed_before_the_restart() {
     let mut config = plain_config(1);
     (config.applied, config.membership_index) = (Index(1), Some(Index(1)));
     let mut node = Node::new(&config, stored(&[1], &["v2", "v3"], 2)).unwrap();
@@ -509,19 +551,19 @@ fn compacted_membership_index_is_accepted_if_the_snapshot_has_that_membership() 
 }
 
 #[test]
-fn a_snapshot_that_takes_the_membership_of_a_later_change_is_reported() {
+fn snapshot_with_a_membership_newer_than_its_index_causes_a_warning() {
     for names_index in [false, true] {
         let mut node = handed_out(&["u1", "v2"], "2 set", names_index);
         let storage = node.storage_mut();
         assert_eq!(snapshot_members(storage, 1), voters(&[1, 2]));
-        let expected = "the snapshot at index 1 took the stored membership, which may contain the \
-            later change at index 2: pass the membership with the snapshot";
+        let expected = "the snapshot at index 1 uses the stored membership, which may contain the \
+            later change at index 2: pass the membership when creating the snapshot";
         assert_eq!(storage.take_warning().unwrap().to_string(), expected);
     }
 }
 
 #[test]
-fn an_older_snapshot_does_not_roll_back_the_membership_of_a_restart() {
+fn restart_does_not_roll_the_membership_back_to_that_of_an_older_snapshot() {
     let mut node = handed_out(&["u1", "u1", "v2", "v3"], "3 set", true);
     let storage = node.storage_mut();
     for index in [1, 2] {

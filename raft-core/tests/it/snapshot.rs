@@ -1,5 +1,5 @@
-//! Snapshots (paper, section 7): when a leader sends one, what it waits for, and what a member
-//! does with it.
+//! Snapshots (Raft paper, section 7): when a leader sends a snapshot, how the leader waits for the
+//! outcome, and how a member handles a received snapshot.
 
 use std::sync::mpsc;
 
@@ -16,7 +16,7 @@ use crate::support::{
 
 const ALL: [u64; 3] = [1, 2, 3];
 
-/// A leader of term 1 with five entries that knows nothing of member 3.
+/// Returns a leader of term 1 with five entries that has had no response from member 3.
 fn leader_ahead_of_3() -> Member {
     let mut leader = Member::new(1, &ALL);
     leader.become_leader();
@@ -83,7 +83,7 @@ fn no_appends_are_sent_while_a_snapshot_is_pending() {
 }
 
 #[test]
-fn a_snapshot_that_arrived_is_followed_by_a_probe_after_it() {
+fn leader_probes_after_the_snapshot_index_once_the_snapshot_is_delivered() {
     let mut leader = leader_with_snapshot_sent();
     leader.report_snapshot(id(3), SnapshotStatus::Finished).unwrap();
     assert_eq!(leader.progress_of(3), "StateProbe match=0 next=6 paused");
@@ -114,9 +114,10 @@ fn snapshot_report_without_a_pending_snapshot_is_ignored() {
 }
 
 #[test]
-fn acknowledgement_within_the_leaders_log_ends_the_snapshot_state() {
-    // The application decides which snapshot it sends: index 5 is enough, because the log begins at
-    // 6.
+fn leader_resumes_replication_once_its_log_can_serve_the_follower() {
+    // The application may send a different snapshot from the one that the leader chose, so the
+    // leader does not wait for one exact index. In this test the leader's log begins at index 6, so
+    // it can resume replication after any acknowledgement of index 5 or later.
     let mut leader = leader_with_snapshot_sent();
     leader.step(accepted(3, 1, 1, 4)).unwrap();
     assert_eq!(leader.progress_of(3), "StateSnapshot match=4 next=6 paused pendingSnap=5");
@@ -131,7 +132,7 @@ fn acknowledgement_within_the_leaders_log_ends_the_snapshot_state() {
 }
 
 #[test]
-fn acknowledgement_below_the_first_index_does_not_resume_replication() {
+fn acknowledgement_of_an_already_compacted_index_does_not_resume_replication() {
     let mut leader = leader_with_snapshot_sent();
     leader.propose("x").unwrap();
     leader.drain();
@@ -144,7 +145,7 @@ fn acknowledgement_below_the_first_index_does_not_resume_replication() {
 }
 
 #[test]
-fn compaction_during_a_full_window_leads_to_a_snapshot() {
+fn compaction_while_the_inflight_window_is_full_leads_to_a_snapshot() {
     let mut leader = Member::with(1, &ALL, |c| c.max_inflight_messages = 1);
     leader.lead_all();
     for _ in 0..3 {
@@ -170,13 +171,17 @@ fn temporarily_unavailable_snapshot_is_retried() {
     leader.storage().lie(Call::Snapshot, 0, 1, later);
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
     assert!(leader.drain().is_empty());
-    assert_eq!(leader.metrics().sends_skipped, 0, "this does not count as a failure");
+    assert_eq!(
+        leader.metrics().sends_skipped,
+        0,
+        "a temporarily unavailable snapshot must not count as a skipped send"
+    );
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
     assert_eq!(leader.drain().len(), 1);
 }
 
 #[test]
-fn retry_appends_sends_loaded_entries_without_waiting_for_a_heartbeat() {
+fn retry_appends_resends_once_storage_is_available_without_a_heartbeat() {
     for (mut leader, call, later) in [
         (leader_ahead_of_3(), Call::Entries, StorageError::TemporarilyUnavailable),
         (leader_with_lagging_3(), Call::Snapshot, StorageError::SnapshotTemporarilyUnavailable),
@@ -184,14 +189,18 @@ fn retry_appends_sends_loaded_entries_without_waiting_for_a_heartbeat() {
         leader.storage().lie(call, 0, 1, Lie::Fail(later));
         leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
         assert!(leader.drain().is_empty());
-        assert_eq!(leader.metrics().sends_skipped, 0, "this does not count as a failure");
+        assert_eq!(
+            leader.metrics().sends_skipped,
+            0,
+            "sends_skipped must not count a send that only waits for the storage"
+        );
         leader.retry_appends().unwrap();
         assert_eq!(leader.drain().len(), 1);
     }
 }
 
-/// A leader that has sent member 3 a snapshot whose membership lacks member 3, and the leader's
-/// events.
+/// Returns a leader and a receiver of its events. The leader has sent member 3 a snapshot whose
+/// membership does not include member 3.
 fn leader_with_snapshot_without_3() -> (Member, mpsc::Receiver<Event>) {
     let mut leader = leader_ahead_of_3();
     let storage = &mut leader.storage_mut().inner;
@@ -217,15 +226,17 @@ fn probe_empty_3(leader: &mut Member) {
 }
 
 #[test]
-fn a_snapshot_from_before_a_member_was_added_is_sent_once_and_a_newer_one_is_asked_for() {
-    // The snapshot is sent once, because the application may replace its contents before sending.
+fn leader_warns_when_a_snapshots_membership_lacks_the_receiver() {
+    // Member 3 needs a snapshot, but the membership in the leader's snapshot does not include it.
+    // The leader still sends the snapshot once, because the application may replace the contents
+    // before sending.
     let (leader, events) = leader_with_snapshot_without_3();
     assert_eq!(leader.metrics().snapshots_sent, 1);
     assert!(events.try_iter().any(|event| event == Event::SnapshotMissing { to: id(3) }));
 }
 
 #[test]
-fn a_snapshot_from_before_a_member_was_added_is_not_sent_to_it_again() {
+fn snapshot_whose_membership_omits_the_receiver_is_not_sent_to_it_again() {
     let (finished, failed) = (Some(SnapshotStatus::Finished), Some(SnapshotStatus::Failed));
     for (before, after) in [(finished, None), (None, finished), (failed, None), (None, None)] {
         let (mut leader, events) = leader_with_snapshot_without_3();
@@ -241,12 +252,16 @@ fn a_snapshot_from_before_a_member_was_added_is_not_sent_to_it_again() {
 
         leader.compact();
         probe_empty_3(&mut leader);
-        assert_eq!(leader.metrics().snapshots_sent, 2, "a newer one is sent at once");
+        assert_eq!(
+            leader.metrics().snapshots_sent,
+            2,
+            "the leader must send a newer snapshot immediately"
+        );
     }
 }
 
 #[test]
-fn a_snapshot_from_before_a_member_was_added_is_sent_again_if_it_was_lost() {
+fn lost_snapshot_is_resent_even_if_its_membership_excludes_the_receiver() {
     for status in [SnapshotStatus::Failed, SnapshotStatus::Finished] {
         let (mut leader, _events) = leader_with_snapshot_without_3();
         leader.report_snapshot(id(3), status).unwrap();
@@ -256,7 +271,7 @@ fn a_snapshot_from_before_a_member_was_added_is_sent_again_if_it_was_lost() {
 }
 
 #[test]
-fn an_ignored_snapshot_is_not_read_again_before_a_heartbeat() {
+fn leader_does_not_retry_an_ignored_snapshot_between_heartbeats() {
     let (mut leader, _events) = leader_with_snapshot_without_3();
     leader.step(accepted(3, 1, 1, 0)).unwrap();
     leader.drain();
@@ -314,14 +329,15 @@ fn missing_snapshot_is_reported_and_the_member_waits() {
     let missing = Event::SnapshotMissing { to: id(3) };
     assert!(receive.try_iter().any(|event| event == missing));
     assert_eq!(leader.metrics().sends_skipped, 1);
-    // The node continues, and the member gets the snapshot later.
+    // The leader keeps working despite the missing snapshot, and the lagging member gets a snapshot
+    // later.
     leader.propose("x").unwrap();
     leader.step(heartbeat_response(3, 1, 1, b"")).unwrap();
     assert!(leader.drain().iter().any(|m| m.body.kind() == MessageKind::Snapshot));
 }
 
 #[test]
-fn repeat_filter_drops_repeated_snapshot_missing_events() {
+fn filter_detects_repeated_warnings_about_a_missing_snapshot() {
     let missing = |to| Event::SnapshotMissing { to: id(to) };
     let other = Event::TransferAborted { to: id(2) };
     let mut filter = raftcore::RepeatFilter::default();
@@ -339,7 +355,7 @@ fn newer_snapshot_replaces_the_log() {
     node.step(install(2, 1, 2, snapshot((2, 11), members.clone()))).unwrap();
     let ready = node.take_ready();
     assert_eq!(ready.snapshot.as_deref(), Some(&snapshot((2, 11), members)));
-    assert!(ready.committed.is_empty(), "nothing of the old log is applied any more");
+    assert!(ready.committed.is_empty(), "entries of the replaced log must not be applied");
     assert_eq!(texts(&ready.messages_after_sync), ["1->2 MsgAppResp Term:2 Log:0/11"]);
     node.handle(ready);
     let status = node.status();
@@ -350,8 +366,9 @@ fn newer_snapshot_replaces_the_log() {
 }
 
 #[test]
-fn a_snapshot_that_is_not_newer_is_ignored() {
-    // A snapshot that conflicts with committed entries is ignored too (mutant 37).
+fn snapshot_at_or_below_the_commit_index_is_ignored() {
+    // A snapshot at or below the commit index is ignored even if it conflicts with committed
+    // entries. Detects mutant 37 in `tests/mutants`.
     for position in [(1, 1), (1, 2), (2, 1), (2, 2)] {
         let mut node = Member::with_log(1, &ALL, &[1, 1, 1], 2);
         node.step(install(2, 1, 2, snapshot(position, voters(&[1, 2])))).unwrap();
@@ -371,14 +388,23 @@ fn a_snapshot_that_matches_the_log_only_moves_the_commit_index() {
     node.handle(ready);
     node.drain();
     assert_eq!((node.commit(), node.last_index()), (3, 4));
-    assert_eq!(node.payloads(), ["1/1", "1/2", "1/3"], "applied from the log");
-    assert_eq!(node.members(), "voters=(1 2 3)", "the log says who belongs to the group");
+    assert_eq!(
+        node.payloads(),
+        ["1/1", "1/2", "1/3"],
+        "the entries must be applied from the log, not restored from the snapshot"
+    );
+    assert_eq!(
+        node.members(),
+        "voters=(1 2 3)",
+        "the membership must come from the log, not from the snapshot"
+    );
 }
 
 #[test]
 fn entries_that_conflict_with_a_snapshot_are_dropped() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1, 1, 1], 1);
-    // The entry at index 3 is not of term 2, so the entries after it must go (mutant 38).
+    // The log's entry at index 3 does not have the snapshot's term 2, so the entries after index 3
+    // must be dropped. Detects mutant 38 in `tests/mutants`.
     node.step(install(2, 1, 2, snapshot((2, 3), voters(&ALL)))).unwrap();
     node.drain();
     assert_eq!((node.last_index(), stored_terms(&node)), (3, vec![]));
@@ -388,7 +414,7 @@ fn entries_that_conflict_with_a_snapshot_are_dropped() {
 }
 
 #[test]
-fn a_snapshot_without_this_node_is_ignored() {
+fn snapshot_whose_membership_omits_the_receiver_is_ignored() {
     let mut node = Member::with_log(1, &ALL, &[1], 1);
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&[2, 3])))).unwrap();
     assert_eq!(texts(&node.drain()), ["1->2 MsgAppResp Term:1 Log:0/1"]);
@@ -411,7 +437,8 @@ fn a_snapshot_restores_every_part_of_a_membership() {
     };
     check(1, voters(&ALL), "voters=(1 2 3)");
     check(3, with_learners(&[1, 2], &[3]), "voters=(1 2) learners=(3)");
-    // An outgoing voter is restored as a member.
+    // A node that is only an outgoing voter in the snapshot's joint configuration still counts as a
+    // member, and restores the snapshot.
     check(3, joint(&[1, 2], &[1, 3]), "voters=(1 2)&&(1 3)");
     check(5, next, "voters=(1 2)&&(1 2 3) learners=(5) learners_next=(3) autoleave");
 }
@@ -436,14 +463,17 @@ fn entries_after_a_snapshot_come_in_the_same_ready() {
     node.step(append(2, 1, 1, (1, 9), &[(1, 10), (1, 11)], 10)).unwrap();
     let ready = node.take_ready();
     assert!(ready.snapshot.is_some() && ready.entries.len() == 2);
-    assert!(ready.committed.is_empty(), "not before the snapshot is restored");
+    assert!(
+        ready.committed.is_empty(),
+        "no entries may be applied before the snapshot is restored"
+    );
     node.handle(ready);
     node.drain();
     assert_eq!(node.payloads(), ["1/10"]);
 }
 
 #[test]
-fn append_below_a_pending_snapshot_acknowledges_the_snapshot_index() {
+fn append_older_than_a_pending_snapshot_is_answered_with_the_snapshot_index() {
     let mut node = Member::with_log(1, &ALL, &[1, 1], 1);
     node.step(install(2, 1, 2, snapshot((2, 9), voters(&ALL)))).unwrap();
     node.step(append(2, 1, 2, (1, 2), &[(2, 3)], 3)).unwrap();
@@ -452,7 +482,7 @@ fn append_below_a_pending_snapshot_acknowledges_the_snapshot_index() {
 }
 
 #[test]
-fn conf_change_contained_in_a_pending_snapshot_is_reported_as_overtaken() {
+fn pending_snapshot_takes_precedence_over_an_older_membership_change() {
     let mut node = Member::new(1, &ALL);
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&[1, 2])))).unwrap();
     let change = change_v2(Transition::Auto, "v7");
@@ -467,14 +497,15 @@ fn an_ignored_snapshot_acknowledges_only_what_is_committed() {
     let mut node = Member::new(1, &ALL);
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&ALL)))).unwrap();
     node.step(append(2, 1, 1, (1, 9), &[(1, 10)], 9)).unwrap();
-    // The next leader has another entry at 10, and the response must not acknowledge it.
+    // Node 3, the leader of term 2, sends the same snapshot. The follower's entry 10 is uncommitted
+    // and may differ from node 3's. So the response must acknowledge only index 9.
     node.step(install(3, 1, 2, snapshot((1, 9), voters(&ALL)))).unwrap();
     let sent = texts(&node.drain());
     assert_eq!(sent.last().map(String::as_str), Some("1->3 MsgAppResp Term:2 Log:0/9"));
 }
 
 #[test]
-fn a_node_votes_by_the_position_of_its_snapshot() {
+fn node_with_only_a_snapshot_compares_vote_requests_with_the_snapshot_position() {
     let mut node = Member::new(1, &ALL);
     node.step(install(2, 1, 2, snapshot((2, 9), voters(&ALL)))).unwrap();
     node.step(vote(3, 1, 3, (2, 8))).unwrap();
@@ -485,7 +516,8 @@ fn a_node_votes_by_the_position_of_its_snapshot() {
 
 // Tests of snapshots in a whole group.
 
-/// Three members. Node 3 was cut off while everything in the snapshot was committed.
+/// Returns a group of three members. Node 3 was partitioned away while all entries in the leader's
+/// snapshot were committed.
 fn group_with_lagging_3(entries: u32) -> Group {
     let mut group = Group::new(3);
     lag(&mut group, entries);
@@ -513,14 +545,18 @@ fn member_behind_the_compacted_log_catches_up_from_a_snapshot() {
 }
 
 #[test]
-fn a_lost_snapshot_that_is_reported_is_sent_again() {
+fn snapshot_reported_as_failed_is_sent_again() {
     let mut group = group_with_lagging_3(20);
     group.mute(MessageKind::Snapshot);
     group.run(5);
     assert_eq!(group[3].last_index(), 1);
     group.heal();
     group.run(5);
-    assert_eq!(group[3].last_index(), 1, "the leader waits for the report");
+    assert_eq!(
+        group[3].last_index(),
+        1,
+        "the leader must wait for `report_snapshot` before it resends the snapshot"
+    );
     group[1].report_snapshot(id(3), SnapshotStatus::Failed).unwrap();
     group.run(3);
     group.assert_agreement();
@@ -533,7 +569,11 @@ fn unreported_lost_snapshot_is_resent_after_the_timeout() {
     group.run(5);
     group.heal();
     group.run(450);
-    assert_eq!(group[3].last_index(), 1, "the leader waits for the report");
+    assert_eq!(
+        group[3].last_index(),
+        1,
+        "the leader must not resend an unreported snapshot before the timeout"
+    );
     group.run(60);
     group.assert_agreement();
 }
@@ -561,7 +601,7 @@ fn snapshot_timeout_doubles_with_each_attempt() {
 }
 
 #[test]
-fn a_member_that_ignores_a_snapshot_soon_gets_a_newer_one() {
+fn member_that_ignored_an_old_snapshot_gets_a_new_one_without_delay() {
     let mut group = Group::new(3);
     group.elect(1);
     group.propose(1, "x");
@@ -578,7 +618,7 @@ fn a_member_that_ignores_a_snapshot_soon_gets_a_newer_one() {
 }
 
 #[test]
-fn zero_snapshot_timeout_waits_forever_for_the_report() {
+fn zero_snapshot_timeout_waits_forever_for_report_snapshot() {
     let mut group = Group::with(3, |config| config.snapshot_timeout_ticks = 0);
     lag(&mut group, 20);
     group.mute(MessageKind::Snapshot);
@@ -595,11 +635,11 @@ fn snapshot_report_resumes_replication_after_a_lost_acknowledgement() {
     group[1].report_snapshot(id(3), SnapshotStatus::Finished).unwrap();
     group.run(3);
     group.assert_agreement();
-    assert_eq!(group[3].restored.len(), 1, "and not by a second snapshot");
+    assert_eq!(group[3].restored.len(), 1, "member 3 must catch up without a second snapshot");
 }
 
 #[test]
-fn a_crash_before_the_snapshot_is_stored_leaves_the_old_log_whole() {
+fn crash_before_the_snapshot_is_stored_leaves_the_old_log_intact() {
     let mut node = Member::with_log(1, &ALL, &[1, 1, 1], 2);
     node.step(install(2, 1, 2, snapshot((2, 11), voters(&ALL)))).unwrap();
     node.take_ready();
@@ -619,7 +659,8 @@ fn a_snapshot_carries_the_membership_at_its_index() {
     group[1].propose_conf_change(&many(Transition::Auto, "l4")).unwrap();
     group.settle();
     group[1].compact();
-    // The new member has an empty disk (mutant 39).
+    // The new member has an empty storage, so it can learn the membership only from the snapshot.
+    // Detects mutant 39 in `tests/mutants`.
     group.join(Member::on(4, MemoryStorage::new(), |_| ()));
     group.run(3);
     assert_eq!(group[4].members(), "voters=(1 2 3) learners=(4)");

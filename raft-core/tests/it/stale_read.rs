@@ -1,11 +1,13 @@
-//! The schedule in which other libraries return a stale read: a read is repeated with the same
-//! context, a response to an old heartbeat is late, and another leader was elected since.
+//! Tests a sequence of events in which other Raft libraries return a stale read. A read is retried
+//! with the same context after another leader was elected, and then a delayed response to an old
+//! heartbeat arrives.
 
 use raftcore::{Message, MessageKind, ReadState, RoleKind};
 
 use crate::support::{Group, id};
 
-/// Leader 1 sends the heartbeats for the read `x`. Returns the two responses, not delivered.
+/// Makes leader 1 send the heartbeats that confirm the read with context `x`. Returns the group and
+/// the two heartbeat responses, which are not delivered yet.
 fn asked() -> (Group, Vec<Message>) {
     let mut group = Group::with(3, |c| (c.check_quorum, c.pre_vote) = (false, false));
     group.elect(1);
@@ -49,13 +51,17 @@ fn late_heartbeat_response_does_not_confirm_a_retried_read() {
     let old = group[1].commit();
     assert_eq!(indexes(&group[1].reads), [old]);
     depose(&mut group);
-    // Retry the same read. The second response to the first heartbeat round arrives now, and must
-    // not confirm the retry.
+    // Retry the read with the same context. Then deliver the delayed response to the first read's
+    // heartbeat. That response must not confirm the retry.
     group[1].node.read_index("x").unwrap();
     group.settle();
     deliver_late(&mut group, late);
-    assert_eq!(indexes(&group[1].reads), [old], "the retried read is not answered");
-    // When 1 knows the new leader, the next request returns what that leader has committed.
+    assert_eq!(
+        indexes(&group[1].reads),
+        [old],
+        "the delayed heartbeat response must not confirm the retried read"
+    );
+    // Once node 1 learns of the new leader, its next read returns the new leader's commit index.
     group.heal();
     group.run(3);
     assert_eq!(group[1].leader(), Some(2));
@@ -72,12 +78,13 @@ fn retry_of_a_pending_read_is_a_separate_read() {
     group[1].node.read_index("x").unwrap();
     group.settle();
     assert_eq!(group[1].status().pending_reads, 2);
-    // Both responses belong to the first read, which began before another leader was elected.
+    // Both delayed heartbeat responses were sent for the first read, before node 2 was elected.
+    // They must confirm only that read, and not the retry.
     for late in answers {
         deliver_late(&mut group, late);
         assert_eq!(indexes(&group[1].reads), [old]);
     }
-    assert_eq!(group[1].status().pending_reads, 1, "the retry is still not answered");
+    assert_eq!(group[1].status().pending_reads, 1, "the retried read must still be pending");
 }
 
 #[test]

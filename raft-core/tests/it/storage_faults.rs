@@ -1,6 +1,6 @@
 //! Injects storage failures and wrong data into every call of a node. A failed call must change
-//! nothing, a message whose entries cannot be read is skipped and counted, and the node continues
-//! once the storage recovers.
+//! nothing. If the entries for an outgoing message cannot be read, the node skips the message and
+//! counts it in its metrics. The node continues once the storage recovers.
 
 use raftcore::{
     ConfigError, Error, Event, Index, MemoryStorage, Misuse, Node, RoleKind, StorageError,
@@ -18,7 +18,8 @@ fn with_backlog() -> Member {
     Member::with_log(1, &ALL, &[1, 1, 1], 3)
 }
 
-/// A leader of term 2 with three older entries in its storage, of which member 3 has none.
+/// Returns a leader of term 2 whose storage holds three entries of term 1. Member 3 has none of
+/// these entries.
 fn leader() -> Member {
     let mut leader = Member::with_log(1, &ALL, &[1, 1, 1], 3);
     leader.become_leader();
@@ -138,7 +139,11 @@ fn recently_written_entries_are_applied_without_a_storage_read() {
     }
     leader.acknowledge(2);
     leader.drain();
-    assert_eq!(leader.payloads().len(), 6, "three older ones and these");
+    assert_eq!(
+        leader.payloads().len(),
+        6,
+        "the three older entries and the three new proposals must be applied"
+    );
 }
 
 #[test]
@@ -195,7 +200,11 @@ fn wrong_entries_from_the_storage_are_detected() {
         assert_eq!(node.ready(), Err(Error::Storage(expected)));
         assert_eq!(fingerprint(&node), before);
         node.drain();
-        assert_eq!(node.payloads(), ["1/1", "1/2", "1/3"], "the storage is correct again");
+        assert_eq!(
+            node.payloads(),
+            ["1/1", "1/2", "1/3"],
+            "all entries must be applied once the storage returns correct data"
+        );
     }
 }
 
@@ -209,14 +218,18 @@ fn unapplied_entries_in_memory_are_bounded() {
     }
     node.step(heartbeat(2, 1, 1, 100)).unwrap();
     node.storage().break_down(Call::Entries);
-    assert_eq!(node.ready().err(), Some(failure().into()), "the oldest have to be read");
+    assert_eq!(
+        node.ready().err(),
+        Some(failure().into()),
+        "the oldest unapplied entries must be read from the storage, not from memory"
+    );
     node.storage().repair();
     node.drain();
     assert_eq!(node.status().applied, Index(100));
 }
 
 #[test]
-fn a_storage_may_return_fewer_entries_than_it_could() {
+fn storage_may_return_fewer_entries_than_requested() {
     let mut node = with_backlog();
     node.storage().lie(Call::Entries, 0, 2, Lie::Entries(|entries| entries[..1].to_vec()));
     node.drain();
@@ -225,7 +238,8 @@ fn a_storage_may_return_fewer_entries_than_it_could() {
 
 #[test]
 fn advance_can_be_retried_after_a_storage_error() {
-    // The last index is read only if the entry is missing.
+    // Make each storage call in `advance` fail once. `advance` calls `last_index` only if the
+    // Ready's entry was not stored, so the `LastIndex` case does not persist the Ready first.
     for (call, stored) in [(Call::LastIndex, false), (Call::Term, true)] {
         let mut node = Member::new(1, &ALL);
         node.step(append(2, 1, 1, (0, 0), &[(1, 1)], 1)).unwrap();
@@ -293,7 +307,8 @@ fn append_with_unreadable_entries_is_skipped_and_counted() {
         assert_eq!(leader.metrics().sends_skipped, before.1 + 1, "{call:?}");
         let skipped = Event::SendSkipped { to: id(3), error: failure() };
         assert!(receive.try_iter().any(|event| event == skipped));
-        // The other members are not affected, because the entries that they need are in memory.
+        // The storage failure affects only member 3, because the entries that the other members
+        // need are in memory.
         leader.propose("x").unwrap();
         assert!(leader.drain().iter().any(|m| m.to == id(2)));
         leader.storage().repair();
@@ -321,7 +336,7 @@ fn a_storage_that_returns_wrong_entries_for_a_message_is_detected() {
         assert!(leader.drain().iter().all(|m| m.to != id(3)));
         assert_eq!(leader.metrics().sends_skipped, 1);
     }
-    // A first index beyond the log is invalid.
+    // The storage reports a first index beyond the end of the log, which is invalid.
     let mut leader = leader();
     leader.step(rejected(3, 1, 2, 3, (0, 0))).unwrap();
     leader.drain();
@@ -390,7 +405,7 @@ fn node_survives_a_storage_outage_and_recovers() {
             let _ = node.step(rejected(3, 1, 2, 3, (0, 0)));
             let _ = node.step(accepted(2, 1, 2, 4));
             assert_eq!(node.fault(), None, "{call:?} in round {round}");
-            // An application whose disk has failed takes no Ready.
+            // Do not take a Ready here: an application whose disk has failed would not take one.
         }
         let _ = node.status();
         node.storage().repair();
@@ -404,7 +419,7 @@ fn node_survives_a_storage_outage_and_recovers() {
 }
 
 #[test]
-fn a_group_on_flaky_disks_agrees_in_the_end() {
+fn group_with_flaky_storage_eventually_converges() {
     for seed in 1..6 {
         let mut group = Group::new(3);
         group.elect(1);
@@ -434,7 +449,8 @@ fn a_group_on_flaky_disks_agrees_in_the_end() {
         group.run_to_leader();
         let leader = group.leader().unwrap();
         for member in 1..=3 {
-            // Report any snapshots that were sent meanwhile as failed.
+            // The leader may still be waiting for the result of a snapshot that it sent while the
+            // storage was flaky. Report a failure, so that the leader stops waiting.
             group[leader].report_snapshot(id(member), raftcore::SnapshotStatus::Failed).unwrap();
         }
         group.propose(leader, "end");
@@ -446,8 +462,8 @@ fn a_group_on_flaky_disks_agrees_in_the_end() {
     }
 }
 
-/// Handles Readies on a storage that sometimes fails: retries `advance` until it succeeds, and
-/// leaves other failed reads for later.
+/// Handles Readies on a storage that sometimes fails. Retries `advance` until it succeeds. A failed
+/// `ready` call is retried in a later iteration.
 fn drain_with_retries(member: &mut Member) -> Vec<raftcore::Message> {
     let mut sent = Vec::new();
     for _ in 0..10 {
@@ -458,7 +474,11 @@ fn drain_with_retries(member: &mut Member) -> Vec<raftcore::Message> {
         member.apply(&ready.committed);
         while let Err(error) = member.node.advance(ready) {
             assert_eq!(error, Error::Storage(failure()));
-            ready = member.node.ready().unwrap().expect("the same one again");
+            ready = member
+                .node
+                .ready()
+                .unwrap()
+                .expect("`ready` must return the same Ready again after a failed `advance`");
         }
     }
     sent

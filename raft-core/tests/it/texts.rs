@@ -1,4 +1,5 @@
-//! The messages of errors and events, which must be clear without the source code.
+//! Checks the texts of errors and events, which users must understand without reading the source
+//! code.
 
 use std::error::Error as _;
 
@@ -12,7 +13,8 @@ use crate::support::id;
 
 const AT: Position = Position { term: Term(2), index: Index(7) };
 
-/// Asserts that each error has the expected message after the prefix of its category.
+/// Checks the text of each error. The text must consist of `family` (such as "storage"), a colon, a
+/// space and the expected message.
 fn check<T: Into<Error>>(family: &str, cases: impl IntoIterator<Item = (T, &'static str)>) {
     for (error, expected) in cases {
         assert_eq!(error.into().to_string(), format!("{family}: {expected}"));
@@ -81,8 +83,12 @@ fn each_refusal_has_its_message() {
         (Refusal::BadReadRequest, "a read request must have exactly one context"),
         (Refusal::TooManyReads { limit: 5 }, "too many unconfirmed reads (max_pending_reads is 5)"),
     ];
-    // The tests below cover the other two refusal kinds.
-    assert_eq!(cases.len() + 2, RefusalKind::COUNT, "every kind of refusal is here");
+    // Two refusal kinds are missing from `cases`, because the tests below cover them.
+    assert_eq!(
+        cases.len() + 2,
+        RefusalKind::COUNT,
+        "`cases` must cover all refusal kinds except the two that are tested separately"
+    );
     check("message refused", cases);
     let at = Position { term: Term::ZERO, index };
     let without_term = Refusal::SnapshotAboveMessage { at, message: Term(1) };
@@ -221,7 +227,7 @@ fn config_error_messages_include_the_invalid_value() {
 }
 
 #[test]
-fn storage_errors_and_faults_include_their_cause() {
+fn error_messages_include_the_underlying_cause() {
     let failed = || StorageError::failed(std::io::Error::other("disk on fire"));
     check(
         "storage",
@@ -253,7 +259,11 @@ fn storage_errors_and_faults_include_their_cause() {
     }
     let error = Error::from(failed());
     let cause = error.source().and_then(|storage| storage.source()).map(ToString::to_string);
-    assert_eq!(cause.as_deref(), Some("disk on fire"), "the storage's own error is the source");
+    assert_eq!(
+        cause.as_deref(),
+        Some("disk on fire"),
+        "`source()` must return the storage's original error"
+    );
     assert!(Error::from(StorageError::Compacted).source().is_some_and(|e| e.source().is_none()));
     assert!(Error::from(Refusal::NoEntries).source().is_none());
 }

@@ -24,7 +24,11 @@ fn up_to_date_transfer_target_gets_timeout_now_immediately() {
     leader.transfer_leader(id(2)).unwrap();
     assert_eq!(texts(&leader.drain()), ["1->2 MsgTimeoutNow Term:1 Log:0/0"]);
     assert_eq!(leader.status().transferring_to, Some(id(2)));
-    assert_eq!(leader.role(), RoleKind::Leader, "until another member is elected");
+    assert_eq!(
+        leader.role(),
+        RoleKind::Leader,
+        "the old leader must stay leader until another member is elected"
+    );
 }
 
 #[test]
@@ -35,7 +39,8 @@ fn lagging_transfer_target_is_caught_up_first() {
     leader.drain();
     leader.report_unreachable(id(2)).unwrap();
     leader.transfer_leader(id(2)).unwrap();
-    // A transfer now would elect a member that lacks an entry, or elect no leader (mutant 47).
+    // The leader must send the missing entry first. An immediate transfer would elect a member with
+    // an incomplete log, or no leader at all. Detects mutant 47 in `tests/mutants`.
     let expected = r#"1->2 MsgApp Term:1 Log:1/1 Commit:1 Entries:[1/2 EntryNormal "x"]"#;
     assert_eq!(texts(&leader.drain()), [expected]);
     leader.step(accepted(2, 1, 1, 1)).unwrap();
@@ -92,15 +97,14 @@ fn follower_forwards_a_transfer_request_with_the_target_as_sender() {
 fn transfer_request_without_a_leader_is_dropped() {
     let mut node = Member::new(1, &[1, 2, 3]);
     assert_eq!(node.transfer_leader(id(2)), Err(Error::Dropped(DropReason::NoLeader)));
-    let before = fingerprint(&node);
     node.campaign().unwrap();
     node.drain();
     assert_eq!(node.transfer_leader(id(2)), Err(Error::Dropped(DropReason::NoLeader)));
-    // The same request from a peer is ignored.
+    // A node without a leader ignores a transfer request that arrives from a peer.
     let mut node = Member::new(1, &[1, 2, 3]);
     node.step(transfer_request(2, 1, 1)).unwrap();
     assert!(node.drain().is_empty());
-    assert_ne!(fingerprint(&node), before, "but for the term");
+    assert_eq!(node.term(), 1, "the ignored transfer request must still update the node's term");
 }
 
 #[test]
@@ -110,7 +114,8 @@ fn proposals_are_dropped_during_a_leadership_transfer() {
     leader.drain();
     let before = fingerprint(&leader);
     let dropped = Error::Dropped(DropReason::Transferring { to: id(2) });
-    // The proposal must be dropped (mutant 46).
+    // The leader must drop proposals during the transfer, or the target might never catch up.
+    // Detects mutant 46 in `tests/mutants`.
     assert_eq!(leader.propose("x"), Err(dropped.clone()));
     let change = crate::support::one("v4");
     assert_eq!(leader.propose_conf_change(&change), Err(dropped.clone()));
@@ -124,7 +129,8 @@ fn transfer_is_aborted_after_an_election_timeout() {
     for check_quorum in [false, true] {
         let mut leader = Member::with(1, &[1, 2, 3], |c| c.check_quorum = check_quorum);
         leader.lead_all();
-        // The transfer's timeout starts with the request.
+        // The timeout of a leadership transfer counts from the transfer request, so these earlier
+        // ticks do not shorten it.
         leader.tick_times(7);
         leader.transfer_leader(id(2)).unwrap();
         leader.tick_times(9);
@@ -150,10 +156,10 @@ fn transfer_to_a_dead_target_times_out_and_keeps_the_leader() {
 }
 
 #[test]
-fn aborted_transfer_withdraws_its_unsent_timeout_now() {
+fn aborted_transfer_does_not_tell_the_target_to_campaign() {
     let mut leader = leader_of_three();
     leader.transfer_leader(id(2)).unwrap();
-    // No Ready is taken until the transfer is aborted.
+    // Take no Ready until the transfer times out, so that MsgTimeoutNow stays unsent.
     leader.tick_times(10);
     assert_eq!(leader.status().transferring_to, None);
     leader.propose("x").unwrap();

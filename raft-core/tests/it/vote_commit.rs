@@ -1,4 +1,5 @@
-//! The commit index in vote messages, and groups that could not elect a leader without it.
+//! Tests the commit index that vote messages carry, including groups that could not elect a leader
+//! without that index.
 
 use raftcore::{
     AnyConfChange, Body, CommitPoint, ConfState, Entries, HardState, Index, MemoryStorage, Message,
@@ -10,7 +11,8 @@ use crate::support::{
     with_learners,
 };
 
-/// A member whose log has an entry, this change at index 2, and more entries up to `last`.
+/// Creates a member whose log has the membership `change` at index 2, and normal entries at all
+/// other indexes from 1 to `last`.
 fn member(id: u64, group: &ConfState, change: &AnyConfChange, last: u64, commit: u64) -> Member {
     let mut storage = MemoryStorage::with_conf_state(group.clone());
     let mut log = vec![entry(1, 1), conf_entry(1, 2, change)];
@@ -39,22 +41,24 @@ fn elects(members: impl Fn() -> Vec<Member>) {
 #[test]
 fn learner_learns_of_its_promotion_from_a_vote_request() {
     let (group, change) = (with_learners(&[1, 2, 3], &[4]), one("v4"));
-    // Voter 1 is lost. 2 and 3 have applied the change and need the vote of 4, whose log is longer.
+    // Voter 1 is down. Nodes 2 and 3 have applied the promotion of learner 4, so a majority needs
+    // node 4. Node 4 has a longer log than nodes 2 and 3, so it refuses to vote for them. Node 4
+    // does not campaign either, because it does not know that its promotion is committed.
     let of = |id, last, commit| member(id, &group, &change, last, commit);
     elects(|| vec![of(2, 2, 2), of(3, 2, 2), of(4, 3, 1)]);
 }
 
 #[test]
-fn member_learns_from_a_vote_rejection_that_it_is_the_only_voter() {
+fn vote_rejection_tells_a_candidate_that_a_removal_is_committed() {
     let (group, change) = (voters(&[1, 2]), one("r1"));
-    // Node 1 has applied its own removal and does not campaign. Node 2 needs node 1's vote until it
-    // learns that the removal is committed.
+    // Node 1 has applied its own removal, so it does not campaign. Node 2 does not know that the
+    // removal is committed, so it still needs node 1's vote to win an election.
     let of = |id, last, commit| member(id, &group, &change, last, commit);
     elects(|| vec![of(1, 3, 2), of(2, 2, 1)]);
 }
 
 #[test]
-fn member_learns_the_commit_index_from_a_stale_vote_rejection() {
+fn member_learns_the_commit_index_from_a_lower_term_rejection() {
     let (group, change) = (voters(&[1, 2]), one("r1"));
     let mut two = member(2, &group, &change, 2, 1);
     two.storage_mut().inner.set_hard_state(HardState {
@@ -84,8 +88,9 @@ fn commit_index_in_a_vote_message_is_adopted_if_the_entry_matches() {
     let mut node = Member::with_log(1, &[1, 2, 3], &[1, 1, 2, 2], 1);
     node.drain();
     let before = fingerprint(&node);
-    // These commit points are ignored: wrong term, beyond the log, term above the message's,
-    // already committed, and empty.
+    // A commit point is the term and index of the sender's last committed entry. The node must
+    // ignore it if the node's own entry at that index has another term. It must also ignore an
+    // index that is beyond its log, already committed, or zero.
     for (term, index) in [(1, 3), (3, 3), (2, 5), (2, Index::ZERO.0), (1, 1), (2, 1 << 62)] {
         node.step(pre_vote(3, CommitPoint::new(at(term, index)))).unwrap();
         node.drain();
@@ -134,7 +139,7 @@ fn leader_ignores_the_commit_index_in_vote_messages() {
 }
 
 #[test]
-fn vote_messages_name_the_last_committed_entry() {
+fn vote_messages_carry_the_position_of_the_last_committed_entry() {
     let mut node = Member::with_log(1, &[1, 2], &[1, 1, 2], 2);
     node.drain();
     node.campaign().unwrap();
@@ -151,15 +156,21 @@ fn vote_messages_name_the_last_committed_entry() {
 }
 
 #[test]
-fn commit_point_is_encoded_in_the_message_context() {
+fn vote_request_carries_the_committed_position_in_its_context() {
     let point = CommitPoint::new(at(5, 0x0102));
     let context = [2, 1, 0, 0, 0, 0, 0, 0x80, 5, 0, 0, 0, 0, 0, 0, 0];
     assert_eq!(point.as_bytes(), context);
     assert_eq!(CommitPoint::from_bytes(&context), point);
     let flat: wire::schema::Message = (&pre_vote(6, point)).into();
     assert_eq!(flat.context, context.as_slice());
-    assert_eq!((flat.commit, flat.reject_hint), (0, 0), "shown by the text form");
-    // Other contexts give an empty commit point: the transfer marker, and arbitrary bytes.
+    assert_eq!(
+        (flat.commit, flat.reject_hint),
+        (0, 0),
+        "the fields `commit` and `reject_hint` must stay zero, or the message would print \
+         differently"
+    );
+    // A message context that is not an encoded `CommitPoint`, such as the leadership transfer
+    // marker or arbitrary bytes, decodes as an empty `CommitPoint`.
     for other in [b"CampaignTransfer".as_slice(), b"", &[0x80; 15], &[0; 16], &[0xff; 17]] {
         assert_eq!(CommitPoint::from_bytes(other).position(), None);
     }
@@ -169,11 +180,12 @@ fn commit_point_is_encoded_in_the_message_context() {
 }
 
 #[test]
-fn stale_leader_learns_the_newer_term_with_answer_stale_requests() {
+fn stale_leader_learns_the_newer_term_if_answer_stale_requests_is_set() {
     let (group, change) = (with_learners(&[1, 2], &[3]), one("v3"));
     for answers in [true, false] {
-        // Voter 2 has asked 3 for its vote in term 5, and is lost. 3 does not know that it is a
-        // voter, and does not campaign.
+        // Node 2 campaigned in term 5 and then went down. Its vote request raised node 3 to term 5,
+        // but leader 1 is still in an older term. Node 3 does not campaign, because it does not
+        // know that it was promoted to voter.
         let mut leader = member(1, &group, &change, 2, 2);
         leader.drain();
         leader.become_leader();
@@ -189,10 +201,11 @@ fn stale_leader_learns_the_newer_term_with_answer_stale_requests() {
     }
 }
 
-// The receiver has a later term (paper, figure 2: "Reply false if term < currentTerm").
+// Tests of requests whose term is below the receiver's term (Raft paper, figure 2: "Reply false if
+// term < currentTerm").
 
 #[test]
-fn requests_of_an_earlier_term_are_answered() {
+fn an_option_decides_whether_requests_from_old_terms_are_answered() {
     let requests = || {
         let vote = VoteRequest { last: at(1, 1), ..VoteRequest::default() };
         [append(2, 1, 1, (0, 0), &[], 0), message(2, 1, 1, Body::Vote(vote))]

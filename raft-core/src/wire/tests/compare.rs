@@ -15,7 +15,8 @@ use crate::message::{Append, Body, Message};
 use crate::state::{ConfState, HardState, Snapshot};
 use crate::wire::*;
 
-/// Decodes with the reference protobuf library, then converts the flat struct to the typed value.
+/// Decodes with the reference protobuf library, then converts the result to this crate's typed
+/// value.
 fn theirs<O, F, T>(bytes: &Bytes) -> Result<T, DecodeError>
 where
     O: prost::Message + Default,
@@ -33,8 +34,8 @@ impl From<std::convert::Infallible> for DecodeError {
     }
 }
 
-/// Asserts that both decoders return the same value or the same kind of error. Error messages may
-/// differ.
+/// Asserts that our decoder and the protobuf library return the same value or the same kind of
+/// error. Error messages may differ.
 #[track_caller]
 fn check<T: PartialEq + Debug>(
     ours: Result<T, DecodeError>,
@@ -47,8 +48,8 @@ fn check<T: PartialEq + Debug>(
     }
 }
 
-/// Decodes the bytes as every type with both decoders and compares the results. Returns whether the
-/// bytes are a valid message.
+/// Decodes the bytes as a message and as each stored value, with our decoder and with the protobuf
+/// library, and compares the results. Returns whether the bytes are a valid message.
 fn compare(bytes: &Bytes) -> bool {
     let flat = oracle::PeerMessage::decode(bytes.clone());
     let theirs_message = match flat {
@@ -177,7 +178,8 @@ fn valid_and_corrupted_messages_decode_like_the_protobuf_library() {
             let mut damaged = bytes.to_vec();
             values.damage(&mut damaged);
             messages += u32::from(compare(&damaged.into()));
-            // Extra fields must be skipped by both decoders or rejected by both.
+            // Add random fields to the message. Our decoder and the protobuf library must both
+            // accept the result or both reject it.
             let more = [&bytes[..], &values.fields(2)].concat();
             messages += u32::from(compare(&more.into()));
             let before = [&values.fields(1)[..], &bytes].concat();
@@ -194,7 +196,8 @@ fn random_fields_decode_like_the_protobuf_library() {
     for _ in 0..20_000 {
         let mut bytes = values.fields(3);
         if values.random.bool() {
-            // Prepend a valid kind, receiver and sender, so that the random fields get decoded.
+            // Prepend a known kind and a valid receiver, sender and term, so that more of the
+            // inputs are valid messages.
             bytes.splice(..0, [0x08, 2 + values.random.u64(..17) as u8, 0x10, 2, 0x18, 1, 0x20, 3]);
         }
         messages += u32::from(compare(&bytes.into()));

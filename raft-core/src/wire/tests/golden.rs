@@ -1,5 +1,6 @@
 //! Hand-written encodings, which check the field numbers independently of our encoder. They cover
-//! our output and that of etcd's raft up to 3.6, which also writes zero fields.
+//! our output and the output of etcd's raft up to 3.6, which also writes fields whose value is
+//! zero.
 
 use bytes::Bytes;
 

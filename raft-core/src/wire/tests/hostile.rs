@@ -49,7 +49,7 @@ fn zero_and_reserved_node_ids_are_refused() {
 }
 
 #[test]
-fn a_read_carries_exactly_one_context() {
+fn read_message_without_exactly_one_context_is_refused() {
     for kind in [MessageKind::ReadIndex, MessageKind::ReadIndexResponse] {
         check_refused(flat(kind), Refusal::BadReadRequest);
         let entries = vec![schema::Entry::default(); 2];

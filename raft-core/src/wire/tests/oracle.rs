@@ -1,6 +1,7 @@
-//! The wire format implemented with a protobuf library. Tests compare our encoding with it, and use
-//! it to forge messages that our encoder would not write. The fields are those of `schema`, and a
-//! test checks them against the `.proto` file.
+//! A reference implementation of the wire format that uses a protobuf library. Tests compare our
+//! encoding with this implementation, and use it to forge messages that our encoder would not
+//! write. Its structs have the same fields as those of `schema`, and a test checks them against the
+//! `.proto` file.
 #![allow(dead_code, reason = "several test programs include this file and each uses only a part")]
 
 use bytes::{Buf, BufMut, Bytes};
@@ -162,7 +163,7 @@ impl From<PeerMessage> for schema::Message {
     }
 }
 
-/// Encodes a flat message with the protobuf library.
+/// Encodes a `schema::Message` with the protobuf library.
 pub(crate) fn encode(message: &schema::Message) -> Vec<u8> {
     prost::Message::encode_to_vec(&Message::from(message.clone()))
 }

@@ -1,10 +1,10 @@
-//! Checks that `proto/raft.proto` and `oracle.rs` define the same schema. `compare` checks our
-//! encoder and decoder against the oracle.
+//! Checks that `proto/raft.proto` and the reference implementation in `oracle.rs` define the same
+//! schema. The `compare` module checks our encoder and decoder against `oracle.rs`.
 
 const PROTO: &str = include_str!("../../../proto/raft.proto");
 const ORACLE: &str = include_str!("oracle.rs");
 
-/// Message, field number, and the field's type as prost names it.
+/// A protobuf field: the name of its message, its number, and its type as prost names it.
 type Field = (String, u32, String);
 
 /// Parses lines like `optional uint64 term = 4;` within `message Message {`.
@@ -54,7 +54,7 @@ fn fields_of_the_oracle() -> Vec<Field> {
 }
 
 #[test]
-fn oracle_fields_match_the_proto_file() {
+fn reference_implementation_fields_match_the_proto_file() {
     let (mut proto, mut oracle) = (fields_of_the_proto(), fields_of_the_oracle());
     proto.sort();
     oracle.sort();

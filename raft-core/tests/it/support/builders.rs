@@ -1,4 +1,4 @@
-//! Short functions that make messages, entries and changes.
+//! Test helpers that build messages, entries and membership changes.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ pub(crate) fn at(term: u64, index: u64) -> Position {
     Position { term: Term(term), index: Index(index) }
 }
 
-/// An entry whose payload is its own position, so that a wrong entry is noticed.
+/// Builds an entry whose payload is the text "term/index", so that tests notice a wrong entry.
 pub(crate) fn entry(term: u64, index: u64) -> Entry {
     let data = format!("{term}/{index}").into();
     Entry { term: Term(term), index: Index(index), kind: EntryKind::Normal, data }
@@ -34,7 +34,7 @@ pub(crate) fn message(from: u64, to: u64, term: u64, body: Body) -> Message {
     Message { to: id(to), from: id(from), term: Term(term), body }
 }
 
-/// An append with these entries after `prev`.
+/// Builds an append message (MsgApp) with the given entries, which follow the log position `prev`.
 pub(crate) fn append(
     from: u64,
     to: u64,
@@ -48,7 +48,7 @@ pub(crate) fn append(
     message(from, to, term, Body::Append(body))
 }
 
-/// An append with one entry of any kind.
+/// Builds an append message (MsgApp) that carries one entry of any kind.
 pub(crate) fn append_one(
     from: u64,
     to: u64,
@@ -70,7 +70,8 @@ pub(crate) fn accepted(from: u64, to: u64, term: u64, index: u64) -> Message {
     message(from, to, term, Body::AppendResponse(body))
 }
 
-/// A rejection of the append after `index`, with a hint (index, term).
+/// Builds a response that rejects the append whose previous entry is at `index`. `hint` is the
+/// rejection hint, as (index, term).
 pub(crate) fn rejected(from: u64, to: u64, term: u64, index: u64, hint: (u64, u64)) -> Message {
     let rejection = Some(Rejection { hint: Index(hint.0), hint_term: Term(hint.1) });
     let body = AppendResponse { index: Index(index), rejection };
@@ -86,7 +87,8 @@ pub(crate) fn heartbeat_response(from: u64, to: u64, term: u64, context: &[u8]) 
     message(from, to, term, Body::HeartbeatResponse { context: context.into() })
 }
 
-/// The response to a heartbeat with a read position.
+/// Builds a heartbeat response whose context is `position`, the counter with which the leader
+/// matches responses to pending reads.
 pub(crate) fn echo(from: u64, to: u64, term: u64, position: u64) -> Message {
     heartbeat_response(from, to, term, &position.to_le_bytes())
 }
@@ -126,13 +128,14 @@ pub(crate) fn pre_vote_response(from: u64, to: u64, term: u64, granted: bool) ->
     )
 }
 
-/// A forwarded proposal.
+/// Builds a proposal message (MsgProp), as a follower forwards it to the leader.
 pub(crate) fn proposal(from: u64, to: u64, payloads: &[&str]) -> Message {
     let entry = |data: &&str| Entry { data: data.to_string().into(), ..Entry::default() };
     message(from, to, 0, Body::Propose(payloads.iter().map(entry).collect()))
 }
 
-/// A forwarded proposal of this membership change.
+/// Builds a proposal message (MsgProp) for the membership `change`, as a follower forwards it to
+/// the leader.
 pub(crate) fn conf_proposal(from: u64, to: u64, change: &AnyConfChange) -> Message {
     let (kind, data) = wire::encode_conf_change(change);
     let entries = Entries::from(vec![Entry { kind, data, ..Entry::default() }]);
@@ -192,24 +195,25 @@ pub(crate) fn change_v2(transition: Transition, text: &str) -> ConfChangeV2 {
     ConfChangeV2 { transition, changes: steps(text), context: Bytes::new() }
 }
 
-/// A change of any number of members.
+/// Builds a `ConfChangeV2` membership change from `text`, which may have any number of steps, such
+/// as `v4 r2`.
 pub(crate) fn many(transition: Transition, text: &str) -> AnyConfChange {
     AnyConfChange::Many(change_v2(transition, text))
 }
 
-/// A change of one member in the older form.
+/// Builds a membership change of one member in etcd's older `ConfChange` (v1) format.
 pub(crate) fn one(text: &str) -> AnyConfChange {
     let step = steps(text)[0];
     AnyConfChange::One(ConfChange { kind: step.kind, node: step.node, ..ConfChange::default() })
 }
 
-/// The entry that carries a change.
+/// Builds the log entry that carries the membership `change`.
 pub(crate) fn conf_entry(term: u64, index: u64, change: &AnyConfChange) -> Entry {
     let (kind, data) = wire::encode_conf_change(change);
     Entry { term: Term(term), index: Index(index), kind, data }
 }
 
-/// A message in the text form of the scenarios.
+/// Formats a message as the simulator's scenario files show it.
 pub(crate) fn text(message: &Message) -> String {
     describe::message(&message.into())
 }
@@ -218,8 +222,8 @@ pub(crate) fn texts(messages: &[Message]) -> Vec<String> {
     messages.iter().map(text).collect()
 }
 
-/// The state that a refused call must not change: term, vote, log, commit index, membership,
-/// progress, and whether there is a Ready.
+/// Returns, as text, the node state that a refused call must not change: term, vote, log, commit
+/// index, membership, progress, and whether there is a Ready.
 pub(crate) fn fingerprint(member: &Member) -> String {
     let node = &member.node;
     format!("{:?}\n{:?}\nready: {}", node.status(), node, node.has_ready())

@@ -38,16 +38,17 @@ pub(crate) enum Lie {
     Fail(StorageError),
     /// Modifies the entries that the storage returns.
     Entries(fn(Vec<Entry>) -> Vec<Entry>),
-    /// Returns this number as the term or index.
+    /// The storage returns this number in place of the correct term or index.
     Number(u64),
     Snapshot(fn(Snapshot) -> Snapshot),
 }
 
 struct Rule {
     call: Call,
-    /// The number of correct results before the first wrong one.
+    /// The number of calls to the storage method `call` that return a correct result before the
+    /// fault is injected.
     after: usize,
-    /// The number of wrong results.
+    /// The number of calls to the storage method `call` that return the injected fault.
     times: usize,
     lie: Lie,
 }
@@ -57,7 +58,8 @@ struct Rule {
 pub(crate) struct FaultyStorage {
     pub(crate) inner: MemoryStorage,
     rules: RefCell<Vec<Rule>>,
-    /// The percentage of calls that fail, and the generator that chooses them.
+    /// The percentage of storage calls that fail, and the random number generator that picks those
+    /// calls.
     flaky: RefCell<Option<(u64, Rng)>>,
 }
 
@@ -66,7 +68,7 @@ impl FaultyStorage {
         Self { inner, ..Self::default() }
     }
 
-    /// From now on, this percentage of the calls fails, at random.
+    /// Makes `percent` per cent of all later storage calls fail, chosen at random.
     pub(crate) fn make_flaky(&self, percent: u64, seed: u64) {
         self.flaky.replace(Some((percent, Rng::with_seed(seed))));
     }
@@ -76,12 +78,13 @@ impl FaultyStorage {
         self.lie(call, 0, usize::MAX, Lie::Fail(failure()));
     }
 
-    /// Makes the call return `after` correct results, and then `times` wrong ones.
+    /// Schedules the fault `lie` for the storage method `call`. The method first succeeds `after`
+    /// times. The fault then affects its next `times` calls.
     pub(crate) fn lie(&self, call: Call, after: usize, times: usize, lie: Lie) {
         self.rules.borrow_mut().push(Rule { call, after, times, lie });
     }
 
-    /// From now on all results are correct.
+    /// Removes all injected faults, so that later storage calls return correct results.
     pub(crate) fn repair(&self) {
         self.rules.borrow_mut().clear();
         self.flaky.take();
@@ -114,7 +117,7 @@ impl FaultyStorage {
 
 /// The error of a broken storage.
 pub(crate) fn failure() -> StorageError {
-    StorageError::failed("the disk is gone")
+    StorageError::failed("injected disk failure")
 }
 
 /// Omits the fault rules, which are not part of the log's state.

@@ -1,4 +1,5 @@
-//! Members on a network that delivers messages in order, or drops them.
+//! A test group: members connected by a simulated network that may drop messages but never reorders
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::{Index, IndexMut};
@@ -16,7 +17,8 @@ pub(crate) struct Group {
     pub(crate) sent: Vec<Message>,
     cuts: BTreeSet<(u64, u64)>,
     muted: Vec<MessageKind>,
-    /// Messages that were refused: there are none in a correct group.
+    /// The errors of nodes that refused a message, each with the node's id. Empty in a correct
+    /// group.
     pub(crate) refused: Vec<(u64, Error)>,
 }
 
@@ -26,7 +28,7 @@ impl Group {
         Self::with(n, |_| ())
     }
 
-    /// As [`new`](Self::new), with changes to every configuration.
+    /// Like [`new`](Self::new), but calls `change` to modify each member's `Config`.
     pub(crate) fn with(n: u64, change: impl Fn(&mut Config)) -> Self {
         let ids: Vec<u64> = (1..=n).collect();
         Self::of(ids.iter().map(|id| Member::with(*id, &ids, &change)))
@@ -43,7 +45,8 @@ impl Group {
         }
     }
 
-    /// Adds a member, or a node that is to become one.
+    /// Connects a node to the test network. The node is either a member already or will be added
+    /// later.
     pub(crate) fn join(&mut self, member: Member) {
         self.members.insert(member.node.id().get(), member);
     }
@@ -55,14 +58,17 @@ impl Group {
         assert_eq!(self[id].role(), RoleKind::Leader, "{id} was to win");
     }
 
-    /// Delivers messages until there are none.
+    /// Delivers messages until none are left in flight.
     pub(crate) fn settle(&mut self) {
         for _ in 0..100_000 {
             self.collect();
             let Some(message) = self.wire.pop_front() else { return };
             self.deliver(message);
         }
-        panic!("the group never stops sending: {:?}", self.wire.front().map(text));
+        panic!(
+            "the group is still sending messages after 100000 deliveries; next message: {:?}",
+            self.wire.front().map(text)
+        );
     }
 
     /// Delivers messages until `goal` is true.
@@ -72,12 +78,13 @@ impl Group {
             let message = self
                 .wire
                 .pop_front()
-                .expect("the goal must be reached before the messages run out");
+                .expect("no messages are left to deliver, but the `goal` condition is still false");
             self.deliver(message);
         }
     }
 
-    /// All members handle their Readies. The messages are queued.
+    /// Makes all members handle their Readies, and queues the resulting messages without delivering
+    /// them.
     pub(crate) fn collect(&mut self) {
         for member in self.members.values_mut() {
             let sent = member.drain();
@@ -110,7 +117,8 @@ impl Group {
         }
     }
 
-    /// Ticks until there is a leader: votes can be split for a while.
+    /// Ticks all members until a leader is elected. Split votes can make this take several election
+    /// timeouts.
     pub(crate) fn run_to_leader(&mut self) {
         for _ in 0..100 {
             self.run(10);
@@ -121,7 +129,7 @@ impl Group {
         panic!("no leader was elected in a hundred election timeouts");
     }
 
-    /// As [`run`](Self::run), but only this member ticks.
+    /// Like [`run`](Self::run), but ticks only member `id`.
     pub(crate) fn tick(&mut self, id: u64, rounds: u32) {
         for _ in 0..rounds {
             self[id].node.tick().unwrap();
@@ -161,7 +169,7 @@ impl Group {
         self.members.values().filter(leads).max_by_key(|m| m.term()).map(|m| m.node.id().get())
     }
 
-    /// All members have the same log, and have committed and applied all of it.
+    /// Asserts that all members have the same log, and have committed and applied all of it.
     #[track_caller]
     pub(crate) fn assert_agreement(&self) {
         assert!(self.refused.is_empty(), "{:?}", self.refused);
@@ -189,6 +197,6 @@ impl Index<u64> for Group {
 
 impl IndexMut<u64> for Group {
     fn index_mut(&mut self, id: u64) -> &mut Member {
-        self.members.get_mut(&id).expect("a member of the group")
+        self.members.get_mut(&id).expect("the id must belong to a member of the test group")
     }
 }

@@ -29,8 +29,8 @@ pub(crate) struct Member {
     /// Whether the application passes the decoded change to the node instead of the entry, as Go
     /// programs do.
     pub(crate) decodes: bool,
-    /// Whether the storage threads work only in [`run_append`](Self::run_append) and
-    /// [`run_apply`](Self::run_apply).
+    /// If set, the simulated append and apply threads do their work only when the test calls
+    /// [`run_append`](Self::run_append) or [`run_apply`](Self::run_apply).
     pub(crate) manual: bool,
     pub(crate) appends: VecDeque<StorageAppend>,
     pub(crate) applies: VecDeque<StorageApply>,
@@ -62,8 +62,8 @@ impl Member {
         Self::on(id, MemoryStorage::with_conf_state(members), change)
     }
 
-    /// A member with this stored log: the terms of the entries from index 1 on. The last one is the
-    /// stored term.
+    /// Creates a member whose stored log has one entry for each term in `terms`, starting at
+    /// index 1. The hard state has the last entry's term.
     pub(crate) fn with_log(id: u64, members: &[u64], terms: &[u64], commit: u64) -> Self {
         Self::with_log_and(id, members, terms, commit, |_| ())
     }
@@ -78,7 +78,8 @@ impl Member {
         Self::on(id, Self::storage_with(members, terms, commit), change)
     }
 
-    /// A stored log with these terms from index 1 on. The last one is the stored term.
+    /// Creates a storage whose log has one entry for each term in `terms`, starting at index 1. The
+    /// hard state has the last entry's term.
     pub(crate) fn storage_with(members: &[u64], terms: &[u64], commit: u64) -> MemoryStorage {
         let mut storage = MemoryStorage::with_conf_state(voters(members));
         let log: Entries = (1..).zip(terms).map(|(i, term)| builders::entry(*term, i)).collect();
@@ -107,7 +108,8 @@ impl Member {
         }
     }
 
-    /// The process crashes and restarts from its storage. The application begins with no state.
+    /// Simulates a crash and restarts the node from its storage. The application's state is reset
+    /// to empty.
     pub(crate) fn restart(&mut self) {
         let storage = self.node.storage().inner.clone();
         let config = self.config.clone();
@@ -123,7 +125,7 @@ impl Member {
         sent
     }
 
-    /// Takes one Ready. There must be one.
+    /// Takes the node's next Ready. Panics if there is none.
     pub(crate) fn take_ready(&mut self) -> Ready {
         self.node.ready().expect("no error").expect("a Ready")
     }
@@ -162,7 +164,8 @@ impl Member {
         }
     }
 
-    /// Both storage threads do all pending work.
+    /// Runs all queued work of the simulated append and apply threads, and returns the messages for
+    /// peers.
     pub(crate) fn run_storage(&mut self) -> Vec<Message> {
         let mut sent = Vec::new();
         while !self.appends.is_empty() {
@@ -174,7 +177,8 @@ impl Member {
         sent
     }
 
-    /// The append thread does its oldest work and returns the responses.
+    /// Runs the oldest queued write of the simulated append thread, passes the storage responses to
+    /// the node, and returns the messages for peers.
     pub(crate) fn run_append(&mut self) -> Vec<Message> {
         let (sent, local) = self.write_append();
         for response in local {
@@ -183,9 +187,10 @@ impl Member {
         sent
     }
 
-    /// The append thread does its oldest work, but the responses for the node are not delivered.
+    /// Runs the oldest queued write of the simulated append thread. Returns the messages for peers
+    /// and the storage responses, without passing the responses to the node.
     pub(crate) fn write_append(&mut self) -> (Vec<Message>, Vec<LocalResponse>) {
-        let work = self.appends.pop_front().expect("work for the append thread");
+        let work = self.appends.pop_front().expect("the append thread must have a queued write");
         let storage = &mut self.node.storage_mut().inner;
         if let Some(snapshot) = &work.snapshot {
             storage.apply_snapshot(Snapshot::clone(snapshot)).expect("a newer snapshot");
@@ -206,15 +211,16 @@ impl Member {
         (sent, local)
     }
 
-    /// The apply thread does its oldest work.
+    /// Applies the oldest queued batch of the simulated apply thread, and passes the storage
+    /// response to the node.
     pub(crate) fn run_apply(&mut self) {
-        let work = self.applies.pop_front().expect("work for the apply thread");
+        let work = self.applies.pop_front().expect("the apply thread must have a queued batch");
         self.apply(&work.entries);
         self.node.storage_response(work.reply).expect("the node accepts the storage response");
     }
 
-    /// Campaigns and receives all votes, with pre-votes if it requests them. Its messages are
-    /// dropped.
+    /// Makes the node campaign, and grants all its vote and pre-vote requests. The messages that
+    /// the node sends are dropped.
     pub(crate) fn become_leader(&mut self) {
         self.node.campaign().unwrap();
         loop {
@@ -239,7 +245,8 @@ impl Member {
         assert_eq!(self.role(), RoleKind::Leader);
     }
 
-    /// As [`become_leader`](Self::become_leader), and all members acknowledge its whole log.
+    /// Calls [`become_leader`](Self::become_leader), and then makes all other members acknowledge
+    /// the new leader's whole log.
     pub(crate) fn lead_all(&mut self) {
         self.become_leader();
         let members: Vec<u64> =
@@ -319,7 +326,7 @@ impl Member {
         normal.map(|entry| String::from_utf8_lossy(&entry.data).into_owned()).collect()
     }
 
-    /// Makes a snapshot at the applied index and compacts the log up to there.
+    /// Creates a snapshot at the applied index and compacts the log up to that index.
     pub(crate) fn compact(&mut self) -> Snapshot {
         let index = self.node.status().applied;
         let members = self.node.status().membership.to_conf_state();

@@ -1,7 +1,8 @@
-//! The test support: a [`Member`] that handles the Readies of its node, a [`Group`] of them with a
-//! network that can be cut, functions that make messages, and a storage that fails on request.
+//! Test helpers: [`Member`] handles the Readies of one node, and [`Group`] connects members through
+//! a network that can be partitioned. There are also message builders and a storage that fails on
+//! request.
 //!
-//! Nothing here is random: a message is delivered in the order in which it was sent.
+//! The test network is deterministic: it delivers messages in the order in which they were sent.
 
 mod builders;
 mod faulty;
