@@ -1,8 +1,8 @@
 //! A single-member group that survives a crash of its process. The crate `raftcore-log` persists
 //! each Ready, and reads the log back at the next start.
 //!
-//! Run it with `cargo run -p raftcore-log --example durable`. A program with a database of its own
-//! stores the same there, as `examples/core/kv-c` does.
+//! Run this example with `cargo run -p raftcore-log --example durable`. An application that has its
+//! own database can store each Ready in that database instead, as `examples/core/kv-c` does.
 //!
 //! The ANCHOR comments mark the excerpts that the guide in `docs` includes.
 
@@ -26,7 +26,8 @@ fn main() -> Result<()> {
     println!("first run: applied {:?}", first.applied);
     drop(first);
 
-    // The second run has only the files on disk to start from.
+    // Start the member a second time, as after a crash. It has only the files on disk to start
+    // from.
     let mut second = Member::start(&folder)?;
     second.node.propose("four")?;
     second.run()?;
@@ -43,7 +44,7 @@ struct Member {
 
 impl Member {
     // ANCHOR: start
-    /// Bootstraps a single-member group in a new folder, or resumes from the stored log.
+    /// Bootstraps a single-member group in a new data folder, or resumes from the stored log.
     fn start(folder: &Path) -> Result<Self> {
         let storage = raftcore_log::open(folder, ConfState::default())?;
         let mut node = Node::new(&Config::new(1, 42), storage)?;
@@ -53,7 +54,7 @@ impl Member {
         let mut member = Self { node, applied: Vec::new() };
         // A node can campaign only after it has applied the membership changes of the bootstrap.
         member.run()?;
-        // The only voter need not wait for an election timeout.
+        // Campaign at once: a group's only voter need not wait for an election timeout.
         member.node.campaign()?;
         member.run()?;
         Ok(member)
@@ -63,9 +64,11 @@ impl Member {
     // ANCHOR: turn
     fn run(&mut self) -> Result<()> {
         while let Some(ready) = self.node.ready()? {
-            // Here `ready.messages` would be sent: they need not wait for the disk.
+            // A group with several members would send `ready.messages` at this point. These
+            // messages need not wait for the disk write.
             self.node.storage().persist(&ready)?;
-            // Here `ready.messages_after_sync` would be sent: they had to wait for the disk.
+            // A group with several members would send `ready.messages_after_sync` at this point.
+            // These messages must wait until the Ready is on disk.
             for entry in &ready.committed {
                 if entry.is_conf_change() {
                     self.node.apply_conf_change_entry(entry)?;

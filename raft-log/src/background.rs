@@ -1,5 +1,6 @@
-//! The background thread for a real disk's slow work. It never outlives its folder, so a program
-//! may unload the library or check for leaks as soon as the folder is closed.
+//! The background thread that does slow file operations on a real disk. The thread never outlives
+//! the `Folder` that uses it. So an application may unload the library or check for leaks as soon
+//! as the `Folder` is closed.
 
 use std::thread::{Builder, JoinHandle};
 
@@ -7,16 +8,16 @@ use parking_lot::Mutex;
 
 use crate::process::this_process;
 
-/// Runs one background job at a time. Dropping it waits for the running job.
+/// Runs one background job at a time. Dropping this value waits for the running job to finish.
 #[derive(Debug, Default)]
 pub(crate) struct Background {
-    /// The latest thread, and the process that started it.
+    /// The most recently started thread, and the id of the process that started it.
     thread: Mutex<Option<(JoinHandle<()>, u32)>>,
 }
 
 impl Background {
-    /// Starts the job after the previous one has finished. Drops the job if no thread can be
-    /// started.
+    /// Starts `work` on a new thread, after the previous job has finished. Drops `work` without
+    /// running it if no thread can be started.
     pub(crate) fn spawn(&self, work: Box<dyn FnOnce() + Send>) {
         let mut latest = self.thread.lock();
         join(latest.take());
@@ -37,7 +38,8 @@ fn join(thread: Option<(JoinHandle<()>, u32)>) {
         // A panic of the thread can be ignored: the panic hook has already reported it.
         let _ = thread.join();
     } else {
-        // The thread does not exist in a forked child, which can neither join nor detach it.
+        // Leak the handle in a forked child process. The thread does not exist in the child, so it
+        // can be neither joined nor detached.
         std::mem::forget(thread);
     }
 }
@@ -50,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn drop_waits_for_all_jobs_and_they_run_in_order() {
+    fn jobs_run_in_order_and_drop_waits_for_all_of_them() {
         let ended = Arc::new(Mutex::new(Vec::new()));
         let background = Background::default();
         for pause in [40, 20] {

@@ -1,8 +1,10 @@
 //! Batches: sealing the pending records into a batch, and the size limits of a batch.
 //!
-//! A batch's length field has 32 bits, and a batch may have to include the summary of all groups.
-//! So every write first checks for room. If the pending batch is too full, it is sealed and the
-//! write starts the next batch. A write that is too large for any batch is rejected.
+//! A batch has a maximum size, because its length field has 32 bits. The first batch of a log file
+//! has less room for records, because it also holds a summary of every group's state. Every write
+//! therefore first checks that it fits into the pending batch. If it does not fit, that batch is
+//! sealed, and the write starts the next batch. A write that is too large for any batch is
+//! rejected.
 
 use raftcore::Index;
 
@@ -19,30 +21,39 @@ pub(crate) struct Batch {
     pub(crate) payload: Vec<u8>,
     pub(crate) number: u64,
     pub(crate) address: u64,
-    /// Whether the batch is the first of a log file, and so includes a summary of every group.
+    /// Whether this is the first batch of a log file. Such a batch also includes a summary of every
+    /// group's state.
     pub(crate) begins_segment: bool,
-    /// The log before this address can be deleted once this batch is durable. Computing the address
-    /// takes a pass over all groups, so this is `None` for most batches.
+    /// The oldest log address that is still needed: once this batch is durable, the log before that
+    /// address can be deleted. This is `None` for most batches, because computing it takes a pass
+    /// over all groups.
     pub(crate) oldest_needed: Option<u64>,
     /// The snapshot files that can be deleted once this batch is durable.
     pub(crate) replaced: Vec<u64>,
 }
 
-/// Upper bounds on the bytes that one write adds to a batch.
+/// Upper bounds on the bytes that one write to a group's storage needs, by kind of record. Old log
+/// files get deleted, so each new file starts with a summary of all groups. The summary repeats
+/// their current metadata, and must fit in one batch. So it matters whether a record will also take
+/// space in that summary.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct WriteSize {
-    /// Bytes of records that do not grow the summary: it omits them or has a fixed-size slot for
-    /// them.
+    /// Bytes of records that do not enlarge the summary at the start of each log file. The summary
+    /// omits some of them, such as entries. It has a fixed-size slot for others, such as the hard
+    /// state.
     pub(crate) once: u64,
-    /// Bytes of snapshot and membership records, each of which replaces an older one in the
-    /// summary.
+    /// Bytes of the write's snapshot and membership records. The summary at the start of each log
+    /// file repeats only a group's latest ones. So these records need room there, but do not
+    /// accumulate.
     pub(crate) replacing: u64,
-    /// Bytes of new groups and program records, which can grow the summary without bound.
+    /// Bytes of the write's records that create a group or store an application's key-value pair.
+    /// The summary at the start of each log file repeats them until they are removed. They
+    /// accumulate, so `make_room` limits their total.
     pub(crate) lasting: u64,
 }
 
 impl WriteSize {
-    /// The size of a write of one fixed-size record.
+    /// The `WriteSize` for writing a single fixed-size record.
     pub(crate) const FIXED: Self = Self { once: record::FIXED_BYTES, replacing: 0, lasting: 0 };
 }
 
@@ -64,19 +75,20 @@ impl State {
         self.pending.len() > BATCH_HEADER
     }
 
-    /// Ensures that the pending batch has room for the write. Fails if it is too large for any
-    /// batch.
+    /// Ensures that the pending batch has room for a write of `size`. Fails if the write is too
+    /// large for any batch.
     pub(crate) fn make_room(&mut self, id: u64, size: WriteSize) -> Result<(), Error> {
         let max = self.max_batch_bytes;
-        // Half of a batch stays available for entries, votes and compactions, which must always
-        // fit.
+        // Each log file starts with a summary of all groups. Limit that summary to half of the
+        // maximum batch size. The other half stays available for entries, votes and compactions,
+        // which must always fit.
         if size.lasting > 0 && self.summary_bytes + size.lasting > max / 2 {
             let limit = format!("groups and program records exceed {} bytes in total", max / 2);
             return Err(too_large(id, format!("{limit}; remove some, or store them in entries")));
         }
         let needed = size.once + 2 * (size.replacing + size.lasting) + self.summary_bytes;
         if BATCH_HEADER as u64 + needed > max {
-            let limit = format!("a write of {needed} bytes exceeds the batch limit of {max}");
+            let limit = format!("the write needs {needed} bytes, but the batch limit is {max}");
             return Err(too_large(id, format!("{limit}; write fewer or smaller entries at once")));
         }
         if self.pending.len() as u64 + needed > max {
@@ -115,7 +127,7 @@ impl State {
     }
 }
 
-/// These tests lower the batch size limit, because reaching the real one takes 8 GiB of memory.
+/// These tests lower the batch size limit, because reaching the real limit takes 8 GiB of memory.
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -162,7 +174,11 @@ mod tests {
 
             let storage = open(&disk.restart(PowerLoss::WholeSectors)).group(1).unwrap();
             let last = storage.last_index().unwrap();
-            assert_eq!(last.0 % 2, 0, "a write must not span batches");
+            assert_eq!(
+                last.0 % 2,
+                0,
+                "two entries written together should both survive the power loss, or both be lost"
+            );
             for entry in storage.entries(Index(1), last.next(), u64::MAX).unwrap().iter() {
                 assert_eq!(entry.data, vec![entry.index.0 as u8; 1500]);
             }
@@ -175,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn oversized_summary_is_rejected_and_the_log_stays_usable() {
+    fn write_that_overflows_the_log_file_summary_is_rejected_and_the_log_stays_usable() {
         let disk = SimDisk::new(1);
         let folder = open(&disk);
         let storage = folder.create_group(1, ConfState::default()).unwrap();

@@ -9,8 +9,8 @@ use crate::platform;
 /// The size of a huge page on most systems.
 const HUGE_PAGE: usize = 2 << 20;
 
-/// A buffer that is aligned for direct I/O. It uses huge pages where the system has them, so that
-/// the disk gets one contiguous request. That makes a large batch durable sooner.
+/// A buffer that is aligned for direct I/O. It uses huge pages if the system has them, so that a
+/// write reaches the disk as one contiguous request. A large batch then becomes durable sooner.
 pub(crate) struct AlignedBytes {
     bytes: Option<MmapMut>,
 }
@@ -20,7 +20,7 @@ impl AlignedBytes {
         Self { bytes: None }
     }
 
-    /// Returns a slice of `len` bytes, without clearing it.
+    /// Returns a slice of `len` bytes from the buffer. The bytes are not zeroed.
     pub(crate) fn get(&mut self, len: usize) -> io::Result<&mut [u8]> {
         let needed = len.next_multiple_of(HUGE_PAGE) + HUGE_PAGE;
         let bytes = match self.bytes.take().filter(|bytes| bytes.len() >= needed) {

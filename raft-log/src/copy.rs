@@ -1,7 +1,9 @@
-//! Copies a log folder into its own subfolder, as a backup before a program deletes groups.
+//! Copies a log's data folder into a subfolder of itself, as a backup before an application deletes
+//! groups.
 //!
-//! The copy is a log with the same identity. Its identity file is written last, so an interrupted
-//! copy cannot be opened. The log itself never reads or removes a subfolder.
+//! The copy in the subfolder is a complete log with the same identity as the original. The copy's
+//! identity file is written last, so an interrupted copy cannot be opened. The original log never
+//! reads or removes a subfolder.
 
 use std::io;
 use std::sync::Arc;
@@ -16,10 +18,10 @@ use crate::writer::segment_name;
 /// The chunk size for copying a file.
 const PART_BYTES: u64 = 1 << 20;
 
-/// Opens a subfolder, and creates it if it does not exist.
+/// Opens the subfolder `name` of `disk`, and creates it if it does not exist.
 ///
 /// # Errors
-/// Any I/O error of the operating system.
+/// Fails if the operating system cannot open or create the subfolder.
 pub fn subfolder(disk: Arc<dyn Disk>, name: &str) -> io::Result<Arc<dyn Disk>> {
     let prefix = format!("{name}/");
     disk.subfolder(name).unwrap_or_else(|| Ok(Arc::new(Prefixed { disk, prefix })))
@@ -33,15 +35,18 @@ impl Folder {
         Ok(names.iter().any(|path| path.split('/').next() == Some(name)))
     }
 
-    /// Replaces the subfolder's files with a durable copy of all synced data. The caller must not
-    /// write to the log meanwhile. A damaged snapshot is copied as it is.
+    /// Replaces the files in the subfolder `name` with a durable copy of all the log's synced data.
+    /// The caller must not write to the log during this call. A damaged snapshot is copied
+    /// unchanged.
     #[doc(hidden)]
     pub fn copy_to_subfolder(&self, name: &str) -> Result<(), Error> {
-        // Delete spare files left by the last run, because the copy may need their space.
+        // Delete the spare log files (kept for reuse) that an earlier process left behind, because
+        // the backup copy may need their space.
         self.set_max_spare_files(0);
         let failed = |error| self.shared.locate(Error::io(name, error));
         let to = subfolder(self.shared.disk.clone(), name).map_err(failed)?;
-        // On failure, return the copy's error and ignore errors of the cleanup.
+        // If copying fails, remove the partial copy. Return the error from copying, and ignore any
+        // error from that cleanup.
         self.copy_files(&*to, name).inspect_err(|_| _ = clear(&*to)).map_err(failed)
     }
 
@@ -51,8 +56,8 @@ impl Folder {
         drop(state);
         clear(to)?;
         for name in from.list()?.iter().filter(|name| snapshot::number(name).is_some()) {
-            // A snapshot file is immutable, so a hard link is as good as a copy. A link needs no
-            // space and reads no bad sector.
+            // Try a hard link first: a snapshot file is immutable, so a link is as good as a copy.
+            // A link also needs no space, and cannot fail on a bad sector in the file.
             if from.link(name, subfolder).is_err() {
                 copy(&*from.open(name)?, &*to.create(name)?)?;
             }

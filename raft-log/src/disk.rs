@@ -1,7 +1,8 @@
-//! The disk interface of the log: one folder with a few files.
+//! The log's interface to the disk: traits for one data folder and for the files in it.
 //!
-//! The log accesses the disk only through these two traits, so tests and simulations can replace
-//! it. [`SimDisk`](crate::SimDisk) simulates power losses, a full disk and I/O errors.
+//! The log accesses the disk only through the traits [`Disk`] and [`DiskFile`], so tests and
+//! simulations can replace the disk. [`SimDisk`](crate::SimDisk) simulates power losses, a full
+//! disk and I/O errors.
 
 use std::io;
 use std::path::Path;
@@ -15,41 +16,42 @@ pub trait Disk: Send + Sync {
     /// The names of all files.
     ///
     /// # Errors
-    /// Any I/O error of the operating system.
+    /// Returns any I/O error that the operating system reports.
     fn list(&self) -> io::Result<Vec<String>>;
 
     /// Opens a file that exists.
     ///
     /// # Errors
-    /// [`io::ErrorKind::NotFound`] if the file does not exist.
+    /// Fails with [`io::ErrorKind::NotFound`] if the file does not exist, or with another I/O
+    /// error.
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
     /// Creates an empty file, replacing an existing one.
     ///
     /// # Errors
-    /// Any I/O error of the operating system.
+    /// Returns any I/O error that the operating system reports.
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
     /// Renames a file, replacing an existing one. Open files stay usable.
     ///
     /// # Errors
-    /// Any I/O error of the operating system.
+    /// Returns any I/O error that the operating system reports.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
     /// Removes a file. Open handles can still read it.
     ///
     /// # Errors
-    /// Any I/O error of the operating system.
+    /// Returns any I/O error that the operating system reports.
     fn remove(&self, name: &str) -> io::Result<()>;
 
-    /// Syncs the folder's directory entries. A failure stops the log, so an implementation must not
-    /// open a new file descriptor for it.
+    /// Syncs the folder's directory entries. An implementation must not open a new file descriptor
+    /// to do so: opening one can fail, and a failed sync makes the log reject all further writes.
     ///
     /// # Errors
-    /// Any I/O error of the operating system.
+    /// Returns any I/O error that the operating system reports.
     fn sync(&self) -> io::Result<()>;
 
-    /// A random number, for the identity of a new folder.
+    /// Returns a random number, which is used to generate the id of a new data folder.
     fn random(&self) -> u64;
 
     /// The folder's path for error messages, if it has one.
@@ -78,8 +80,9 @@ pub trait Disk: Send + Sync {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Runs slow work that no sync should wait for. A real disk uses a thread. The default runs it
-    /// at once, which keeps a simulated disk deterministic.
+    /// Runs slow work that should not delay a sync. A real disk runs the work on a background
+    /// thread. The default implementation runs it at once, which keeps a simulated disk
+    /// deterministic.
     fn spawn(&self, work: Box<dyn FnOnce() + Send>) {
         work();
     }
@@ -90,32 +93,34 @@ pub trait DiskFile: Send + Sync {
     /// The length of the file in bytes.
     ///
     /// # Errors
-    /// Any I/O error of the operating system.
+    /// Returns any I/O error that the operating system reports.
     fn bytes(&self) -> io::Result<u64>;
 
     /// Fills `out` with the bytes at `offset`.
     ///
     /// # Errors
-    /// [`io::ErrorKind::UnexpectedEof`] if the file ends before `out` is full.
+    /// Fails with [`io::ErrorKind::UnexpectedEof`] if the file ends before `out` is full, or with
+    /// another I/O error.
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()>;
 
     /// Writes without a sync.
     ///
     /// # Errors
-    /// Any I/O error of the operating system.
+    /// Returns any I/O error that the operating system reports.
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
 
     /// Writes the bytes and returns when they are durable. Offset, length and buffer address are
     /// multiples of 4096, as direct I/O requires.
     ///
     /// # Errors
-    /// Any I/O error. The contents of this range of the file are then unknown.
+    /// Returns any I/O error. After an error, the contents of the written range of the file are
+    /// unknown.
     fn write_synced(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
 
-    /// Preallocates this number of bytes, where the file system can do that quickly.
+    /// Preallocates `bytes` of disk space for the file, if the file system can do so quickly.
     ///
     /// # Errors
-    /// [`io::ErrorKind::StorageFull`] or another I/O error.
+    /// Fails with [`io::ErrorKind::StorageFull`] or another I/O error.
     fn reserve(&self, bytes: u64) -> io::Result<()> {
         let _ = bytes;
         Ok(())
@@ -125,13 +130,13 @@ pub trait DiskFile: Send + Sync {
     /// durable, and is allocated as far as the file system can guarantee that.
     ///
     /// # Errors
-    /// [`io::ErrorKind::StorageFull`] or another I/O error.
+    /// Fails with [`io::ErrorKind::StorageFull`] or another I/O error.
     fn allocate(&self, bytes: u64) -> io::Result<()>;
 
     /// Makes everything that was written durable.
     ///
     /// # Errors
-    /// Any I/O error. Data written since the last sync may then be lost, even if a later sync
-    /// succeeds.
+    /// Returns any I/O error. After an error, data written since the last sync may be lost, even if
+    /// a later sync succeeds.
     fn sync(&self) -> io::Result<()>;
 }

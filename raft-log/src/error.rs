@@ -1,4 +1,5 @@
-//! The error type: its kind, and the folder, file, offset and group that it concerns.
+//! The log's error type. An error has a kind, and names the affected data folder, file, offset and
+//! group.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -31,7 +32,7 @@ pub enum ErrorKind {
     MissingFile = 5,
     /// Another process, or another handle in this process, has the folder open.
     Locked = 6,
-    /// The folder belongs to another program.
+    /// The folder is not a raftcore log: it contains another program's files.
     ForeignFolder = 7,
     /// A newer release wrote the folder in a format that this release does not support.
     NewerFormat = 8,
@@ -47,13 +48,17 @@ pub enum ErrorKind {
     /// The snapshot does not exist: a newer one replaced it, or it was never stored in this folder
     /// for this group.
     UnknownSnapshot = 13,
-    /// The folder was opened before this process was forked.
+    /// The data folder was used in a forked child, but the parent process opened it before the
+    /// fork.
     Forked = 14,
-    /// Neither the stored snapshot nor the stored membership covers the entries to be compacted, so
-    /// a restart would need them: store a snapshot first. Nothing was changed.
+    /// A compaction was rejected, and nothing was changed. A restart needs a stored membership that
+    /// includes the changes in all compacted entries. That membership comes from a snapshot, or is
+    /// stored separately if the state machine is durable. Here both are older than the compaction
+    /// index. Store a snapshot first.
     NeedsSnapshot = 15,
-    /// The write exceeds a limit of the format: about 4 GiB in one write, 2 GiB of groups and
-    /// program records in one folder, or an index of 2^63 or more. Nothing was changed.
+    /// The write exceeds a limit of the log format, and nothing was changed. One write holds about
+    /// 4 GiB at most. One data folder holds at most 2 GiB of group metadata and application
+    /// key-value records. An index must be below 2^63.
     TooLarge = 16,
 }
 
@@ -64,7 +69,7 @@ pub struct Error {
     pub kind: ErrorKind,
     /// The name of the affected file in the folder; empty if there is none.
     pub file: String,
-    /// The byte offset in that file.
+    /// The byte offset of the error in the affected file.
     pub offset: Option<u64>,
     /// The affected group, if known.
     pub group: Option<u64>,
@@ -72,8 +77,9 @@ pub struct Error {
     pub source: Option<Arc<dyn StdError + Send + Sync>>,
 }
 
-/// The folder path of an error. It is stored in `source` because programs construct and destructure
-/// [`Error`] by its fields, so adding a field would break them.
+/// Wraps an error's cause together with the path of the data folder. The wrapper is stored in
+/// `Error::source` because [`Error`] cannot get a new field: that would break applications that
+/// construct or destructure it.
 #[derive(Debug)]
 struct InFolder {
     folder: PathBuf,
@@ -120,15 +126,16 @@ impl Error {
         }
     }
 
-    /// Attaches the folder's path, unless the error already has one or only concerns a call's
-    /// arguments.
+    /// Attaches the data folder's path to the error. Does nothing if the error already has a path,
+    /// or if it only rejects a call's arguments (`Refused`).
     #[cold]
     pub(crate) fn in_folder(self, folder: Option<&Path>) -> Self {
         let is_wanted = self.kind != ErrorKind::Refused && self.place().is_none();
         let Some(folder) = folder.filter(|_| is_wanted) else { return self };
         let system = self.os_error().map(io::Error::kind);
         let place = InFolder { folder: folder.to_owned(), cause: self.source };
-        // If the source was an `io::Error`, keep that type and its kind.
+        // If the original source was an `io::Error`, make the new source an `io::Error` of the same
+        // kind.
         let source: Arc<dyn StdError + Send + Sync> = match system {
             Some(kind) => Arc::new(io::Error::new(kind, place)),
             None => Arc::new(place),
@@ -141,7 +148,8 @@ impl Error {
         Self { source: Some(Arc::from(Box::from(reason.into()))), ..self }
     }
 
-    /// Wraps the error for the traits of `std::io`. [`From`] unwraps it.
+    /// Wraps the error in an `io::Error`, for use in the traits of `std::io`. The [`From`]
+    /// conversion recovers the original error.
     pub(crate) fn into_io(self) -> io::Error {
         let own = match self.kind {
             ErrorKind::Damaged => io::ErrorKind::InvalidData,
@@ -162,7 +170,8 @@ impl Error {
         Self { source: Some(Arc::new(error)), ..Self::of_group(ErrorKind::Refused, group) }
     }
 
-    /// The error for a compaction up to `index` when the stored state covers only `known`.
+    /// Creates the error for a compaction up to `index` when the stored snapshot or membership only
+    /// covers the entries up to `known`.
     pub(crate) fn needs_snapshot(group: u64, index: Index, known: Index) -> Self {
         let stored = format!("the stored snapshot or membership only covers index {known}");
         let text = format!("cannot compact up to {index}: {stored}");
@@ -178,9 +187,10 @@ impl Error {
         Self { file: file.to_owned(), ..Self::new(ErrorKind::MissingFile) }
     }
 
-    /// Converts an I/O error that left no operation partly done.
+    /// Converts an I/O error into a log error. Use it only if the failed operation has left no
+    /// partial changes.
     pub(crate) fn io(file: &str, error: io::Error) -> Self {
-        // The disk may have wrapped a more specific error.
+        // The `Disk` implementation may have wrapped a more specific log error in the `io::Error`.
         if let Some(own) = error.get_ref().and_then(|source| source.downcast_ref::<Self>()) {
             let file = if own.file.is_empty() { file } else { &own.file };
             return Self { file: file.to_owned(), ..own.clone() };
@@ -197,8 +207,9 @@ impl Error {
         Self { file: file.to_owned(), source: Some(Arc::new(error)), ..Self::new(kind) }
     }
 
-    /// Changes the kind to `Stopped`, for an error that has stopped the log. The kind `Forked` is
-    /// kept, because reopening the folder would not help.
+    /// Changes the kind to `Stopped`, for an error that has stopped the log. `Stopped` implies that
+    /// the caller can recover by reopening the folder. That does not help after a `Forked` error,
+    /// so that kind is left unchanged.
     pub(crate) fn stopped(self) -> Self {
         let kind = if self.kind == ErrorKind::Forked { self.kind } else { ErrorKind::Stopped };
         Self { kind, ..self }
@@ -259,15 +270,16 @@ impl From<io::Error> for Error {
     }
 }
 
-/// For programs that handle the errors of a node and of its storage together, as with
-/// [`MemoryStorage`](raftcore::MemoryStorage).
+/// Converts a log error into a core error. This lets an application handle the errors of a node and
+/// of its storage as one type, as it can with [`MemoryStorage`](raftcore::MemoryStorage).
 impl From<Error> for raftcore::Error {
     fn from(error: Error) -> Self {
         StorageError::from(error).into()
     }
 }
 
-/// Converts the error for a node. The kind `Refused` yields the original storage error.
+/// Converts a log error into the `StorageError` that a Raft node expects. An error of kind
+/// `Refused` yields the `StorageError` that it wraps.
 impl From<Error> for StorageError {
     fn from(error: Error) -> Self {
         let source = error.source.as_ref().and_then(|source| source.downcast_ref::<Self>());

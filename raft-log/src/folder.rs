@@ -1,4 +1,5 @@
-//! The folder: all groups of a process in one log, so that one sync makes all of them durable.
+//! The data folder. It stores all groups of a process in one log, so that one sync makes the writes
+//! of all groups durable.
 //!
 //! Records are buffered in memory. A sync writes them as one batch, in one call. Nothing else is
 //! written to the log, so at most one batch can be unfinished after a crash. There are two locks:
@@ -30,11 +31,13 @@ pub type LogLine = Arc<dyn Fn(&str) + Send + Sync>;
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Options {
-    /// The size of a log file. Old entries are deleted one file at a time. A file is longer if a
-    /// batch, or the summary of very many groups, requires it. Default 16 MiB.
+    /// The size of a log file, in bytes. Old entries are deleted one file at a time. A file is made
+    /// larger if it must hold a very large batch of writes, or the metadata of very many groups.
+    /// Default 16 MiB.
     pub segment_bytes: u64,
-    /// The space that is preallocated for writes accepted before the disk became full. It should be
-    /// at least the size of all groups' proposed but unwritten entries. Default 16 MiB.
+    /// The size of the reserve: disk space that is preallocated so that accepted writes still
+    /// succeed when the disk becomes full. It should be at least the size of all groups' proposed
+    /// but unwritten entries. Default 16 MiB.
     pub reserve_bytes: u64,
     /// The memory limit for caching recent entries. Older entries are read from the disk when a
     /// node needs them. Default 64 MiB.
@@ -45,7 +48,8 @@ pub struct Options {
     /// Receives warnings: an incomplete write was discarded, the disk is almost full, or a file
     /// cannot be created or removed.
     pub log: Option<LogLine>,
-    /// Whether to refill the reserve only if that leaves enough free space for the next snapshot.
+    /// If true, the reserve of preallocated log files is refilled only when enough free space would
+    /// remain for the next snapshot.
     #[doc(hidden)]
     pub keeps_snapshot_room: bool,
     /// Whether the folder may be opened although a snapshot file is missing or truncated.
@@ -68,7 +72,7 @@ impl Default for Options {
 }
 
 impl Options {
-    /// The number of files in a full reserve.
+    /// The number of preallocated log files needed to cover `reserve_bytes`.
     pub(crate) fn reserve_files(&self) -> usize {
         self.reserve_bytes.div_ceil(self.segment_bytes).max(1) as usize
     }
@@ -85,7 +89,7 @@ impl std::fmt::Debug for Options {
     }
 }
 
-/// Counters since the folder was opened, and its current size.
+/// Metrics of a data folder: counters since it was opened, and its current disk and memory usage.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
 pub struct Metrics {
@@ -118,8 +122,9 @@ pub(crate) struct Shared {
 
 /// A file of the log.
 ///
-/// An address is a position in the log: the number of payload bytes before it, with each batch
-/// rounded up to whole sectors, counted from the file that was oldest when the folder was opened.
+/// An address is a position in the whole log, across all its files. Address zero is the start of
+/// the file that was the oldest when the data folder was opened. Addresses count payload bytes,
+/// with each batch rounded up to whole sectors.
 pub(crate) struct Segment {
     pub(crate) number: u64,
     pub(crate) file: Arc<dyn DiskFile>,
@@ -127,7 +132,8 @@ pub(crate) struct Segment {
     pub(crate) address: u64,
 }
 
-/// The cached entries that one group wrote in the batch at this address.
+/// An element of the log cache's eviction queue. It stands for the cached log entries that one
+/// group wrote in one batch.
 pub(crate) struct InMemory {
     group: u64,
     batch: u64,
@@ -141,7 +147,7 @@ pub(crate) struct Request {
     pub(crate) snapshot: bool,
 }
 
-/// The in-memory state. Its lock is held only briefly.
+/// The in-memory state of an open data folder. Its lock is held only briefly.
 pub(crate) struct State {
     pub(crate) groups: Groups,
     /// The payload of the next batch.
@@ -150,10 +156,12 @@ pub(crate) struct State {
     /// batch.
     pub(crate) sealed: VecDeque<Batch>,
     pub(crate) max_batch_bytes: u64,
-    /// Invariant: the sum of [`Group::summary_bytes`].
+    /// An upper bound on the encoded size of all groups' metadata records, in bytes. Invariant: it
+    /// equals the sum of [`Group::summary_bytes`] over all groups.
     pub(crate) summary_bytes: u64,
     pub(crate) reclaim: Reclaim,
-    /// The number of the next batch, and its address.
+    /// The sequence number of the next batch, and the address (byte position in the log) at which
+    /// it starts.
     pub(crate) next_batch: u64,
     pub(crate) next_address: u64,
     /// Everything before this address is durable.
@@ -161,21 +169,24 @@ pub(crate) struct State {
     pub(crate) segments: VecDeque<Segment>,
     /// The eviction queue of cached entries, oldest first. Some may already be evicted.
     pub(crate) in_memory: VecDeque<InMemory>,
-    /// Replaced snapshots, which can be deleted after the next sync.
+    /// The file numbers of replaced snapshots. These files can be deleted after the next sync.
     pub(crate) replaced: Vec<u64>,
     pub(crate) snapshot_files: SnapshotFiles,
     /// The pending read requests of nodes, by group.
     pub(crate) requests: BTreeMap<u64, Request>,
     /// The writes that [`GroupStorage::persist`] could not sync yet, by group.
     pub(crate) unsynced: BTreeMap<u64, Unsynced>,
-    /// Set when the disk is full: the reserve lacks a file; a batch is waiting for space.
+    /// Two flags for a full disk. `is_space_short`: the reserve of preallocated files could not be
+    /// refilled. `is_batch_stuck`: a batch cannot be written until space is freed.
     pub(crate) is_space_short: bool,
     pub(crate) is_batch_stuck: bool,
     /// The preallocated bytes that the next batch can use without needing free disk space.
     pub(crate) allocated_bytes: u64,
-    /// The bytes of spare files, which the reserve holds beyond its configured size.
+    /// The total size of the spare log files: preallocated files that are kept in addition to the
+    /// configured reserve of disk space.
     pub(crate) spare_bytes: u64,
-    /// The memory of entries that the program holds. It counts towards the cache limit.
+    /// The memory used by entries that the application still holds, in bytes. It counts towards the
+    /// cache limit.
     pub(crate) lent_bytes: u64,
     /// The error that stopped the log, if any.
     pub(crate) stopped: Option<Error>,
@@ -199,7 +210,8 @@ impl Shared {
         }
     }
 
-    /// Passes an error that no call can return to the warning callback.
+    /// Reports an error through the warning callback. Used for errors that cannot be returned to a
+    /// caller.
     pub(crate) fn report_error(&self, what: &str, error: Error) {
         self.report(&format!("{what}: {}", self.locate(error)));
     }
@@ -211,8 +223,8 @@ impl State {
         record::put(&mut self.pending, id, &record);
         let group = self.groups.entry(id).or_default();
         if let Record::HardState(_) = record {
-            // Fast path: most writes include a hard state, which affects none of the counters
-            // below.
+            // Fast path for hard state records, which most writes include. Skip the space
+            // accounting below, because a hard state does not affect it.
             group.apply(record, self.next_address);
             return;
         }
@@ -231,13 +243,16 @@ impl State {
         self.replaced.extend(unused.filter(|file| self.snapshot_files.release(*file)));
     }
 
-    /// Adopts a staged snapshot, and discards the group's other staged ones unless they are newer.
+    /// Makes a staged snapshot the group's current snapshot. A staged snapshot has been written to
+    /// a file, but is not recorded in the log yet. The group's other staged snapshots are discarded
+    /// unless they are newer.
     pub(crate) fn write_snapshot(&mut self, id: u64, snapshot: StoredSnapshot, replaces_log: bool) {
         self.replaced.extend(self.snapshot_files.adopt(id, &snapshot));
         self.write(id, Record::Snapshot { snapshot, replaces_log });
     }
 
-    /// The end address of all writes so far. They are durable once `synced_address` reaches it.
+    /// The log address that a sync must reach to cover all writes so far. The writes are durable
+    /// once `synced_address` reaches it.
     pub(crate) fn end_address(&self) -> u64 {
         self.next_address + u64::from(self.has_pending())
     }
@@ -252,7 +267,8 @@ impl State {
         self.stopped.clone().map_or(Ok(()), Err)
     }
 
-    /// The log file that contains this address, and the address range of its batches.
+    /// Returns the log file that contains `address`, the range of batch numbers in that file, and
+    /// the address at which its synced batches end.
     pub(crate) fn segment_of(&self, address: u64) -> Option<(&Segment, Range<u64>, u64)> {
         let after = self.segments.partition_point(|segment| segment.address <= address);
         let segment = self.segments.get(after.checked_sub(1)?)?;
@@ -277,7 +293,8 @@ impl State {
         self.keep(id, entries, bytes);
     }
 
-    /// Copies a run of entries into the next batch, unless the run has changed since it was read.
+    /// Copies `entries` into the next batch. They were read from `old`, a `Run` of consecutive
+    /// entries on disk. Does nothing if that `Run` has changed since they were read.
     pub(crate) fn move_run(&mut self, id: u64, old: &Run, entries: Entries) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         if group.run_of(Index(old.first)) == Some(old) && entries.len() == old.count as usize {
@@ -290,7 +307,8 @@ impl State {
         }
     }
 
-    /// Caches entries of the next batch. `bytes` is the length of their records.
+    /// Adds entries to the in-memory cache. They belong to the batch that is written next. `bytes`
+    /// is the length of their log records.
     fn keep(&mut self, id: u64, entries: Entries, bytes: u32) {
         let bytes = u64::from(bytes) + (entries.len() * size_of::<Entry>()) as u64;
         self.metrics.bytes_in_memory += bytes;
@@ -300,8 +318,10 @@ impl State {
         }
     }
 
-    /// Evicts a group's durable entries up to this index from memory. They count towards the memory
-    /// limit until the older entries of other groups are evicted, too.
+    /// Evicts a group's durable entries up to `index` from the cache. The evicted entries may still
+    /// count towards the memory limit for a while. Their bytes are subtracted only once no group
+    /// has older entries in the cache, because the accounting follows the write order across all
+    /// groups.
     pub(crate) fn release(&mut self, id: u64, index: Index) {
         if let Some(group) = self.groups.get_mut(&id) {
             group.release(index, self.synced_address);
@@ -334,7 +354,7 @@ impl Folder {
     /// change of the working directory or of a symbolic link has no effect.
     ///
     /// # Errors
-    /// The [`ErrorKind`] tells why the folder cannot be used.
+    /// If the data folder cannot be used, the error's [`ErrorKind`] gives the reason.
     pub fn open(path: impl AsRef<Path>, options: &Options) -> Result<Self, Error> {
         let path = path.as_ref();
         let opened = RealDisk::open(path).and_then(|disk| Self::open_on(Arc::new(disk), options));
@@ -344,7 +364,7 @@ impl Folder {
     /// Opens the log on a custom [`Disk`], for tests and simulations.
     ///
     /// # Errors
-    /// As [`open`](Self::open).
+    /// Returns the same errors as [`open`](Self::open).
     pub fn open_on(disk: Arc<dyn Disk>, options: &Options) -> Result<Self, Error> {
         let shared = crate::open::open(disk, options.clone())?;
         Ok(Self { shared: Arc::new(shared) })
@@ -360,7 +380,7 @@ impl Folder {
     /// bootstrapped or will join a group. The group is durable after the next sync.
     ///
     /// # Errors
-    /// [`ErrorKind::GroupExists`], [`ErrorKind::Stopped`], [`ErrorKind::TooLarge`].
+    /// Fails with [`ErrorKind::GroupExists`], [`ErrorKind::Stopped`] or [`ErrorKind::TooLarge`].
     pub fn create_group(&self, id: u64, members: ConfState) -> Result<GroupStorage, Error> {
         let mut state = lock(&self.shared.state);
         state.check_open()?;
@@ -376,7 +396,7 @@ impl Folder {
     /// The storage of a group.
     ///
     /// # Errors
-    /// [`ErrorKind::UnknownGroup`].
+    /// Fails with [`ErrorKind::UnknownGroup`] if the data folder has no group with this id.
     pub fn group(&self, id: u64) -> Result<GroupStorage, Error> {
         lock(&self.shared.state).group(id)?;
         Ok(GroupStorage::new(self.clone(), id))
@@ -391,7 +411,7 @@ impl Folder {
     /// Deletes a group with all its data. The deletion is durable after the next sync.
     ///
     /// # Errors
-    /// [`ErrorKind::UnknownGroup`], [`ErrorKind::Stopped`].
+    /// Fails with [`ErrorKind::UnknownGroup`] or [`ErrorKind::Stopped`].
     pub fn delete_group(&self, id: u64) -> Result<(), Error> {
         let mut state = lock(&self.shared.state);
         state.check_open()?;
@@ -401,39 +421,41 @@ impl Folder {
         Ok(())
     }
 
-    /// Makes all earlier writes durable, in one disk write for all groups. Several threads may call
-    /// it: callers that wait for a running sync share the next sync. It does not wait for later
-    /// writes.
+    /// Makes all writes from before this call durable, in one disk write for all groups. It does
+    /// not wait for writes that are made after the call begins. Several threads may call `sync` at
+    /// once. If a sync is already running, the waiting callers share the next one.
     ///
-    /// Some calls also free old files by copying their live entries. One call copies at most about
-    /// one file's worth, plus twice the bytes that it was asked to write.
+    /// Some syncs also free old log files, by copying their live entries to the end of the log. One
+    /// sync copies at most about the size of one log file, plus twice the bytes that it was asked
+    /// to write.
     ///
     /// # Errors
-    /// If [`Error::is_retryable`] is true, as for [`ErrorKind::Full`], nothing is lost: call it
-    /// again later. After [`ErrorKind::Stopped`], reopen the folder.
+    /// If [`Error::is_retryable`] is true, as for [`ErrorKind::Full`], nothing is lost: call `sync`
+    /// again later. After [`ErrorKind::Stopped`], reopen the data folder.
     pub fn sync(&self) -> Result<(), Error> {
         self.shared.sync().map_err(|error| self.shared.locate(error))
     }
 
-    /// Whether the disk is so full that only the reserve is left, or that a sync has failed. If so,
-    /// stop accepting proposals, then take a snapshot and compact the log, or free space elsewhere.
-    /// Every sync updates this flag.
+    /// Whether the disk is full: either only the log's preallocated reserve is left, or a sync has
+    /// failed for lack of space. If so, stop accepting proposals, then take a snapshot and compact
+    /// the log, or free space elsewhere. Every sync updates this flag.
     #[must_use]
     pub fn is_space_short(&self) -> bool {
         let state = lock(&self.shared.state);
         state.is_space_short || state.is_batch_stuck
     }
 
-    /// Reads the entries that nodes asked for while [`Options::blocking_reads`] is off. Returns the
-    /// groups whose nodes can continue. It blocks on the disk, and holds no lock meanwhile.
+    /// Reads from disk the entries that nodes have requested. Nodes leave such requests when
+    /// [`Options::blocking_reads`] is off. Returns the ids of the groups whose nodes can continue.
+    /// The call blocks on the disk, but holds no lock while it waits.
     ///
     /// # Errors
-    /// [`ErrorKind::Damaged`], [`ErrorKind::Io`].
+    /// Fails with [`ErrorKind::Damaged`] or [`ErrorKind::Io`].
     pub fn fetch(&self) -> Result<Vec<u64>, Error> {
         self.shared.fetch()
     }
 
-    /// Counters and sizes.
+    /// Returns the data folder's current counters and sizes.
     #[must_use]
     pub fn metrics(&self) -> Metrics {
         let state = lock(&self.shared.state);

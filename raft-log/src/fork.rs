@@ -1,8 +1,8 @@
-//! File descriptors that are released in a forked child.
+//! Keeps a forked child from holding on to the parent's files and sockets.
 //!
-//! A lock or a port stays in use while any process has its descriptor. `O_CLOEXEC` does not help
-//! with a worker that never calls `exec`, and no portable flag closes a descriptor at `fork`. So
-//! `pthread_atfork` handlers release the descriptors.
+//! A file lock or a port stays in use while any process has its descriptor open, including a forked
+//! child. `O_CLOEXEC` does not help if the child never calls `exec`, and no portable flag closes a
+//! descriptor at `fork`. So this module releases the descriptors in `pthread_atfork` handlers.
 #![cfg_attr(
     unix,
     allow(unsafe_code, reason = "libc's fork handlers, and `dup2` on raw descriptors")
@@ -10,11 +10,12 @@
 
 use std::ops::{Deref, DerefMut};
 
-/// A file or socket that belongs to this process alone. In a forked child its descriptor refers to
-/// an empty pipe, so the child can still close it.
+/// A file or socket that forked children do not inherit. In a forked child, the descriptor is
+/// redirected to an empty pipe, so that closing it there is still valid.
 #[derive(Debug)]
 pub struct CloseOnFork<T> {
-    /// Must be dropped before `inner`: once that is closed, another file can reuse its descriptor.
+    /// This field must be dropped before `inner`, because another file can reuse the descriptor
+    /// number as soon as `inner` is closed.
     #[cfg(unix)]
     _registration: unix::Registration,
     inner: T,
@@ -30,7 +31,7 @@ impl<T: std::os::fd::AsRawFd> CloseOnFork<T> {
 
 #[cfg(not(unix))]
 impl<T> CloseOnFork<T> {
-    /// Wraps a file or socket. There is nothing to register, because this system has no `fork`.
+    /// Wraps a file or socket. This system has no `fork`, so the wrapper does nothing.
     pub const fn new(inner: T) -> Self {
         Self { inner }
     }
@@ -60,8 +61,8 @@ mod unix {
 
     use crate::process::this_process;
 
-    /// How long the parent waits in `fork` for a child that is suspended, for example by a
-    /// debugger.
+    /// The longest time that the parent waits in `fork` for the child to release the inherited
+    /// descriptors. The limit matters if the child is suspended, for example by a debugger.
     const CHILD_TIMEOUT_MS: i32 = 1000;
 
     static DESCRIPTORS: Mutex<Vec<RawFd>> = Mutex::new(Vec::new());
@@ -69,7 +70,8 @@ mod unix {
     /// The state that the forking thread holds across the fork, in both parent and child.
     struct Fork {
         descriptors: MutexGuard<'static, Vec<RawFd>>,
-        /// The child closes the pipe's write end when it has released the descriptors.
+        /// The pipe on which the parent waits. The child closes the write end once it has released
+        /// the inherited descriptors.
         pipe: Option<(PipeReader, PipeWriter)>,
     }
 
@@ -105,7 +107,9 @@ mod unix {
 
     impl Drop for Registration {
         fn drop(&mut self) {
-            // A forked child starts with an empty list, and may have reused the descriptor number.
+            // A forked child inherits this `Registration`, but starts with an empty `DESCRIPTORS`
+            // list. The child may since have registered another file under the same descriptor
+            // number. So only the process that registered the descriptor unregisters it.
             if self.process == this_process() {
                 descriptors().retain(|other| *other != self.descriptor);
             }
@@ -118,17 +122,20 @@ mod unix {
         FORK.set(Some(ManuallyDrop::new(Fork { descriptors, pipe })));
     }
 
-    /// Waits until the child has released the descriptors, so that the parent may close them or
-    /// crash as soon as `fork` returns.
+    /// Runs in the parent after a `fork`, and waits until the child has released the inherited
+    /// descriptors. Otherwise the child could still hold a file lock or a port after the parent has
+    /// closed it or crashed.
     extern "C" fn in_parent() {
         let Some(fork) = FORK.take() else { return };
         let Fork { descriptors, pipe } = ManuallyDrop::into_inner(fork);
         let Some((reader, writer)) = pipe else { return };
-        // Close the write end under the lock, so that no other fork inherits it.
+        // Close the pipe's write end while `DESCRIPTORS` is still locked, so that a concurrent fork
+        // cannot inherit the write end.
         drop(writer);
         drop(descriptors);
         let mut end = libc::pollfd { fd: reader.as_raw_fd(), events: libc::POLLIN, revents: 0 };
-        // SAFETY: one valid `pollfd`. A signal or an error only ends the wait early.
+        // SAFETY: `poll` gets a pointer to exactly one valid `pollfd`. A signal or an error only
+        // makes `poll` return early.
         unsafe { libc::poll(&raw mut end, 1, CHILD_TIMEOUT_MS) };
     }
 
@@ -137,8 +144,8 @@ mod unix {
         let Fork { mut descriptors, pipe } = ManuallyDrop::into_inner(fork);
         if let Some((reader, _writer)) = pipe {
             for &descriptor in descriptors.iter() {
-                // SAFETY: a descriptor is open while it is in the list, and stays open for its
-                // owner.
+                // SAFETY: every descriptor in `DESCRIPTORS` is open. `dup2` replaces it without
+                // freeing its number, so its owner still holds a valid descriptor.
                 unsafe {
                     libc::dup2(reader.as_raw_fd(), descriptor);
                     libc::fcntl(descriptor, libc::F_SETFD, libc::FD_CLOEXEC);

@@ -1,8 +1,8 @@
 //! The in-memory state of one group, and how each record changes it.
 //!
-//! The same function applies a record when it is written and when it is read back, so a restart
-//! reaches the same state. The state has the disk locations of the entries, and the entries that
-//! are still in memory. This module does no I/O.
+//! A group's state holds the disk locations of its entries, and its cached entries. Each log record
+//! changes the state when the record is written, and again when it is read back after a restart.
+//! Both cases use the same function, so a restart rebuilds the same state. This module does no I/O.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -15,23 +15,28 @@ use crate::record::{self, Record, RunRecord, StoredSnapshot};
 /// Entries within this many bytes of each other form one [`Run`] and are read back together.
 const RUN_BYTES: u64 = 16 * 1024;
 
-/// The disk location of consecutive entries of one term: one record, or several nearby records.
-/// Merging records keeps the index of a long log small, even if its batches were small.
+/// The disk location of consecutive entries of one term, stored in one record or in several nearby
+/// records. Merging nearby records into one `Run` keeps the in-memory index of a long log small,
+/// even if the log was written in small batches.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Run {
     pub(crate) first: u64,
     pub(crate) term: u64,
-    /// The number of entries that are still valid. A later leader may have replaced the rest.
+    /// The number of valid entries, counted from `first`. The run's records may hold further
+    /// entries, which a later leader has overwritten.
     pub(crate) count: u32,
-    /// The address of the first record, and the distance from there to the end of the last record.
+    /// `address` is the byte address in the log at which the `Run`'s first record starts. `len` is
+    /// the number of bytes from there to the end of the last record, including any gaps between the
+    /// records.
     pub(crate) address: u64,
     pub(crate) len: u32,
-    /// The total length of the records.
+    /// The total length of the `Run`'s records in bytes, excluding the gaps between them.
     pub(crate) bytes: u32,
 }
 
 impl Run {
-    /// Creates the run for a record in the batch at address `batch`.
+    /// Creates a `Run` with the disk location of the entries in `record`, which is in the batch at
+    /// address `batch`.
     pub(crate) fn new(record: &RunRecord, batch: u64) -> Self {
         let RunRecord { first, term, count, offset, bytes } = *record;
         Self { first, term, count, address: batch + u64::from(offset), len: bytes, bytes }
@@ -42,7 +47,9 @@ impl Run {
         self.first + u64::from(self.count)
     }
 
-    /// Merges the next run into this one, if it has the same term and is close enough on disk.
+    /// Merges `next` into `self`, and returns whether it did. They are merged only if `next` starts
+    /// at the following index, has the same term, and both together span at most `RUN_BYTES` on
+    /// disk.
     fn extend(&mut self, next: &Self) -> bool {
         let len = next.address + u64::from(next.len) - self.address;
         let follows = (self.end(), self.term) == (next.first, next.term) && len <= RUN_BYTES;
@@ -93,34 +100,38 @@ impl Found {
     }
 }
 
-/// All groups, sorted by id. They are boxed, because a `BTreeMap` has many unused slots.
+/// All groups, sorted by id. The groups are boxed to save memory, because the nodes of a `BTreeMap`
+/// have many unused slots.
 pub(crate) type Groups = BTreeMap<u64, Box<Group>>;
 
-/// The state of a group after the last record.
+/// The state of a group after all its log records so far have been applied.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Group {
     pub(crate) hard_state: HardState,
     /// The membership of the snapshot, or the initial membership if there is no snapshot.
     pub(crate) snapshot_members: ConfState,
-    /// The membership that the program stored last, and the index up to which it is current.
+    /// The membership that the application stored last, and the log index up to which that
+    /// membership is current.
     pub(crate) members: Option<(Index, ConfState)>,
-    /// The first index at which the node that uses this storage knows its membership. Not
-    /// persisted.
+    /// The first log index at which the Raft node that uses this storage knows the group's
+    /// membership. Not persisted.
     pub(crate) members_known_from: Index,
     pub(crate) snapshot: Option<StoredSnapshot>,
     /// The position just before the first entry.
     pub(crate) base: Position,
     /// The index of the last entry, or of `base` if the log is empty.
     pub(crate) last: Index,
-    /// Invariant, except while the folder is being opened: the runs cover `(base, last]` without a
-    /// gap.
+    /// The disk locations of the entries. Invariant, except while the data folder is being opened:
+    /// they cover `(base, last]` without a gap.
     pub(crate) runs: VecDeque<Run>,
     /// The cache of recent entries. Invariant: it has all entries that are not durable yet.
     recent: VecDeque<Recent>,
     pub(crate) program: BTreeMap<u64, Bytes>,
-    /// Invariant: the length of the records of `program`.
+    /// The total encoded size, in bytes, of the application's key-value records. It must always
+    /// match the contents of the `program` field.
     program_bytes: u64,
-    /// The entries, and the snapshot (file number and contents), that `fetch` read for the node.
+    /// The data that `fetch` read from disk for the node. `fetched` holds the entries, and
+    /// `fetched_snapshot` holds the snapshot's file number and contents.
     fetched: Entries,
     pub(crate) fetched_snapshot: Option<(u64, Bytes)>,
 }
@@ -132,15 +143,17 @@ fn range(entries: &Entries) -> Range<Index> {
 }
 
 impl Group {
-    /// Appends the requested entries that are cached to `found`, which may already hold the first
-    /// ones, until they exceed the size limit. Returns the run that must be read from disk next,
-    /// and the needed range of its entries.
+    /// Copies the entries in the range `wanted` from the cache to `found`, up to the size limit.
+    /// Skips the entries that `found` already holds. If an entry is not cached, copying stops
+    /// there. The result is then the `Run` that locates that entry on disk, and the range of
+    /// indexes to read.
     pub(crate) fn gather(&self, wanted: Wanted, found: &mut Found) -> Option<(&Run, Range<Index>)> {
         let mut next = wanted.low.plus(found.count);
         while next < wanted.high && (found.count == 0 || found.bytes < wanted.max_bytes) {
             let after = self.recent.partition_point(|recent| range(&recent.entries).start <= next);
-            // Stop at the next cached range: it may have replaced the tail of the earlier entries,
-            // both in memory and on disk.
+            // Stop where the next cached range starts, because ranges can overlap and the later one
+            // is newer. For example, 5..10 is in memory or on disk, and a new leader overwrites
+            // from 8. The old range still holds stale entries 8 and 9, so read only 5..8 from it.
             let later = self.recent.get(after).map(|recent| range(&recent.entries).start);
             let end = later.map_or(wanted.high, |later| later.min(wanted.high));
             let recent = after.checked_sub(1).and_then(|place| self.recent.get(place));
@@ -156,9 +169,11 @@ impl Group {
         None
     }
 
-    /// Caches entries that were read for the node, unless they were replaced during the read.
+    /// Caches entries that were read from disk for the Raft node, unless they were overwritten in
+    /// the log during the read.
     pub(crate) fn keep_fetched(&mut self, entries: Entries) {
-        // If the last entry is still in the log, so are the entries before it.
+        // Checking the last entry is enough: if its term still matches the log, none of the earlier
+        // entries was overwritten.
         let last = entries.last().map(Entry::position);
         if last.is_some_and(|last| self.term(last.index) == Ok(last.term)) {
             self.fetched = entries;
@@ -169,11 +184,13 @@ impl Group {
         self.fetched = Entries::new();
     }
 
-    /// Applies a record of the batch at this address. Returns the file of a snapshot that was
-    /// replaced.
+    /// Applies a record from the batch at address `batch`. If the record replaces a snapshot,
+    /// returns the old snapshot's file number.
     pub(crate) fn apply(&mut self, record: Record, batch: u64) -> Option<u64> {
         match record {
-            // The summary at the start of each file repeats this record.
+            // Each log file starts with a summary of all groups, which repeats their `Created`
+            // records. A repeated record must not overwrite the membership of a snapshot that the
+            // group has stored since.
             Record::Created(members) => {
                 if self.snapshot.is_none() {
                     self.snapshot_members = members;
@@ -200,13 +217,14 @@ impl Group {
             Record::Snapshot { snapshot, replaces_log } => {
                 return self.put_snapshot(snapshot, replaces_log);
             }
-            // The caller removes the group from the folder.
+            // Nothing to do: the caller removes the deleted group from the map of groups.
             Record::Deleted => {}
         }
         None
     }
 
-    /// Appends a run. Entries from its first index on are replaced.
+    /// Appends the entries that `run` describes. They replace any existing entries from index
+    /// `run.first` on.
     pub(crate) fn append(&mut self, run: Run) {
         self.fetched = Entries::new();
         self.truncate_recent(Index(run.first));
@@ -221,18 +239,22 @@ impl Group {
             }
         }
         self.runs.push_back(run);
-        // A truncated run may have only compacted entries left.
+        // If the new entries truncated the previous `Run`, all its remaining entries may already be
+        // compacted. In that case, drop that `Run`.
         self.drop_compacted();
     }
 
-    /// Records the new location of copied entries. While the folder is being opened, some of them
-    /// may be in deleted files, or in earlier copies with different ranges.
+    /// Records the new disk location of entries that were copied out of an old log file. Usually
+    /// `run` replaces exactly one existing `Run`. While the log is replayed at startup, there may
+    /// be no exact match. If the old file is already deleted, `run` fills the gap. If `run` partly
+    /// overlaps a `Run` from an earlier copy, one of the two is shortened.
     pub(crate) fn put_moved(&mut self, mut run: Run) {
         let start = self.runs.partition_point(|other| other.first < run.first);
         let end = self.runs.partition_point(|other| other.end() <= run.end());
         if let Some(next) = self.runs.get(end) {
             if next.first <= run.first {
-                // An existing run already covers all the copied entries.
+                // All the copied entries lie within one existing `Run`, so their location on disk
+                // is already known.
                 return;
             }
             run.count = u64::from(run.count).min(next.first - run.first) as u32;
@@ -241,7 +263,9 @@ impl Group {
             before.count = u64::from(before.count).min(run.first - before.first) as u32;
         }
         if end == start + 1 {
-            // The usual case. Replacing in place avoids shifting the other runs, possibly millions.
+            // Usually the copied entries replace exactly one `Run` (range of entries on disk).
+            // Overwrite that element in place: `runs` can have millions of elements, so shifting
+            // them would be slow.
             self.runs[start] = run;
         } else {
             self.runs.drain(start..end);
@@ -250,11 +274,13 @@ impl Group {
         self.drop_compacted();
     }
 
-    /// Caches the entries that are written in the batch at this address.
+    /// Caches `entries`. `batch` is the log address of the batch that writes them.
     pub(crate) fn keep(&mut self, entries: Entries, batch: u64) {
         let first = range(&entries).start;
         let is_before = |recent: &Recent| range(&recent.entries).start <= first;
-        // Entries go to the end of the cache, unless they are a copy of older entries.
+        // The cache is sorted by index. Newly appended entries belong at its end. But `move_run`
+        // also copies old entries into the current batch, and those must be inserted at their
+        // sorted position.
         let place = match self.recent.back() {
             Some(last) if !is_before(last) => self.recent.partition_point(is_before),
             _ => self.recent.len(),
@@ -262,20 +288,23 @@ impl Group {
         self.recent.insert(place, Recent { batch, entries });
     }
 
-    /// Evicts the cached entries of this batch and of earlier batches. Some may stay until a copy
-    /// of older entries, which is queued before them, is evicted too.
+    /// Evicts cached entries in index order, until it reaches one written after `batch`. Batch
+    /// order can differ from index order: reclaiming disk space copies old entries into a new
+    /// batch. Eviction stops at such a copy, so the entries after it stay cached too.
     pub(crate) fn forget(&mut self, batch: u64) {
         self.forget_while(|first| first.batch <= batch);
     }
 
-    /// Evicts the cached entries up to `index`, if they were written before `address`.
+    /// Evicts the cached entries up to `index`, except those that are not synced yet. `address` is
+    /// the log address up to which the log is synced.
     pub(crate) fn release(&mut self, index: Index, address: u64) {
         self.forget_while(|first| {
             first.batch < address && range(&first.entries).end.prev() <= index
         });
     }
 
-    /// Whether any entries of this batch are still cached.
+    /// Whether the first cached entry is from `batch` or an earlier batch, so that `forget(batch)`
+    /// would evict it.
     pub(crate) fn has_in_memory(&self, batch: u64) -> bool {
         self.recent.front().is_some_and(|first| first.batch <= batch)
     }
@@ -328,7 +357,8 @@ impl Group {
         }
     }
 
-    /// The summary: records that reproduce this state, except for the entries.
+    /// Returns the group's summary: the log records that reproduce all of its state except for the
+    /// entries.
     pub(crate) fn summary(&self) -> Vec<Record> {
         let mut records = vec![Record::Created(self.snapshot_members.clone())];
         if let Some(snapshot) = self.snapshot.clone() {
@@ -344,7 +374,7 @@ impl Group {
         records
     }
 
-    /// An upper bound of the length of the summary.
+    /// An upper bound on the encoded length, in bytes, of the records that `summary` returns.
     pub(crate) fn summary_bytes(&self) -> u64 {
         let snapshot = self.snapshot.as_ref().map(|stored| &stored.conf_state);
         let members = self.members.as_ref().map(|(_, conf_state)| conf_state);
@@ -354,7 +384,9 @@ impl Group {
             + self.program_bytes
     }
 
-    /// The runs that this record drops: by compaction, a leader's snapshot or the group's deletion.
+    /// Returns the `Run`s (ranges of entries on disk) that become obsolete when `record` is
+    /// applied. That happens on compaction, on a snapshot from the leader, and on deletion of the
+    /// group.
     pub(crate) fn runs_dropped_by(&self, record: &Record) -> impl Iterator<Item = &Run> {
         let end = match record {
             Record::Extent { base, .. } => base.index.0 + 1,
@@ -368,7 +400,8 @@ impl Group {
     pub(crate) fn missing(&self) -> Option<Index> {
         let mut next = self.base.index.0 + 1;
         for (place, run) in self.runs.iter().enumerate() {
-            // Only the first run can start before `next`, because it may be partly compacted.
+            // Each `Run` (range of entries on disk) must start at `next`. Only the first `Run` may
+            // start earlier, because its leading entries may have been compacted.
             let follows = run.first == next || place == 0 && run.first < next;
             if !follows || run.end() <= next {
                 return Some(Index(next));
@@ -378,7 +411,7 @@ impl Group {
         (next != self.last.0 + 1).then_some(Index(next))
     }
 
-    /// The run that contains this index.
+    /// Returns the `Run` (range of entries on disk) that contains the entry at `index`.
     pub(crate) fn run_of(&self, index: Index) -> Option<&Run> {
         let after = self.runs.partition_point(|run| run.first <= index.0);
         self.runs.get(after.checked_sub(1)?).filter(|run| index.0 < run.end())
@@ -399,7 +432,7 @@ impl Group {
         self.snapshot.as_ref().map_or(Index::ZERO, |stored| stored.position.index)
     }
 
-    /// The last index whose change the stored membership includes.
+    /// The log index up to which the stored membership includes all configuration changes.
     pub(crate) fn membership_index(&self) -> Index {
         self.members.as_ref().map_or(self.snapshot_index(), |(index, _)| *index)
     }
@@ -419,7 +452,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_that_were_replaced_while_they_were_read_are_not_kept() {
+    fn entries_overwritten_during_a_disk_read_are_not_cached() {
         let entry = |index| Entry { term: Term(1), index: Index(index), ..Entry::default() };
         let read: Entries = (1..=3).map(entry).collect();
         let wanted = Wanted { low: Index(1), high: Index(4), max_bytes: u64::MAX };
@@ -432,7 +465,8 @@ mod tests {
         assert!(group.gather(wanted, &mut Found::default()).is_some());
     }
 
-    /// Splits the entries 1 to 20 into runs, as the bits of `pattern` select.
+    /// Splits the entries 1 to 20 into consecutive `Run`s. Each set bit of `pattern` starts a new
+    /// `Run`.
     fn runs(mut pattern: u32) -> Vec<Run> {
         let mut runs: Vec<Run> = Vec::new();
         for index in 1..=20 {
@@ -446,7 +480,7 @@ mod tests {
     }
 
     #[test]
-    fn copies_fill_every_gap_for_any_layout_of_earlier_copies() {
+    fn every_entry_keeps_a_disk_location_when_copied_ranges_overlap() {
         let mut random = fastrand::Rng::with_seed(1);
         for _ in 0..20_000 {
             let mut next = || random.u32(..1 << 24);

@@ -1,9 +1,10 @@
 //! The identity file: it marks the folder as a log, and names the last log file in use.
 //!
-//! Without the note on the last file, a truncated copy of the folder would look like a valid,
-//! shorter log. The note is a lower bound: it names a file only after the file's name and length
-//! are durable, and a file in use never shrinks. So a crash, or a release that does not update the
-//! note, only weakens the check.
+//! A truncated copy of the data folder would look like a valid, shorter log. To detect such a copy,
+//! the identity file records the name and length of the last log file. Both are recorded only once
+//! they are durable, and a file in use never shrinks. An intact log therefore never ends before the
+//! recorded position. That position can be outdated after a crash, or after running a release that
+//! does not update it. The only effect is that fewer truncations are detected.
 
 use std::io;
 use std::sync::Arc;
@@ -13,34 +14,37 @@ use crate::error::{Error, ErrorKind};
 use crate::sector::{self, SECTOR};
 use crate::writer::segment_name;
 
-/// The name of the file. It is written last when a folder is created.
+/// The name of the identity file, which is written last when a data folder is created.
 pub(crate) const IDENTITY: &str = "raftcore-log";
 pub(crate) const NEW_IDENTITY: &str = "new.raftcore-log";
-/// The version of the format.
+/// The version of the log's on-disk format.
 const FORMAT: u32 = 1;
 const CUT_SHORT: &str = "the log is truncated, so confirmed writes may be lost. Copy the folder \
                          again while no program has it open, or replace this member by a new one";
 
-/// The last log file that contains a batch.
+/// Identifies the newest log file to which a batch has been written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct LastFile {
     pub(crate) number: u64,
     pub(crate) bytes: u64,
-    /// The number of the file's first batch. It exposes a reused file, whose stale batches would
-    /// otherwise look like a valid log.
+    /// The number of the file's first batch. It is used to detect a reused log file that still
+    /// holds only the batches of its previous use. Such a file would otherwise look like a valid
+    /// log.
     pub(crate) first_batch: u64,
 }
 
 /// The open identity file and its parsed contents.
 pub(crate) struct Identity {
     pub(crate) random: u128,
-    /// `None` if only 0.1.1, which does not record the last file, has opened the folder.
+    /// The last log file in use. `None` if the data folder has only been opened by release 0.1.1,
+    /// which does not record it.
     pub(crate) last: Option<LastFile>,
     file: Arc<dyn DiskFile>,
     bytes: usize,
 }
 
-/// Formats the identity file. Its length is constant, so a write of one sector replaces it.
+/// Formats the single line of the identity file. The line has a constant length, so it can be
+/// overwritten by writing one sector.
 fn line(random: u128, LastFile { number, bytes, first_batch }: LastFile) -> String {
     let last = format!("last {number:020} {bytes:020} {first_batch:020}");
     let text = format!("raftcore-log {FORMAT} {random:032x} {last} ");
@@ -98,8 +102,10 @@ impl Identity {
         Ok(Self { random: random.ok_or_else(damaged)?, last, file, bytes })
     }
 
-    /// Records the last log file, whose name and length must be durable. Returns whether the folder
-    /// needs a sync, which is only the case when the note is first added.
+    /// Records `last` in the identity file as the last log file. The name and length of that log
+    /// file must already be durable. The identity file is updated in place, unless it did not name
+    /// any log file yet. In that case it is replaced and this method returns true: the caller must
+    /// then sync the data folder.
     pub(crate) fn note(&mut self, disk: &dyn Disk, last: LastFile) -> Result<bool, Error> {
         let failed = |error| Error::io(IDENTITY, error);
         let line = line(self.random, last);
@@ -123,7 +129,9 @@ impl Identity {
             return Ok(());
         };
         if last.number < oldest {
-            // The note may be out of date. `check_last_batch` decides that later.
+            // The identity file names a log file that has since been deleted: only newer files
+            // exist. That can be harmless, because the identity file may be out of date.
+            // `check_last_batch` checks later whether data is missing.
             return Ok(());
         }
         if last.number > newest {
@@ -135,7 +143,8 @@ impl Identity {
         if bytes < last.bytes { Err(cut_short(last.number, bytes)) } else { Ok(()) }
     }
 
-    /// Fails if the log that was read ends before the last file's first batch.
+    /// Checks that the log is not truncated. The identity file records the first batch of the last
+    /// log file. This function fails if the log that was read from disk ends before that batch.
     pub(crate) fn check_last_batch(&self, disk: &dyn Disk, next_batch: u64) -> Result<(), Error> {
         let Some(last) = self.last.filter(|last| next_batch <= last.first_batch) else {
             return Ok(());
@@ -143,10 +152,14 @@ impl Identity {
         let name = segment_name(last.number);
         let mut first = [0; SECTOR];
         match disk.open(&name).and_then(|file| file.read(0, &mut first)) {
-            // Zeros are treated as an incomplete write, as anywhere else in the last file.
+            // The log ends before the batch that the identity file names. A crash while writing
+            // that batch is harmless, but a truncated copy of the folder is not. After a crash, the
+            // file's first sector holds part of that batch, or zeros (batch number 0). Accept only
+            // those two cases.
             Ok(()) if [0, last.first_batch].contains(&sector::number(&first)) => Ok(()),
             Ok(()) => Err(cut_short(last.number, 0)),
-            // No earlier file is left either, so no part of the log can be used.
+            // The log file named in the identity file is missing, and so are all earlier files. No
+            // part of the log can be used.
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 Err(Error::missing(&name).because(CUT_SHORT))
             }
@@ -155,7 +168,7 @@ impl Identity {
     }
 }
 
-/// The error for a log file that is truncated to this length.
+/// Returns the error for the log file `number`, which has been truncated to `bytes` bytes.
 pub(crate) fn cut_short(number: u64, bytes: u64) -> Error {
     Error::damaged(&segment_name(number), bytes, None).because(CUT_SHORT)
 }

@@ -19,9 +19,10 @@ use crate::writer::segment_name;
 pub struct Report {
     /// The folder's random identity.
     pub identity: u128,
-    /// The number of log files, not counting the reserve.
+    /// The number of log files in use, not counting the preallocated files of the reserve.
     pub segments: u64,
-    /// The file and offset of an incomplete write. The next start discards it.
+    /// The file and offset of an incomplete write, which will be discarded when the log is next
+    /// opened.
     pub unfinished: Option<(String, u64)>,
     /// The groups, sorted by id.
     pub groups: Vec<GroupReport>,
@@ -35,9 +36,9 @@ pub struct GroupReport {
     pub id: u64,
     /// The group's term, vote and commit index.
     pub hard_state: HardState,
-    /// The position before the first entry.
+    /// The term and index just before the group's first stored entry.
     pub base: Position,
-    /// The last entry.
+    /// The term and index of the group's last entry.
     pub last: Position,
     /// The size of the group's entries on disk, in bytes.
     pub entry_bytes: u64,
@@ -49,7 +50,8 @@ pub struct GroupReport {
 /// it also verifies the snapshots.
 ///
 /// # Errors
-/// The same as for [`Folder::open`](crate::Folder::open). It stops at the first damage.
+/// Returns the same errors as [`Folder::open`](crate::Folder::open). Inspection stops at the first
+/// damaged data that it finds.
 pub fn inspect(path: impl AsRef<Path>, reads_snapshots: bool) -> Result<Report, Error> {
     let path = path.as_ref();
     let report = RealDisk::open_read_only(path).and_then(|it| inspect_disk(&it, reads_snapshots));

@@ -1,4 +1,4 @@
-//! A durable log for [`raftcore`]: what a Ready persists survives a power loss.
+//! A durable log for [`raftcore`]. Data that is persisted from a Ready survives a power loss.
 //!
 //! ```
 //! use raftcore::{ConfState, Config, Node};
@@ -31,25 +31,26 @@
 //!   or not at all, and never without the earlier Readies of its group.
 //! * After a failed write or sync the log stops, because the contents of the disk are unknown. When
 //!   reopened, it has all confirmed data.
-//! * Damage is reported with the file, the offset and, if known, the group, provided that the disk
-//!   writes sectors of 512 bytes atomically. On other disks a power loss can leave a log that fails
-//!   to open, but never one that silently lacks confirmed data.
-//! * A copy of a folder whose last file is truncated or missing is rejected.
-//! * A write that the log could not read back is rejected.
-//! * A full disk loses nothing. A preallocated reserve holds the accepted writes, and
-//!   [`Folder::is_space_short`] reports that only the reserve is left. Running out of file
-//!   descriptors loses nothing either: see [`Error::is_retryable`].
+//! * Corruption is reported with the file, the offset and, if known, the group. This assumes that
+//!   the disk writes sectors of 512 bytes atomically. On other disks, a power loss can leave a log
+//!   that fails to open, but it never loses confirmed data silently.
+//! * Opening a copy of a data folder fails if its last log file is truncated or missing.
+//! * The log rejects a write if it would be unable to read that write back later.
+//! * No data is lost when the disk is full. Writes that were already accepted go into preallocated
+//!   space (the reserve), and [`Folder::is_space_short`] reports that only the reserve is left. No
+//!   data is lost when file descriptors run out: see [`Error::is_retryable`].
 //!
-//! The format is described in `docs/src/log-format.md`.
+//! The log's on-disk format is described in `docs/src/log-format.md`.
 //!
 //! # The files of this crate
 //!
-//! `sector` adds checksums to bytes, `record` encodes records, and `group` is the state that the
-//! records produce. `folder` buffers records, `batch` splits them into batches, `writer` writes the
-//! batches into the files of `reserve`, and `reclaim` frees old files. `open` reads the log back,
-//! `identity` records where it must end, and `storage` is the API for a node and its program.
-//! `disk` is the trait below all of them, `platform` the real disk with its `buffer`, and `sim` a
-//! simulated disk. `usage` measures disk space. `process` detects forks, and `fork` releases
+//! The modules: `sector` adds checksums to bytes, `record` encodes records, and `group` holds the
+//! state that the records produce. `folder` buffers records, and `batch` splits them into batches.
+//! `writer` writes the batches into files that `reserve` preallocates, and `reclaim` frees old
+//! files. `open` reads the log back, and `identity` records the last log file to detect truncation.
+//! `storage` is the API for a Raft node and its application. `disk` has the I/O traits, which
+//! `platform` implements for a real disk (with the aligned memory of `buffer`) and `sim` for a
+//! simulated one. `usage` measures disk space. `process` detects forks, and `fork` releases
 //! descriptors in the child.
 #![deny(unsafe_code)]
 
@@ -102,11 +103,12 @@ pub use crate::storage::GroupStorage;
 #[doc(hidden)]
 pub use crate::usage::{GroupUsage, Usage};
 
-/// Opens the storage of a program with one group: group 1 of the folder. `members` is the initial
-/// membership of a new group, and is ignored if the group exists.
+/// Opens the storage for an application that has only one group, which is stored as group 1 in the
+/// data folder at `path`. `members` is the initial membership of a new group, and is ignored if the
+/// group exists.
 ///
 /// # Errors
-/// As [`Folder::open`].
+/// Returns the same errors as [`Folder::open`].
 pub fn open(path: impl AsRef<Path>, members: ConfState) -> Result<GroupStorage, Error> {
     let folder = Folder::open(path, &Options::default())?;
     match folder.group(1) {
@@ -115,7 +117,7 @@ pub fn open(path: impl AsRef<Path>, members: ConfState) -> Result<GroupStorage, 
     }
 }
 
-/// Runs the README's program as a doctest, to check that it compiles.
+/// Checks that the README's program compiles.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 struct Readme;

@@ -1,9 +1,10 @@
 //! Opening a folder: reading the log back, distinguishing an incomplete write from damage, and
 //! removing the leftovers of a crash.
 //!
-//! A batch is written only after the previous batch is durable. So a sector with stale contents
-//! shows that its batch is the last one and was never confirmed, and the batch is discarded. If
-//! every sector of a batch was written, a wrong checksum means later damage, and opening fails.
+//! A batch is written only after the previous batch is durable. So if a sector of a batch still has
+//! its old contents, that batch is the last one and its sync never completed. Such a batch is
+//! discarded. If every sector of a batch was written, a wrong checksum means that the data was
+//! corrupted later, and opening fails.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
@@ -25,7 +26,7 @@ use crate::sector::{self, BLOCK, BLOCK_SECTORS, Content, PAYLOAD, SECTOR};
 use crate::snapshot::{self, SnapshotFiles};
 use crate::writer::{NEW_SEGMENT, Writer, segment_name};
 
-/// The size of one read.
+/// The number of bytes read from a log file at a time while the log is opened.
 const READ_BYTES: usize = 1 << 20;
 
 pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, Error> {
@@ -40,7 +41,8 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
     if !options.allows_lost_snapshots {
         log.check_snapshots(&*disk)?;
     }
-    // The previous process may have crashed between renaming a file and syncing the folder.
+    // Sync the folder before relying on its file names. The previous process may have renamed a
+    // file and crashed before it synced the folder.
     disk.sync().map_err(failed)?;
     let writer = log.repair(identity)?;
     remove_leftovers(&*disk, &names, &log.groups)?;
@@ -90,15 +92,16 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
     Ok(shared)
 }
 
-/// Creates a new log in the folder. Only the last step commits it: after a crash before that step,
-/// the next start creates the log again.
+/// Creates a new log in the data folder. The log exists only once its identity file is written,
+/// which is the last step. After a crash before that step, the next start creates the log again.
 fn create(disk: &dyn Disk, names: &[String], options: &Options) -> Result<(), Error> {
     let is_ours =
         |name: &str| [NEW_SEGMENT, NEW_IDENTITY].contains(&name) || name == segment_name(1);
     let is_log = |name: &String| segment_number(name).is_some() || snapshot::number(name).is_some();
     if let Some(name) = names.iter().find(|name| !is_ours(name) && *name != "lost+found") {
-        // Another log file or a snapshot means that a log was in use here. Any other file is
-        // foreign.
+        // The folder has no identity file, but contains the unexpected file `name`. If that is a
+        // snapshot or a log file, the folder held a log and has lost its identity file. Otherwise
+        // the folder belongs to another program.
         return Err(if is_log(name) {
             Error::missing(IDENTITY)
         } else {
@@ -106,7 +109,9 @@ fn create(disk: &dyn Disk, names: &[String], options: &Options) -> Result<(), Er
         });
     }
     if names.contains(&segment_name(1)) {
-        // A log that was in use and lost its identity file must not be overwritten either.
+        // The folder has a first log file, but no identity file. If that log file is unused, it can
+        // be overwritten. If it has data, it belongs to an existing log whose identity file was
+        // lost, so fail.
         let is_new = |log: Log| log.next_batch == 2 && log.groups.is_empty();
         match Log::read(disk, &[1]).map(is_new) {
             Ok(true) => {}
@@ -125,7 +130,7 @@ fn create(disk: &dyn Disk, names: &[String], options: &Options) -> Result<(), Er
     Identity::create(disk, LastFile { number: 1, bytes: options.segment_bytes, first_batch: 1 })
 }
 
-/// Removes files that no record refers to.
+/// Removes temporary files, and snapshot files that no log record refers to.
 fn remove_leftovers(disk: &dyn Disk, names: &[String], groups: &Groups) -> Result<(), Error> {
     let used = groups.values().filter_map(|group| Some(group.snapshot.as_ref()?.file));
     let used: BTreeSet<u64> = used.collect();
@@ -167,7 +172,7 @@ pub(crate) struct Log {
     pub(crate) unfinished: Option<Unfinished>,
 }
 
-/// A batch that was never confirmed.
+/// The location of a batch that was only partly written, so its sync never succeeded.
 #[derive(Debug)]
 pub(crate) struct Unfinished {
     pub(crate) segment: u64,
@@ -175,7 +180,8 @@ pub(crate) struct Unfinished {
 }
 
 impl Log {
-    /// Reads a folder with these files, and verifies that the log is complete. Changes nothing.
+    /// Reads the data folder, whose files are listed in `names`, and verifies that the log is
+    /// complete. Changes nothing.
     pub(crate) fn verify(disk: &dyn Disk, names: &[String]) -> Result<(Identity, Self), Error> {
         let identity = Identity::read(disk)?;
         let numbers = segment_numbers(names)?;
@@ -226,7 +232,8 @@ impl Log {
         }
         let (first_batch, address) = (self.next_batch, self.next_address);
         let (mut place, mut payload) = (0, Vec::new());
-        // The log continues in this file only if the previous file ended with a complete batch.
+        // Read this file's batches only if the log has not already ended. It has ended if an
+        // earlier file was unused (now in `reserve`), or had an incomplete batch (`unfinished`).
         if self.reserve.is_empty() && self.unfinished.is_none() {
             while let Some(count) = self.read_batch(&mut sectors, place, number, &mut payload)? {
                 self.apply(&payload, name, offset_of(place))?;
@@ -282,8 +289,11 @@ impl Log {
         let bytes = u32::from_le_bytes([head[0], head[1], head[2], head[3]]) as usize;
         let count = sector::sectors_for(bytes.max(1));
         if place + count > sectors.len {
-            // Release 0.1.1 could write into a file whose new length was not durable. A power
-            // loss then restored the older length, which is a multiple of the block size.
+            // The batch extends past the end of the file. In a log written by release 0.1.1, a
+            // power loss can cause this. That release could extend a file and write into it before
+            // the new length was durable. The power loss then reverts the file to its old length,
+            // which is a multiple of the block size. So treat the batch as an incomplete write if
+            // the file has such a length, and as an error otherwise.
             if sectors.len.is_multiple_of(BLOCK_SECTORS) {
                 return Ok(None);
             }
@@ -340,10 +350,12 @@ impl Log {
         Ok(())
     }
 
-    /// Rewrites the last batch, and overwrites an incomplete batch with zeros.
+    /// Makes sure that the last complete batch is durable, by writing the same bytes again. Also
+    /// zeroes any incomplete batch after it.
     ///
-    /// The last batch may have come from the page cache without ever reaching the disk: the process
-    /// was killed before its sync returned, or the sync failed.
+    /// The previous process may have been killed during its last sync, or that sync may have
+    /// failed. The last batch can then be readable from the page cache although it never reached
+    /// the disk. Rewriting the batch makes it durable.
     fn repair(&self, identity: Identity) -> Result<Writer, Error> {
         let Some(last) = self.segments.back() else { return Err(Error::missing(IDENTITY)) };
         let name = segment_name(last.number);
@@ -391,7 +403,8 @@ struct Sectors<'a> {
     name: &'a str,
     /// The length of the file, in sectors.
     len: u64,
-    /// The last chunk that was read, and its first sector.
+    /// `buffer` holds the bytes most recently read from the file. `start` is the number of the
+    /// first sector in `buffer`.
     buffer: Vec<u8>,
     start: u64,
 }
@@ -412,7 +425,8 @@ impl<'a> Sectors<'a> {
             let until = end.max(place + (READ_BYTES / SECTOR) as u64).min(self.len);
             let bytes = (until - place) as usize * SECTOR;
             if self.buffer.len() != bytes {
-                // `resize` is slow in unoptimised builds.
+                // Allocate a new buffer instead of calling `Vec::resize`, which is slow in
+                // unoptimised builds.
                 self.buffer = vec![0; bytes];
             }
             self.start = place;
@@ -437,8 +451,9 @@ impl<'a> Sectors<'a> {
         Ok(())
     }
 
-    /// Finds the first sector at or after `place` that batch `number` wrote. A sector of a later
-    /// batch proves that this batch was once complete.
+    /// Finds the first sector at or after `place` that belongs to batch `number`, which appears to
+    /// be incomplete. Returns a damage error if any sector belongs to a later batch. Such a sector
+    /// proves that batch `number` was written completely, and was corrupted afterwards.
     fn find_unfinished(&mut self, place: u64, number: u64) -> Result<Option<u64>, Error> {
         let (mut found, name) = (None, self.name);
         self.for_each_part(place, |start, part| {
@@ -456,7 +471,9 @@ impl<'a> Sectors<'a> {
         Ok(found)
     }
 
-    /// Overwrites with zeros every sector that is neither empty nor older than batch `number`.
+    /// Erases the remains of the unfinished batch `number`, from sector `place` on. The file is
+    /// read in chunks. A chunk is left alone if each of its sectors is empty or belongs to an
+    /// earlier batch. Any other chunk is overwritten with zeros.
     fn wipe_unfinished(&mut self, place: u64, number: u64) -> Result<(), Error> {
         let (file, name, mut zeros) = (self.file.clone(), self.name, AlignedBytes::new());
         self.for_each_part(place, |start, part| {

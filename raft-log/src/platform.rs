@@ -17,14 +17,15 @@ use crate::error::{Error, ErrorKind};
 use crate::fork::CloseOnFork;
 use crate::process::this_process;
 
-/// A page-aligned buffer.
+/// Allocates a page-aligned buffer of `len` bytes.
 pub(crate) fn map_memory(len: usize) -> io::Result<MmapMut> {
     let memory = MmapMut::map_anon(len)?;
     system::prefer_huge_pages(&memory);
     Ok(memory)
 }
 
-/// The lock file. The process that holds its lock has the folder open.
+/// The name of the lock file. A process holds an exclusive lock on it while it has the data folder
+/// open for writing.
 const LOCK: &str = "lock";
 
 /// The file through which the tool `raftcore` finds a running host. It is not part of the log.
@@ -34,23 +35,26 @@ pub const CONTROL_FILE: &str = "raftcore-control";
 #[doc(hidden)]
 pub const REPLAY_FILE: &str = "raftcore-replay";
 
-/// How many times, and at what interval, opening retries a lock that is held by readers.
+/// How many times to try to lock the data folder while it is open read-only elsewhere. `LOCK_PAUSE`
+/// is the pause between attempts.
 const LOCK_ATTEMPTS: u32 = 500;
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
-/// A direct write is slower while any page of its file is in the page cache, as after a start or a
-/// backup. So each write that reaches a multiple of this offset drops the file's cached pages.
-/// Between these writes, readers still benefit from the cache.
+/// A file's pages are dropped from the page cache once per this many bytes written. The log uses
+/// direct I/O, which is slower while any page of the file is cached. Pages get cached by reads, for
+/// example at startup or during a backup. Dropping them on every write would deny readers the
+/// benefit of the cache.
 const DROP_CACHE_BYTES: u64 = 1 << 20;
 
-/// A folder of the file system.
+/// A data folder on the real file system, as opposed to a simulated one.
 #[derive(Debug)]
 pub(crate) struct RealDisk {
     /// The folder's absolute path, which does not depend on the working directory.
     path: PathBuf,
-    /// The folder's path in error messages.
+    /// The form of the folder's path that error messages show.
     shown: PathBuf,
-    /// Kept open, so that syncing the folder needs no new file descriptor.
+    /// A handle to the data folder. It is kept open so that syncing the folder needs no new file
+    /// descriptor.
     directory: system::Directory,
     is_read_only: bool,
     lock: Option<CloseOnFork<File>>,
@@ -58,7 +62,8 @@ pub(crate) struct RealDisk {
     background: Background,
 }
 
-/// The process that opened a folder. A forked child must not change its parent's log.
+/// Identifies the process that opened a data folder. It is used to stop a forked child from
+/// changing its parent's log.
 #[derive(Clone, Copy, Debug)]
 struct OpeningProcess(u32);
 
@@ -104,8 +109,9 @@ fn lock_error(error: io::Error) -> Error {
     }
 }
 
-/// Takes the exclusive lock. It waits for readers, so that inspecting a folder cannot make its
-/// program fail to start. It fails at once if another writer holds the lock.
+/// Takes the data folder's exclusive lock. Waits for read-only users, so that an inspection of the
+/// folder cannot make the application fail to start. Fails at once if another writer holds the
+/// lock.
 fn lock_for_writing(path: &Path) -> io::Result<File> {
     for _ in 1..LOCK_ATTEMPTS {
         match system::lock(path, true) {
@@ -143,13 +149,14 @@ impl RealDisk {
         let mut disk = Self::unlocked(path, false)?;
         let lock = lock_for_writing(&disk.path.join(LOCK)).map_err(lock_error)?;
         disk.lock = Some(CloseOnFork::new(lock));
-        // Without this check, a read-only folder would fail only when the log needs its next file.
+        // Check now that the data folder is writable. Without this check, a read-only folder would
+        // cause an error only when the log creates its next file.
         system::check_writable(&disk.path).map_err(failed)?;
         sync_path(path).map_err(failed)?;
         Ok(disk)
     }
 
-    /// Opens a folder that no log has open, without changing anything in it.
+    /// Opens a data folder read-only. The folder must not be open for writing elsewhere.
     pub(crate) fn open_read_only(path: &Path) -> Result<Self, Error> {
         let mut disk = Self::unlocked(path, true)?;
         disk.lock = match system::lock(&disk.path.join(LOCK), false) {
@@ -192,7 +199,8 @@ impl RealDisk {
 
 impl Drop for RealDisk {
     fn drop(&mut self) {
-        // Unlock explicitly: a child of `posix_spawn` keeps the file open until its `exec`.
+        // Unlock explicitly, because closing the lock file may not release the lock: a child
+        // started by `posix_spawn` keeps the file open until it calls `exec`.
         if self.process.check().is_ok()
             && let Some(lock) = &self.lock
         {
@@ -201,8 +209,9 @@ impl Drop for RealDisk {
     }
 }
 
-/// Syncs the directory entries on the path to a folder: its own, its ancestors', and those of
-/// symbolic links. The process that created or moved them may have exited without a sync.
+/// Syncs every directory entry on the path to `folder`: the entries of the folder itself, of its
+/// ancestors, and of symbolic links. The process that created or moved these entries may have
+/// exited without syncing them.
 pub fn sync_path(folder: &Path) -> io::Result<()> {
     use io::ErrorKind::{InvalidInput, PermissionDenied, ReadOnlyFilesystem, Unsupported};
     let paths = [retry(|| system::resolve(folder))?, std::path::absolute(folder)?];
@@ -210,7 +219,8 @@ pub fn sync_path(folder: &Path) -> io::Result<()> {
     for path in above {
         let synced = retry(|| system::Directory::open(path)).and_then(|it| it.sync());
         match synced.as_ref().map_err(io::Error::kind) {
-            // Ancestor folders may be inaccessible to this user, or on other file systems.
+            // Ignore these errors: an ancestor directory may be inaccessible to this user, or on a
+            // file system that cannot sync it.
             Err(InvalidInput | PermissionDenied | ReadOnlyFilesystem | Unsupported) => {}
             _ => synced?,
         }
@@ -296,7 +306,8 @@ impl Disk for RealDisk {
     }
 
     fn spawn(&self, work: Box<dyn FnOnce() + Send>) {
-        // If no thread can be started, the job is dropped and the log does the work synchronously.
+        // If no thread can be started, `work` is dropped without running. The log detects that, and
+        // does the work synchronously.
         self.background.spawn(work);
     }
 }
@@ -309,8 +320,9 @@ struct RealFile {
 }
 
 impl RealFile {
-    /// Writes whole blocks, with direct I/O if possible. Returns whether they are durable, which
-    /// requires `is_synced`.
+    /// Writes whole blocks, with direct I/O if possible. `is_synced` requests a synchronous write,
+    /// which only direct I/O provides. Returns true if the write was synchronous, so that the
+    /// blocks are durable without a further sync.
     fn write_aligned(&self, offset: u64, bytes: &[u8], is_synced: bool) -> io::Result<bool> {
         let written = match &self.direct {
             Some(direct) => system::write_direct(direct, bytes, offset, is_synced)?,
@@ -362,8 +374,8 @@ impl DiskFile for RealFile {
             return Ok(());
         }
         self.reserve(bytes)?;
-        // Write zeros: the first write to space that is only preallocated also changes file system
-        // metadata, which makes its sync slower.
+        // Fill the new space with zeros. The first write to preallocated space also changes file
+        // system metadata, which would slow down a later sync of the log.
         let mut buffer = AlignedBytes::new();
         let zeros = buffer.zeros(1 << 20)?;
         let mut offset = old;
@@ -393,8 +405,8 @@ mod system {
 
     use super::{lock_options, retry};
 
-    /// Opens a file and locks it until it is closed. A reader's lock is shared: NFS grants an
-    /// exclusive one only on a file that is open for writing.
+    /// Opens a file and locks it until it is closed. A reader takes a shared lock, because NFS
+    /// grants an exclusive lock only on a file that is open for writing.
     pub(super) fn lock(path: &Path, writes: bool) -> io::Result<File> {
         let file = lock_options(writes).open(path)?;
         let operation = if writes {
@@ -407,7 +419,8 @@ mod system {
     }
 
     pub(super) fn unlock(file: &File) {
-        // If this fails, the lock is released when the last process closes the file.
+        // Ignore a failure to unlock: the lock is still released when the last process closes the
+        // file.
         let _ = retry(|| rustix::fs::flock(file, FlockOperation::Unlock));
     }
 
@@ -416,7 +429,8 @@ mod system {
         path.canonicalize()
     }
 
-    /// Fails if no file can be created in the folder. A sandbox may deny the check itself.
+    /// Fails if the folder is read-only or write access is denied. Other errors are ignored,
+    /// because a sandbox may forbid the access check itself.
     pub(super) fn check_writable(path: &Path) -> io::Result<()> {
         match rustix::fs::accessat(CWD, path, Access::WRITE_OK, AtFlags::EACCESS) {
             Err(error @ (Errno::ACCESS | Errno::ROFS)) => Err(error.into()),
@@ -433,9 +447,9 @@ mod system {
         if cfg!(target_vendor = "apple") { sync_or_fsync(file, call) } else { call(file) }
     }
 
-    /// Falls back to `fsync` on SMB, WebDAV and FUSE volumes, which lack `F_FULLFSYNC` and report
-    /// that with different error codes. Any other error is returned, because a second sync could
-    /// hide it.
+    /// Calls `full_sync`, and falls back to `fsync` if `F_FULLFSYNC` is unsupported. SMB, WebDAV
+    /// and FUSE volumes report that with various error codes. Any other error is returned, because
+    /// a second sync could hide the failure.
     fn sync_or_fsync(file: &File, full_sync: fn(&File) -> io::Result<()>) -> io::Result<()> {
         let unsupported = [Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOTTY, Errno::INVAL];
         match full_sync(file) {
@@ -468,7 +482,8 @@ mod system {
             sync(&self.0, File::sync_all)
         }
 
-        /// Returns `None` for user-space file systems that report no size.
+        /// The free space of the file system, in bytes. `None` for user-space file systems that
+        /// report no size.
         pub(super) fn free_bytes(&self) -> Option<u64> {
             let volume = retry(|| rustix::fs::fstatvfs(&self.0)).ok()?;
             let free = volume.f_bavail.saturating_mul(volume.f_frsize).min(u64::MAX / 4);
@@ -476,7 +491,7 @@ mod system {
         }
     }
 
-    /// Syncing the folder is enough.
+    /// Does nothing: on Unix, syncing the folder is enough to make a file's new name durable.
     #[allow(clippy::unnecessary_wraps, reason = "the Windows version can fail")]
     pub(super) const fn sync_name(_: &Path) -> io::Result<()> {
         Ok(())
@@ -511,12 +526,14 @@ mod system {
 
         use crate::platform::{is_exhaustion, retry};
 
-        /// `None` where the file system has no direct writes, as tmpfs before Linux 6.6.
+        /// Opens a file for direct I/O. Returns `None` if the file system does not support direct
+        /// writes, like tmpfs before Linux 6.6.
         pub(in super::super) fn open_direct(path: &Path) -> io::Result<Option<File>> {
             let flags = OFlags::DIRECT.bits() as i32;
             match OpenOptions::new().write(true).custom_flags(flags).open(path) {
-                // Fail rather than fall back to buffered writes: the file would stay slow while it
-                // is reused.
+                // If the process is out of file descriptors or memory, return the error. Falling
+                // back to buffered writes would keep this log file slow for as long as the file is
+                // reused.
                 Err(error) if is_exhaustion(&error) => Err(error),
                 opened => Ok(opened.ok()),
             }
@@ -527,7 +544,8 @@ mod system {
             let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed);
         }
 
-        /// The system's settings decide whether huge pages are used.
+        /// Advises the kernel to use huge pages for `memory`. The system's settings decide whether
+        /// it does.
         pub(in super::super) fn prefer_huge_pages(memory: &MmapMut) {
             let _ = memory.advise(Advice::HugePage);
         }
@@ -596,15 +614,17 @@ mod system {
         })
     }
 
-    /// Closing the file releases the lock, because no other process can share its handle.
+    /// Does nothing. Closing the file releases the lock, because no other process shares its
+    /// handle.
     pub(super) fn unlock(_: &File) {}
 
-    /// `canonicalize` fails on some drives.
+    /// Makes the path absolute. Avoids `canonicalize`, which fails on some Windows drives.
     pub(super) fn resolve(path: &Path) -> io::Result<PathBuf> {
         std::path::absolute(path)
     }
 
-    /// On Windows, only creating a file shows whether a folder is writable.
+    /// Checks nothing: on Windows, the only way to find out whether a folder is writable is to
+    /// create a file in it.
     pub(super) fn check_writable(_: &Path) -> io::Result<()> {
         Ok(())
     }
@@ -628,12 +648,13 @@ mod system {
             Ok(Self)
         }
 
-        /// Always true, because Windows does not rename a folder with open files.
+        /// Always true on Windows: a folder cannot be renamed while files in it are open, so it is
+        /// still at its original path.
         pub(super) fn is_at(&self, _: &Path) -> io::Result<bool> {
             Ok(true)
         }
 
-        /// The standard library cannot query free space.
+        /// Always `None` on Windows, because the standard library cannot query free space.
         pub(super) fn free_bytes(&self) -> Option<u64> {
             None
         }

@@ -1,6 +1,7 @@
 //! Fork detection. A forked child has its parent's open files, but none of its threads.
 //!
-//! The process id would work, but on Linux it costs a system call, and every write checks it.
+//! On Unix, a `pthread_atfork` handler counts the forks. Comparing process ids would be simpler but
+//! too slow: every write checks for a fork, and on Linux getting the process id is a system call.
 #![cfg_attr(unix, allow(unsafe_code, reason = "libc's `pthread_atfork`"))]
 
 /// A number that differs between a forked child and its parent.
@@ -18,7 +19,7 @@ mod forks {
     use std::sync::OnceLock;
     use std::sync::atomic::{AtomicU32, Ordering};
 
-    /// The number of forks between the process that registered the handler and this process.
+    /// How many forks separate this process from the ancestor that registered the fork handler.
     static FORKS: AtomicU32 = AtomicU32::new(0);
 
     extern "C" fn on_child() {

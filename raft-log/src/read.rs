@@ -1,4 +1,5 @@
-//! Reading entries and snapshots back from the disk, without a lock that a node needs.
+//! Reads entries and snapshots from the disk. The I/O runs without holding any lock that a Raft
+//! node needs.
 
 use std::ops::Range;
 
@@ -13,8 +14,9 @@ use crate::sector::{self, PAYLOAD, SECTOR};
 use crate::writer::segment_name;
 
 impl Shared {
-    /// Reads the durable entries of a run. The result includes entries that the rest of the run,
-    /// which is not durable yet, replaces.
+    /// Reads the entries of `run` (a range of entries on disk) from the synced part of the log
+    /// only. An unsynced write may have replaced some entries of `run`. The result can then contain
+    /// the old entries rather than their replacements.
     pub(crate) fn read_run(&self, id: u64, run: &Run) -> Result<Entries, Error> {
         let end = lock(&self.state).synced_address.min(run.address + u64::from(run.len));
         let (mut address, mut found) = (run.address, Vec::new());
@@ -25,8 +27,9 @@ impl Shared {
         Ok(found.into())
     }
 
-    /// Reads the run's entries from the part of this address range that is in one file. Returns the
-    /// address of the first record in the next file.
+    /// Reads entries of `run` into `found`, from one log file. `range` holds the log addresses of
+    /// the entries' records. If `range` spans several log files, only the part in the first file is
+    /// read. Returns the address of the first record in the next file.
     fn read_records(
         &self,
         id: u64,
@@ -49,7 +52,8 @@ impl Shared {
         read.map_err(|error| Error::io(&name, error))?;
 
         let damaged = |place: u64| {
-            // The file may have been recycled into the reserve since the address was looked up.
+            // The log file may have been compacted and reused while this read was in progress. The
+            // unexpected contents then mean that the entries are compacted, not damaged.
             if lock(&self.state).segment_of(range.start).is_none() {
                 return compacted();
             }
@@ -76,8 +80,9 @@ impl Shared {
         Ok(end + BATCH_HEADER as u64)
     }
 
-    /// Adds the requested entries of a run to `found`, as many as one read returns. Adds none if
-    /// the run was copied or compacted since the lookup: the caller then looks it up again.
+    /// Reads the entries of `run` from disk, and adds the ones in the range `wanted` to `found`.
+    /// The entries may have been moved or compacted since the caller looked up `run`. In that case
+    /// nothing is added, and the caller repeats the lookup.
     pub(crate) fn read_part(
         &self,
         id: u64,
@@ -127,7 +132,8 @@ impl Shared {
         let Some(stored) = stored else { return Ok(()) };
         let data = match self.read_snapshot(&stored) {
             Ok(data) => data,
-            // The snapshot was replaced meanwhile. The node will request the new one.
+            // The snapshot was replaced after the node requested it. The node will request the new
+            // one.
             Err(error) if error.kind == ErrorKind::UnknownSnapshot => return Ok(()),
             Err(error) => return Err(error),
         };
@@ -150,7 +156,7 @@ impl Shared {
             drop(state);
             match self.read_part(id, &run, part, &mut found) {
                 Ok(()) => {}
-                // The entries were replaced meanwhile. The node will repeat its request.
+                // The entries were replaced during the read. The node will repeat its request.
                 Err(error) if error.kind == ErrorKind::Refused => return Ok(()),
                 Err(error) => return Err(error),
             }

@@ -1,13 +1,15 @@
-//! Reclaiming space: removing old files, and copying the few entries that keep them alive.
+//! Reclaiming disk space: removing old log files, after copying out the few entries in them that
+//! are still needed.
 //!
-//! Files are deleted in the order of their numbers, so the entries of an idle group would keep all
-//! later files forever. While more than half of the log is no longer needed, its oldest entries are
-//! copied to its end. Two rules bound that work:
+//! Log files are deleted oldest first, so the old entries of an idle group would prevent the
+//! deletion of all later files. So while more than half of the log is obsolete, the oldest live
+//! entries are copied to the end of the log. Two rules limit this copying:
 //!
-//! * One round copies half a file. A sync does two rounds, and more only in proportion to the bytes
-//!   that the program wrote for that sync.
-//! * Copying spends credit, which only the program's writes and compactions earn. So copies cannot
-//!   trigger further copies forever.
+//! * One round of copying moves up to about half a log file's worth of entries. A sync does up to
+//!   two rounds, plus extra rounds in proportion to the bytes that the application wrote for that
+//!   sync.
+//! * Copying old entries uses up a byte budget (`credit`), which only the application's writes and
+//!   compactions refill. So copying cannot trigger more copying without end.
 
 use crate::batch::{Batch, WriteSize};
 use crate::error::Error;
@@ -18,36 +20,44 @@ use crate::sector::{self, PAYLOAD, SECTOR};
 use crate::snapshot;
 use crate::writer::{Writer, segment_name};
 
-/// Decides when to check for unused files, and how many bytes may be copied.
+/// Decides when to check for unused log files, and how many bytes of live entries may be copied out
+/// of old files.
 pub(crate) struct Reclaim {
-    /// How many bytes may be copied.
+    /// The remaining budget, in bytes, for copying live entries out of old log files.
     credit: u64,
-    /// Roughly how many bytes compactions have freed since the last check.
+    /// Roughly how many bytes compactions have freed since the last check for unused log files.
     freed: u64,
-    /// The number of freed bytes that triggers a check.
+    /// The number of freed bytes that triggers a check for unused log files.
     look_after: u64,
     /// The bytes of copied entries in the pending batch.
     pending_copies: usize,
-    /// Whether the next sync should copy old entries, if most of the log is garbage.
+    /// Whether the next sync should consider copying live entries out of old log files. It copies
+    /// them only if most of the log is garbage.
     pub(crate) is_due: bool,
 }
 
 impl Reclaim {
-    /// Creates the state for a newly opened log of `log_bytes`. The first batch triggers a check.
+    /// Creates the state for a newly opened log whose size is `log_bytes`. The first batch will
+    /// trigger a check for unused log files.
     pub(crate) const fn new(log_bytes: u64, segment_bytes: u64) -> Self {
         let (freed, look_after) = (segment_bytes, segment_bytes);
         Self { credit: log_bytes, freed, look_after, pending_copies: 0, is_due: false }
     }
 
-    /// Counts entries that are no longer needed.
+    /// Records that the entries of `run` are obsolete. Adds their size to both `freed` and
+    /// `credit`. `credit` is the budget for copying live entries out of old log files.
     pub(crate) fn on_dropped(&mut self, run: &Run) {
         let bytes = u64::from(run.bytes);
         self.credit += bytes;
-        // The gaps between a run's records are padding, which is freed too, or other groups' data.
+        // Estimate the freed bytes. `run.len` includes the gaps between the records. A gap holds
+        // either padding, which is freed with the records, or other groups' data, which is not. To
+        // avoid counting much data of other groups, cap the estimate at eight times the records'
+        // own size.
         self.freed += u64::from(run.len).min(8 * bytes);
     }
 
-    /// Counts a batch with records of this length. Returns whether to check for unused files.
+    /// Accounts for a new batch whose records are `bytes` long. Returns whether to check for unused
+    /// log files.
     pub(crate) fn on_batch(&mut self, bytes: usize, must_look: bool) -> bool {
         let copies = std::mem::take(&mut self.pending_copies);
         let padded = sector::sectors_for(bytes) * PAYLOAD as u64;
@@ -60,20 +70,23 @@ impl Reclaim {
     }
 }
 
-/// The cost of copying a run, in bytes. It includes the gaps between its records, which are read
-/// too.
+/// Estimates the cost of copying the entries of `run`, in bytes. Copying writes only the run's own
+/// records (`bytes`), but reads the gaps between them too (`len` in total). The estimate is the
+/// larger of the two, with a byte read counting as a quarter.
 fn work(run: &Run) -> u64 {
     u64::from(run.bytes.max(run.len / 4))
 }
 
 impl State {
-    /// The length of a log file, chosen so that the summary takes at most a quarter of it.
+    /// Returns the size for a log file. Each file starts with a summary of all groups. The size is
+    /// raised above `segment_bytes` if that summary would take more than a quarter of the file.
     pub(crate) fn file_bytes(&self, segment_bytes: u64) -> u64 {
         segment_bytes.max(4 * self.summary_bytes)
     }
 
-    /// The runs that one round copies, sorted by group and index. `room` is the remaining space if
-    /// the log cannot create new files.
+    /// Selects the `Run`s (ranges of entries) that the next round of copying moves out of old log
+    /// files. The result is sorted by group and index. If the log cannot create new files, `room`
+    /// is the remaining space in bytes; otherwise it is `None`.
     fn runs_to_copy(&mut self, segment_bytes: u64, room: Option<u64>) -> Vec<(u64, Run)> {
         let groups = || self.groups.iter();
         let runs = || groups().flat_map(|(id, group)| group.runs.iter().map(move |run| (*id, run)));
@@ -83,7 +96,10 @@ impl State {
             let after = self.segments.partition_point(|segment| segment.address <= run.address);
             work_in[after.saturating_sub(1)] += work(run);
         }
-        // The unused tails of files do not count as garbage: copying would leave such tails again.
+        // The log may grow to twice its live data plus two files before entries are copied. Its
+        // size is measured in log addresses, which do not count the unused end of each file. That
+        // is deliberate: copying would not reclaim such space, because the new files would have
+        // unused ends too.
         let allowed = 2 * needed + 2 * self.file_bytes(segment_bytes);
         let keep_from = self.synced_address.saturating_sub(allowed);
         if keep_from <= self.segments[0].address {
@@ -93,7 +109,9 @@ impl State {
         let limit = self.reclaim.credit.min(self.file_bytes(segment_bytes) / 2);
         let (mut end, mut total) = (0, 0);
         for (next, work) in self.segments.iter().skip(1).zip(work_in) {
-            // When space is short, copy from a file only if all its live entries fit.
+            // `work` is the cost of copying one log file's live entries, and `total` is the cost of
+            // the files selected so far. When disk space is short (`room` is set), their sum must
+            // not exceed half of `room`.
             if total >= limit || end >= keep_from || room.is_some_and(|it| total + work > it / 2) {
                 break;
             }
@@ -131,9 +149,10 @@ impl Shared {
         }
     }
 
-    /// Removes the files before the one with the oldest needed batch, or recycles them into the
-    /// reserve. Recycling is safe because their batch numbers are lower than those of any later
-    /// write. Files are handled one at a time, so that a crash leaves no gap in their numbers.
+    /// Removes the log files that end before the log address `oldest_needed`, or recycles them as
+    /// preallocated files. A recycled file still contains old batches. They cannot be mistaken for
+    /// new ones, because every later batch has a higher batch number. Files are handled one at a
+    /// time, so that a crash leaves no gap in the file numbers.
     fn remove_segments(&self, writer: &mut Writer, oldest_needed: u64) -> Result<(), Error> {
         let segment_bytes = self.options.segment_bytes;
         loop {
@@ -162,8 +181,8 @@ impl Shared {
         }
     }
 
-    /// Copies old entries after a sync that wrote this number of bytes for the program. A failure
-    /// here does not fail that sync.
+    /// Copies live entries out of old log files, after a sync that wrote `written` bytes for the
+    /// application. A failure to copy does not fail that sync.
     pub(crate) fn copy_old_entries(&self, writer: &mut Writer, written: u64) {
         for _ in 0..2 + 4 * written / self.options.segment_bytes {
             match self.copy_round(writer) {
@@ -177,8 +196,8 @@ impl Shared {
         }
     }
 
-    /// Copies some entries, and removes the files that become unused. Returns whether it copied
-    /// any.
+    /// Copies some live entries out of old log files, and removes the files that become unused.
+    /// Returns whether it copied any entries.
     fn copy_round(&self, writer: &mut Writer) -> Result<bool, Error> {
         let segment_bytes = self.options.segment_bytes;
         let in_file = writer.room() * SECTOR as u64;
@@ -191,7 +210,9 @@ impl Shared {
         if runs.is_empty() {
             return Ok(false);
         }
-        // A copy that waits for disk space would block the compaction that could free space.
+        // Allocate the disk space before queuing the copied entries for writing. Otherwise, on a
+        // full disk, the copies would be stuck in the write queue. They would then block a later
+        // compaction that could free space.
         let bytes: u64 = runs.iter().map(|(_, run)| u64::from(run.bytes)).sum();
         if sector::sectors_for(bytes as usize + record::BATCH_HEADER) > writer.room() {
             let with_summary = (bytes + summary_bytes) as usize + record::BATCH_HEADER;

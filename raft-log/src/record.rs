@@ -1,9 +1,9 @@
 //! Records: the changes to groups that a batch contains.
 //!
-//! A record is a kind, a group, a length and a body. Numbers are little-endian. A batch is one
-//! length and its records. `docs/src/log-format.md` describes each kind; the numbers below never
-//! change their meaning. The decoder accepts any input, because valid checksums do not prove that a
-//! record is well-formed.
+//! A record consists of a kind, a group id, a length and a body. Numbers are little-endian. A batch
+//! consists of a length followed by records. `docs/src/log-format.md` describes each record kind,
+//! and the number of a kind never changes its meaning. The decoder must handle arbitrary input,
+//! because valid checksums do not prove that a record is well-formed.
 
 use bytes::Bytes;
 use raftcore::wire;
@@ -25,37 +25,42 @@ pub(crate) const BATCH_HEADER: usize = 4;
 const HEADER: usize = 1 + 8 + 4;
 /// The size of an entry's header: kind and length.
 const ENTRY_HEADER: usize = 1 + 4;
-/// Size limit for a record with several entries, because they are read back together.
+/// The size limit of a record that holds several entries. Reading one entry from disk reads its
+/// whole record, so records must stay small.
 const RUN_BYTES: usize = 64 * 1024;
 
 /// The highest index that the decoder accepts. Like the core's limit, it prevents overflow.
 pub(crate) const MAX_INDEX: u64 = u64::MAX >> 1;
-/// The length of a hard state record or an extent record.
+/// The encoded length of a `Record::HardState` or a `Record::Extent`, in bytes.
 pub(crate) const FIXED_BYTES: u64 = HEADER as u64 + 3 * 8;
 /// The maximum overhead of an entry on disk, reached when it needs a record of its own.
 pub(crate) const MAX_ENTRY_OVERHEAD: u64 = (HEADER + 8 + 8 + 4 + ENTRY_HEADER) as u64;
 
-/// The encoded length of a program record with this value.
+/// The encoded length of a `Record::Program` (an application's key-value record) that holds
+/// `value`.
 pub(crate) const fn program_bytes(value: &[u8]) -> u64 {
     HEADER as u64 + 8 + value.len() as u64
 }
 
-/// An upper bound on the length of any record with this membership. Snapshot records are longest.
+/// An upper bound on the length of any log record that contains this membership. The bound is
+/// computed for a snapshot record, which is the longest kind.
 pub(crate) fn membership_bytes(members: &ConfState) -> u64 {
     let ConfState { voters, learners, voters_outgoing, learners_next, .. } = members;
     let ids = [voters, learners, voters_outgoing, learners_next].into_iter().flatten();
-    // Each id is encoded as a tag and a varint, and so is `auto_leave`.
+    // Each id takes a one-byte tag and a varint. The final 2 bytes are for `auto_leave`.
     let ids: u64 = ids.map(|id| 2 + u64::from((id | 1).ilog2() / 7)).sum();
     HEADER as u64 + 1 + 4 * 8 + ids + 2
 }
 
-/// A record with consecutive entries of one term, and its location in a batch.
+/// The description and location of one log record. The record holds a run of entries: consecutive
+/// entries of the same term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct RunRecord {
     pub(crate) first: u64,
     pub(crate) term: u64,
     pub(crate) count: u32,
-    /// Where the record begins in the payload of the batch, and its length.
+    /// `offset` is the record's position in the payload of its batch, and `bytes` is the record's
+    /// length.
     pub(crate) offset: u32,
     pub(crate) bytes: u32,
 }
@@ -68,20 +73,22 @@ pub(crate) struct StoredSnapshot {
     /// The number in the file's name.
     pub(crate) file: u64,
     pub(crate) bytes: u64,
-    /// Whether a node sees a reference to the file instead of its contents.
+    /// Whether the snapshot data given to a Raft node is a reference to the snapshot file, rather
+    /// than the file's contents.
     pub(crate) is_stream: bool,
 }
 
-/// One change to a group.
+/// A record in the on-disk log. It describes one change to a group's stored state.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Record {
     /// The group was created with these members.
     Created(ConfState),
     /// The group and all its data were deleted.
     Deleted,
-    /// Entries that replace everything from their first index on.
+    /// New entries, which replace all existing entries from their first index on.
     Entries(RunRecord),
-    /// Entries that were copied from an old file. They replace nothing.
+    /// Entries that were copied out of an old log file. Unlike new entries, they do not truncate
+    /// the log.
     Moved(RunRecord),
     HardState(HardState),
     /// The membership after the entry at `index`.
@@ -89,7 +96,7 @@ pub(crate) enum Record {
         index: Index,
         conf_state: ConfState,
     },
-    /// A snapshot was stored; `replaces_log` if it came from the leader.
+    /// A snapshot was stored. `replaces_log` is true if the snapshot came from the leader.
     Snapshot {
         snapshot: StoredSnapshot,
         replaces_log: bool,
@@ -99,7 +106,7 @@ pub(crate) enum Record {
         base: Position,
         last: Index,
     },
-    /// A key-value record of the program; an empty value removes the key.
+    /// A key-value pair that the application stores with the group. An empty value removes the key.
     Program {
         key: u64,
         value: Bytes,
@@ -187,9 +194,10 @@ pub(crate) fn put_entries(
     }
 }
 
-/// Decodes a group's entries from complete records of one batch, possibly followed by zero padding,
-/// and adds them to `found`, which starts at index `first`. Each record replaces the entries from
-/// its first index on, as it did when written. Returns `None` if a record is malformed.
+/// Decodes the entries of `group` from `records` and adds them to `found`, whose first entry has
+/// index `first`. `records` holds complete records of one batch, possibly followed by zero padding.
+/// As in the log itself, a record overwrites any earlier entries at or after the record's first
+/// index. Returns `None` if a record is malformed.
 pub(crate) fn read_entries(
     records: &Bytes,
     group: u64,
@@ -200,7 +208,9 @@ pub(crate) fn read_entries(
     while fields.rest.first().is_some_and(|kind| *kind != 0) {
         let (kind, id, bytes) = fields.header()?;
         let mut body = Fields { offset: fields.offset, rest: fields.take(bytes)? };
-        // A copy of older entries replaces nothing.
+        // An `ENTRIES` record replaces earlier entries. A `MOVED` record only holds copies of
+        // entries from an old log file, and must not replace anything. So use a `MOVED` record only
+        // if no entries have been found yet.
         if id == group && (kind == ENTRIES || kind == MOVED && found.is_empty()) {
             let run = body.run()?;
             found.truncate(run.first.checked_sub(first)? as usize);
@@ -225,14 +235,17 @@ pub(crate) struct BadRecord {
 }
 
 impl<'a> Records<'a> {
-    /// Starts reading a batch's payload, up to the length in its header.
+    /// Starts reading a batch's payload. The caller has already cut `payload` to the length that
+    /// its header gives.
     pub(crate) fn new(payload: &'a [u8]) -> Self {
         let rest = payload.get(BATCH_HEADER..).unwrap_or_default();
         Self { fields: Fields { rest, offset: BATCH_HEADER } }
     }
 
-    /// Finds the group of the first record that overlaps a damaged sector of a payload. A group id
-    /// that is read from the damaged sector itself counts only if the group is known.
+    /// Returns the id of the group whose record in a batch's `payload` is damaged. That is the
+    /// first record that extends past the offset `damaged`. If the damage may include the record's
+    /// header, the group id in it is unreliable. Such an id is returned only if `is_known` accepts
+    /// it, or if an earlier record of the batch has the same id.
     pub(crate) fn group_at(
         payload: &'a [u8],
         damaged: usize,

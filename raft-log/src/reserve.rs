@@ -1,7 +1,9 @@
-//! The reserve: preallocated files after the one in use, so that accepted writes have space.
+//! The reserve: preallocated log files that follow the file in use, so that accepted writes have
+//! space even if the disk fills up.
 //!
-//! Preallocating a file shows at once whether the disk has space. Filling it with zeros takes as
-//! long as many batches, so that may run in a background thread while the log keeps writing.
+//! Preallocating a file is quick, and fails immediately if the disk has no space. Filling the file
+//! with zeros is slow: it takes as long as writing many batches. So a background thread may fill
+//! the file while the log keeps writing.
 
 use std::collections::VecDeque;
 use std::io;
@@ -17,14 +19,15 @@ use crate::process::this_process;
 use crate::sector::{BLOCK, BLOCK_SECTORS, SECTOR};
 use crate::writer::{NEW_SEGMENT, Writer, segment_name};
 
-/// The files of the reserve, and the next one while it is being created.
+/// The preallocated log files that are ready for use, and the file that is currently being created,
+/// if any.
 pub(crate) struct Reserve {
     pub(crate) files: VecDeque<Arc<dyn DiskFile>>,
     pub(crate) creation: Option<Creation>,
     /// Why the last attempt to refill the reserve failed. Every sync retries.
     pub(crate) failure: Option<ErrorKind>,
-    /// Whether the first file's length may not be durable, because an error or a crash may have
-    /// interrupted extending it.
+    /// True if the length of the first reserve file might not be durable, because an error or a
+    /// crash may have occurred while the file was being extended.
     is_length_unsure: bool,
 }
 
@@ -35,13 +38,15 @@ impl Reserve {
     }
 }
 
-/// The length of a file in sectors, rounded down to whole blocks.
+/// The number of usable sectors in a file. The log writes whole blocks of `BLOCK` bytes, so a
+/// partial block at the end does not count.
 pub(crate) fn capacity(file: &dyn DiskFile) -> io::Result<u64> {
     Ok(file.bytes()? / BLOCK as u64 * BLOCK_SECTORS)
 }
 
-/// Makes a file's length durable by rewriting its last block. After a failed sync, another sync
-/// alone would not be enough.
+/// Makes a file's length durable by rewriting its last block and syncing. A sync without the
+/// rewrite is not enough: if an earlier sync has failed, a second one would not make the length
+/// durable.
 pub(crate) fn confirm_capacity(file: &dyn DiskFile) -> io::Result<()> {
     let Some(last) = capacity(file)?.checked_sub(BLOCK_SECTORS) else { return Ok(()) };
     let mut buffer = AlignedBytes::new();
@@ -50,17 +55,20 @@ pub(crate) fn confirm_capacity(file: &dyn DiskFile) -> io::Result<()> {
     file.write_synced(last * SECTOR as u64, block)
 }
 
-/// A file that is allocated but not yet filled with zeros. If the folder is closed meanwhile,
-/// closing waits for the zeros, and the next start removes the file.
+/// A new log file that is being created: its space is reserved, and a background job is filling it
+/// with zeros. If the data folder is closed meanwhile, closing waits for the job, and the unused
+/// file is removed when the folder is next opened.
 pub(crate) struct Creation {
     file: Arc<dyn DiskFile>,
     allocation: Arc<Allocation>,
-    /// The process that started the background thread. A forked child must not wait for it.
+    /// The process that started the background thread. A forked child does not have that thread,
+    /// and must not wait for it.
     process: u32,
 }
 
-/// The result of the background job. A standard library channel would leak a few bytes in a program
-/// whose main thread was not started by Rust.
+/// The result of the background job that fills a new log file with zeros. A mutex and a condition
+/// variable pass the result on. A standard library channel is avoided, because it leaks a few bytes
+/// if the program's main thread was not started by Rust.
 #[derive(Default)]
 struct Allocation {
     outcome: Mutex<Outcome>,
@@ -76,7 +84,8 @@ enum Outcome {
     NotStarted,
 }
 
-/// Wakes the waiting thread when dropped, even if the job never ran.
+/// The background job's handle for reporting its result. Dropping the handle wakes the thread that
+/// waits for the result, even if the job never ran.
 struct Worker(Arc<Allocation>);
 
 impl Worker {
@@ -105,7 +114,8 @@ impl Creation {
         Ok(Self { file, allocation, process: this_process() })
     }
 
-    /// Whether the file is ready. With `waits`, it blocks until the file is ready or has failed.
+    /// Whether the file is filled with zeros and ready for use. If `waits` is true, blocks until
+    /// the background job has succeeded or failed.
     fn poll(&self, bytes: u64, waits: bool) -> io::Result<bool> {
         if self.process != this_process() {
             return Err(io::Error::other(Error::new(ErrorKind::Forked)));
@@ -123,9 +133,10 @@ impl Creation {
 }
 
 impl Folder {
-    /// Lets the reserve keep up to `count` old files beyond its configured size, because deleting a
-    /// file and zero-filling a new one delays the writes of a busy log. Returns whether it removed
-    /// files. It is for the host, which knows whether the disk has room.
+    /// Lets the log keep up to `count` old files for reuse, in addition to its configured reserve.
+    /// Without reuse, the log must delete each old file and zero-fill a new one, which delays
+    /// writes when the log is busy. Returns whether any files were removed to meet the new limit.
+    /// Intended for the host, which knows whether the disk has room.
     #[doc(hidden)]
     pub fn set_max_spare_files(&self, count: usize) -> bool {
         let (shared, mut writer) = (&self.shared, lock(&self.shared.writer));
@@ -144,8 +155,8 @@ impl Shared {
         self.options.reserve_files().saturating_add(writer.max_spare_files)
     }
 
-    /// Removes the files beyond the limit, one at a time from the end, so that a crash leaves no
-    /// gap in their numbers.
+    /// Removes reserve files until at most `max_reserve_files` remain. They are removed one at a
+    /// time, highest number first, so that a crash leaves no gap in the file numbers.
     fn shorten_reserve(&self, writer: &mut Writer) -> Result<(), Error> {
         while writer.reserve.files.len() > self.max_reserve_files(writer) {
             lock(&self.state).check_open()?;
@@ -157,16 +168,17 @@ impl Shared {
         Ok(())
     }
 
-    /// Ensures that the reserve's first file can hold a batch of this number of sectors. Returns
-    /// the file and its capacity, which is durable.
+    /// Ensures that the first reserve file can hold a batch of `sectors` sectors. Returns the file
+    /// and its length in sectors. That length is durable.
     pub(crate) fn prepare_next_file(
         &self,
         writer: &mut Writer,
         sectors: u64,
     ) -> Result<(Arc<dyn DiskFile>, u64), Error> {
         if writer.reserve.creation.is_some() {
-            // Finish the pending file first, so that a full disk is detected before the reserve is
-            // used.
+            // The reserve holds preallocated log files, so that writing can continue on a full
+            // disk. A new file for it is still being created, so finish that one first. If the disk
+            // is full, we then find out before we take the next file.
             self.fill_reserve(writer, true);
         }
         let file = loop {
@@ -180,8 +192,9 @@ impl Shared {
         let needed = sectors.next_multiple_of(BLOCK_SECTORS) * SECTOR as u64;
         let usual = lock(&self.state).file_bytes(self.options.segment_bytes);
         if usual > self.options.segment_bytes && reserve.failure.is_none() {
-            // Without room after a long summary, every batch would start a new file and repeat the
-            // summary.
+            // Each log file starts with a summary of all groups. A long summary could fill the
+            // file, so that every batch would start a new file and repeat the summary. Extend the
+            // file to leave room for batches after the summary.
             let wanted = (needed + usual / 4 * 3).next_multiple_of(BLOCK as u64);
             reserve.is_length_unsure |= file.allocate(wanted).is_err();
         }
@@ -194,8 +207,9 @@ impl Shared {
         Ok((file, capacity))
     }
 
-    /// Adds a file to the reserve. Returns whether the file is ready; unless `waits` is true, it
-    /// may still be in preparation.
+    /// Creates a preallocated file and adds it to the reserve. If `waits` is false, this does not
+    /// wait until the file is filled with zeros. It then returns false while the filling continues
+    /// in the background, and a later call adds the file. Returns true once the file is added.
     fn add_to_reserve(&self, writer: &mut Writer, waits: bool) -> Result<bool, Error> {
         let name = segment_name(writer.next_reserve_number());
         let bytes = self.options.segment_bytes;
@@ -212,7 +226,7 @@ impl Shared {
             Ok(Some(creation.file))
         };
         let created = create().map_err(|error| {
-            // The failed file may have taken the last free space.
+            // Remove the partly created file, because it may have used up the last free disk space.
             let _ = self.disk.remove(NEW_SEGMENT);
             Error::io(&name, error)
         });

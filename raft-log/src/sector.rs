@@ -1,17 +1,18 @@
 //! Sectors: the layout that distinguishes an unfinished write from damage.
 //!
-//! Log files and snapshots consist of sectors of 512 bytes. Each has 500 bytes of payload, the
-//! number of the batch that wrote it, and a checksum of both and of its position in the file. Disks
-//! write a sector atomically, so after a crash every sector has either its new or its old contents.
-//! This module does not interpret records.
+//! Log files and snapshots consist of sectors of 512 bytes. Each sector holds 500 bytes of payload,
+//! the number of the batch that wrote it, and a checksum. The checksum covers the payload, the
+//! batch number and the sector's position in the file. Disks write a sector atomically, so after a
+//! crash every sector has either its new or its old contents. This module does not interpret
+//! records.
 
 use std::cmp::Ordering;
 
 /// The size of a sector on disk.
 pub(crate) const SECTOR: usize = 512;
-/// The payload of a sector.
+/// The number of payload bytes in a sector.
 pub(crate) const PAYLOAD: usize = 500;
-/// The offset of the checksum. The batch number comes before it.
+/// The offset of the checksum within a sector. The batch number comes just before the checksum.
 const CHECKSUM: usize = SECTOR - 4;
 /// The log is written in blocks of this size, which satisfies the alignment for direct I/O on all
 /// common disks.
@@ -19,14 +20,16 @@ pub(crate) const BLOCK: usize = 4096;
 /// Sectors in a block.
 pub(crate) const BLOCK_SECTORS: u64 = (BLOCK / SECTOR) as u64;
 
-/// The contents of a sector, relative to the batch that is expected in it.
+/// What a reader finds in a sector, compared with the batch that it expects there.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Content {
-    /// A sector of the expected batch.
+    /// The sector belongs to the batch that the reader expects.
     Expected,
-    /// Zeros or an earlier batch: the expected batch never reached this sector.
+    /// The sector holds zeros or part of an earlier batch, so the expected batch was never written
+    /// to it.
     Older,
-    /// A later batch, which can only exist if the expected one was complete.
+    /// The sector belongs to a batch after the expected one. That proves that the expected batch
+    /// had been written completely.
     Newer,
     /// A wrong checksum: the disk returned data that was never written.
     Damaged,
@@ -37,8 +40,9 @@ pub(crate) const fn sectors_for(payload_bytes: usize) -> u64 {
     payload_bytes.div_ceil(PAYLOAD) as u64
 }
 
-/// Encodes the payload into the sectors of `out`, which must have exactly the needed length.
-/// `place` is the index of the first sector in the file.
+/// Encodes the payload as sectors into `out`, which must have exactly the needed length. `number`
+/// is the batch number. `place` is the position in the file, counted in sectors, at which `out`
+/// will be written.
 pub(crate) fn encode(payload: &[u8], number: u64, place: u64, out: &mut [u8]) {
     let sectors = out.as_chunks_mut::<SECTOR>().0;
     for ((sector, bytes), place) in sectors.iter_mut().zip(payload.chunks(PAYLOAD)).zip(place..) {
@@ -62,7 +66,8 @@ pub(crate) fn number(sector: &[u8; SECTOR]) -> u64 {
     u64::from_le_bytes(number)
 }
 
-/// The batch that wrote a sector; `None` if it is damaged, zero if it was never written.
+/// Returns the number of the batch that wrote a sector. Returns `None` if the sector is damaged,
+/// and zero if the sector was never written.
 pub(crate) fn number_of(sector: &[u8; SECTOR], place: u64) -> Option<u64> {
     let number = number(sector);
     if number == 0 {
@@ -126,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn sector_of_another_batch_or_position_is_detected() {
+    fn a_sector_is_classified_as_older_newer_or_damaged() {
         let sectors = written(b"x");
         assert_eq!(content(first(&sectors), 3, 8), Content::Older);
         assert_eq!(content(first(&sectors), 3, 6), Content::Newer);

@@ -1,8 +1,9 @@
 //! An in-memory disk for tests and simulations, with power losses, a full disk and I/O errors.
 //!
-//! It tracks separately the data that reads return and the data that would survive a power loss.
-//! All randomness comes from a seed. It models a disk that writes sectors of 512 bytes atomically
-//! but in any order, and a file system that may keep or lose each unsynced change.
+//! The simulated disk tracks two versions of each file: the data that reads return, and the data
+//! that would survive a power loss. All randomness comes from a seed. It models a disk that writes
+//! sectors of 512 bytes atomically but in any order, and a file system that may keep or lose each
+//! unsynced change.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -21,11 +22,12 @@ pub enum PowerLoss {
     TornSectors,
 }
 
-/// A simulated disk with one folder. A clone is the same disk.
+/// A simulated disk with one folder. A clone is another handle to the same disk.
 #[derive(Clone)]
 pub struct SimDisk {
     inner: Arc<Inner>,
-    /// The power cycle that this handle belongs to. Handles of earlier cycles no longer work.
+    /// Identifies the simulated power-on period in which this handle was created. After the disk
+    /// restarts, older handles stop working.
     life: u64,
 }
 
@@ -42,7 +44,9 @@ struct State {
     files: Vec<Contents>,
     names: BTreeMap<String, usize>,
     synced_names: BTreeMap<String, usize>,
-    /// The directory changes since the last sync: each name, and the file that it now refers to.
+    /// The directory operations since the last sync. One operation can change several names: a
+    /// rename changes two. Each pair is a name and its new index in `files`, or `None` for a
+    /// removed name.
     changed_names: Vec<Vec<(String, Option<usize>)>>,
     operations: u64,
     power_fails_at: Option<u64>,
@@ -65,7 +69,7 @@ struct Contents {
 impl Contents {
     fn put(bytes: &mut Vec<u8>, offset: usize, new: &[u8]) {
         if bytes.len() < offset + new.len() {
-            // `resize` is slow in unoptimised builds.
+            // Append zeros instead of calling `Vec::resize`, which is slow in unoptimised builds.
             bytes.append(&mut vec![0; offset + new.len() - bytes.len()]);
         }
         bytes[offset..offset + new.len()].copy_from_slice(new);
@@ -88,7 +92,7 @@ impl Contents {
 
     /// Persists a random subset of the unsynced sectors, and discards the rest.
     fn lose_some(&mut self, random: &mut impl FnMut(u64) -> u64, loss: PowerLoss) {
-        // Vary the share of sectors that survive, including the extremes.
+        // Pick at random the percentage of unsynced sectors that survive, including none and all.
         let percent = [0, 5, 50, 95, 100][random(5) as usize];
         for (offset, bytes) in std::mem::take(&mut self.unsynced) {
             if random(100) < percent {
@@ -182,8 +186,9 @@ impl SimDisk {
         self.lock().power_fails_at = Some(operation);
     }
 
-    /// Fails the operation with this number if it is a sync or a synced write. Its data stays
-    /// readable, but is lost at the next power loss even if later syncs succeed.
+    /// Makes the disk operation numbered `operation` fail, if it is a sync or a synced write. The
+    /// data that it should have synced stays readable, but is lost at the next power loss even if
+    /// later syncs succeed.
     pub fn fail_sync_at(&self, operation: u64, error: io::ErrorKind) {
         self.lock().sync_fails_at = Some((operation, error));
     }
@@ -214,7 +219,7 @@ impl SimDisk {
     /// Flips a bit of a file, as a failing disk does.
     ///
     /// # Panics
-    /// If there is no such file or offset.
+    /// Panics if there is no such file or offset.
     pub fn flip_bit(&self, name: &str, offset: u64, bit: u32) {
         let mut state = self.lock();
         let file = state.names[name];
@@ -227,7 +232,7 @@ impl SimDisk {
     /// malicious program could. `place` is the index of its first sector.
     ///
     /// # Errors
-    /// If there is no such file.
+    /// Fails if there is no such file.
     pub fn forge_batch(
         &self,
         name: &str,

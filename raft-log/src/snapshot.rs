@@ -1,8 +1,9 @@
 //! Snapshots: each in a file of its own, written and read as a stream.
 //!
-//! A new snapshot file is first *staged*: no record refers to it. A log record then *adopts* it,
-//! atomically with the rest of that batch. The data of the core's [`Snapshot`] can be a reference
-//! to the file instead of its contents; the transport then streams the file.
+//! A new snapshot file is first *staged*: it exists, but no log record refers to it. The file is
+//! *adopted* when a log record that refers to it is written. Adoption is atomic with the other
+//! records in the same batch. The `data` field of the core's [`Snapshot`] can hold a reference to
+//! the file instead of the file's contents. The transport then streams the file.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -19,13 +20,14 @@ use crate::group::Groups;
 use crate::record::StoredSnapshot;
 use crate::sector::{self, Content, PAYLOAD, SECTOR};
 
-/// The prefix of a reference.
+/// The prefix that marks snapshot data as a reference to a snapshot file, rather than the contents.
 const REFERENCE: &[u8; 16] = b"raftcore-snap-1\0";
-/// The payload size of one read or write.
+/// The number of snapshot payload bytes that are read or written at a time.
 const PART: usize = 2048 * PAYLOAD;
 
-/// Whether the data of a snapshot is a reference to its contents, which the transport has to
-/// stream: [`GroupStorage::open_snapshot`](crate::GroupStorage::open_snapshot) reads them.
+/// Whether a snapshot's `data` is only a reference to a snapshot file. If so, the transport has to
+/// stream the contents, which it can read with
+/// [`GroupStorage::open_snapshot`](crate::GroupStorage::open_snapshot).
 #[must_use]
 pub fn is_reference(data: &[u8]) -> bool {
     data.starts_with(REFERENCE)
@@ -56,51 +58,59 @@ pub(crate) fn check_file(disk: &dyn Disk, stored: &StoredSnapshot) -> Result<(),
     }
 }
 
-/// Tracks which group owns each snapshot file. The owner removes the file when it stores its next
+/// Tracks which group owns each snapshot file. A file is removed when its group stores a newer
 /// snapshot.
 pub(crate) struct SnapshotFiles {
     next_number: u64,
-    /// The last index and length of each file that no record refers to yet, by group and file
-    /// number.
+    /// The snapshot files that no log record refers to yet. Maps (group, file number) to the
+    /// snapshot's last index and its length.
     staged: BTreeMap<(u64, u64), (Index, u64)>,
-    /// Reference counts of files that several groups share, which 0.1.1 allowed.
+    /// Reference counts of the snapshot files that several groups share. Release 0.1.1 allowed such
+    /// sharing.
     shared: BTreeMap<u64, usize>,
     /// The total size of the snapshot files that are still being written.
     unfinished_bytes: u64,
 }
 
 impl SnapshotFiles {
-    /// Builds the state from the folder's file names and groups.
+    /// Initialises the tracking of snapshot files from the data folder's file names and from each
+    /// group's stored snapshot.
     pub(crate) fn new(names: &[String], groups: &Groups) -> Self {
         let mut shared = BTreeMap::new();
         for stored in groups.values().filter_map(|group| group.snapshot.as_ref()) {
             *shared.entry(stored.file).or_default() += 1;
         }
-        // Also skip the numbers that records refer to, because such a file may be lost.
+        // A new snapshot file must not reuse a number that a log record refers to, even if the file
+        // with that number is missing.
         let last = names.iter().filter_map(|name| number(name)).chain(shared.keys().copied()).max();
         shared.retain(|_, groups| *groups > 1);
         let next_number = last.map_or(1, |last| last + 1);
         Self { next_number, staged: BTreeMap::new(), shared, unfinished_bytes: 0 }
     }
 
-    /// The total size of the snapshot files that no record refers to yet.
+    /// The total size of the snapshot files that no log record refers to yet, including files that
+    /// are still being written.
     pub(crate) fn unadopted_bytes(&self) -> u64 {
         self.unfinished_bytes + self.staged.values().map(|(_, bytes)| bytes).sum::<u64>()
     }
 
-    /// Whether this group has staged the file with this length, and no newer snapshot superseded
-    /// it.
+    /// Whether the file of `snapshot` is staged for `group`, and has the expected length. A staged
+    /// file is completely written, but no log record refers to it yet. The file stops being staged
+    /// when a newer snapshot supersedes it.
     pub(crate) fn is_staged(&self, group: u64, snapshot: &StoredSnapshot) -> bool {
         self.staged.get(&(group, snapshot.file)).is_some_and(|(_, bytes)| *bytes == snapshot.bytes)
     }
 
-    /// Forgets a staged file. Returns whether it was still staged.
+    /// Stops tracking a staged snapshot file (one that no log record refers to yet). Returns
+    /// whether the file was still staged.
     pub(crate) fn unstage(&mut self, group: u64, file: u64) -> bool {
         self.staged.remove(&(group, file)).is_some()
     }
 
-    /// Marks the file as referred to by a record. Returns the group's staged files that are not
-    /// newer.
+    /// Called when a log record starts to refer to the file of `snapshot`. Removes that file from
+    /// the staged (written but unreferenced) files. The group's other staged files become obsolete
+    /// unless they are newer than `snapshot`. Returns the obsolete files, which the caller must
+    /// delete.
     pub(crate) fn adopt(&mut self, group: u64, snapshot: &StoredSnapshot) -> Vec<u64> {
         self.unstage(group, snapshot.file);
         let staged = self.staged.range((group, 0)..=(group, u64::MAX));
@@ -110,7 +120,7 @@ impl SnapshotFiles {
         outdated
     }
 
-    /// Drops one group's reference to the file. Returns whether the file can be removed.
+    /// Drops one group's reference to a snapshot file. Returns whether the file can be deleted.
     pub(crate) fn release(&mut self, file: u64) -> bool {
         self.shared.get_mut(&file).is_none_or(|groups| {
             *groups -= 1;
@@ -120,8 +130,8 @@ impl SnapshotFiles {
 }
 
 impl Shared {
-    /// Encodes the reference that a message carries instead of a snapshot: folder id, file and
-    /// length.
+    /// Encodes a reference to a snapshot file, which a message carries instead of the snapshot's
+    /// contents. It holds the data folder's id, the file number and the length.
     pub(crate) fn reference(&self, file: u64, bytes: u64) -> Bytes {
         let mut out = REFERENCE.to_vec();
         out.extend(self.identity.to_le_bytes());
@@ -130,13 +140,14 @@ impl Shared {
         out.into()
     }
 
-    /// Decodes a reference to this folder into file and length. `None` if the data is not a
-    /// reference.
+    /// `data` may be a reference to a snapshot file in this data folder. If so, returns the file's
+    /// number and length. Returns `None` if `data` is not a reference.
     pub(crate) fn resolve(&self, data: &[u8]) -> Result<Option<(u64, u64)>, Error> {
         let Some(rest) = data.strip_prefix(REFERENCE) else { return Ok(None) };
         let (identity, rest) = rest.split_at_checked(16).unwrap_or_default();
         if identity != self.identity.to_le_bytes() || rest.len() != 16 {
-            // Another member sent its reference instead of streaming the contents.
+            // The reference is to a file in another data folder. That happens if another member
+            // sent its snapshot's file reference instead of streaming the snapshot's contents.
             return Err(self.locate(Error::new(ErrorKind::UnknownSnapshot)));
         }
         let number = |bytes: &[u8]| bytes.iter().rev().fold(0, |n, byte| n << 8 | u64::from(*byte));
@@ -176,7 +187,7 @@ pub struct SnapshotWriter {
     /// Buffered data that is not written to the file yet.
     part: Vec<u8>,
     bytes: u64,
-    /// This file's share of [`SnapshotFiles::unfinished_bytes`].
+    /// The number of bytes that this file contributes to [`SnapshotFiles::unfinished_bytes`].
     file_bytes: u64,
     failure: Option<Box<Error>>,
     is_finished: bool,
@@ -247,7 +258,7 @@ impl SnapshotWriter {
     /// removes the file.
     ///
     /// # Errors
-    /// [`ErrorKind::Full`] and other errors of the disk. The file is removed.
+    /// Fails with [`ErrorKind::Full`] or another disk error. The snapshot file is then removed.
     pub fn finish(mut self) -> Result<Snapshot, Error> {
         self.check_failure()?;
         let written = self.write_part().and_then(|()| self.file.sync());
@@ -283,7 +294,8 @@ impl Write for SnapshotWriter {
 impl Drop for SnapshotWriter {
     fn drop(&mut self) {
         if !self.is_finished {
-            // If this fails, the next start removes the file.
+            // Ignore a failure to remove the unfinished snapshot file: it is removed when the log
+            // is next opened.
             let _ = self.folder.shared.disk.remove(&file_name(self.number));
         }
         lock(&self.folder.shared.state).snapshot_files.unfinished_bytes -= self.file_bytes;
@@ -299,7 +311,7 @@ pub struct SnapshotReader {
     /// The last chunk that was read, and its offset.
     part: Vec<u8>,
     part_start: u64,
-    /// Only used in error messages.
+    /// The data folder's path, only used in error messages.
     folder: Option<PathBuf>,
 }
 

@@ -1,4 +1,5 @@
-//! The storage of one group: what a node reads, and what its program writes.
+//! The storage of one group: the read interface for its Raft node, and the write interface for the
+//! application.
 
 use std::ops::RangeInclusive;
 
@@ -20,10 +21,11 @@ use crate::snapshot::{self, SnapshotReader, SnapshotWriter};
 /// A node owns a handle as its [`Storage`]. The program writes each [`Ready`] in one of two ways:
 ///
 /// * [`persist`](Self::persist) writes a Ready and returns when it is durable;
-/// * [`write`](Self::write) only buffers it, for any number of groups, and one [`Folder::sync`]
-///   then makes all of them durable. Send `messages_after_sync` after that.
+/// * [`write`](Self::write) only buffers a Ready. A single [`Folder::sync`] then makes the buffered
+///   Readies of all groups durable. Send each Ready's `messages_after_sync` after that sync.
 ///
-/// Neither call needs the node, so another thread may write while the node keeps running.
+/// Neither `persist` nor `write` needs access to the Raft node, so another thread may write while
+/// the node keeps running.
 #[derive(Clone, Debug)]
 pub struct GroupStorage {
     folder: Folder,
@@ -31,7 +33,8 @@ pub struct GroupStorage {
     has_blocking_reads: bool,
 }
 
-/// The size of one read in the search for membership changes.
+/// The maximum number of bytes of entries to read at a time when scanning the log for membership
+/// changes.
 const PAGE_BYTES: u64 = 1 << 20;
 
 /// The parts of one atomic write.
@@ -43,7 +46,9 @@ struct Work<'a> {
     program: &'a [(u64, &'a [u8])],
 }
 
-/// A write whose sync failed and can be retried. The program persists the same Ready again.
+/// A Ready that is in the write buffer, but whose sync failed with a retryable error. The
+/// application retries by persisting the same Ready again. This copy lets the storage recognise the
+/// retry, and avoid writing the Ready twice.
 #[derive(PartialEq, Debug)]
 pub(crate) struct Unsynced {
     snapshot: Option<Position>,
@@ -70,8 +75,8 @@ impl GroupStorage {
         Self { folder, id, has_blocking_reads }
     }
 
-    /// Overrides [`Options::blocking_reads`] for this handle, so that a program can block on the
-    /// disk while its node does not.
+    /// Overrides [`Options::blocking_reads`] for this handle. For example, the application's handle
+    /// can block on disk reads while the Raft node's handle does not.
     ///
     /// [`Options::blocking_reads`]: crate::Options::blocking_reads
     #[must_use]
@@ -80,11 +85,11 @@ impl GroupStorage {
         self
     }
 
-    /// Serves the pending read request of this group's node, as [`Folder::fetch`] does for all
-    /// groups.
+    /// Reads from disk the data that this group's node is waiting for. [`Folder::fetch`] does the
+    /// same for all groups.
     ///
     /// # Errors
-    /// As [`Folder::fetch`].
+    /// Returns the same errors as [`Folder::fetch`].
     pub fn fetch(&self) -> Result<(), Error> {
         self.folder.shared.fetch_group(self.id)
     }
@@ -105,17 +110,19 @@ impl GroupStorage {
     /// it.
     ///
     /// # Errors
-    /// As [`write`](Self::write) and [`Folder::sync`]. If [`Error::is_retryable`], call it again
-    /// later with the same Ready: it is not written twice.
+    /// Returns the errors of [`write`](Self::write) and [`Folder::sync`]. If
+    /// [`Error::is_retryable`] is true, call `persist` again later with the same Ready. The Ready
+    /// is not written twice.
     pub fn persist(&self, ready: &Ready) -> Result<(), Error> {
         self.persist_with(ready, &[])
     }
 
-    /// Like [`persist`](Self::persist), but atomically adds small records of the program, which are
-    /// always synced: see [`write_with`](Self::write_with).
+    /// Like [`persist`](Self::persist), but also writes the application's small key-value records
+    /// in `program`, atomically with the Ready. If there are any records, the call syncs even if
+    /// the Ready does not require it. See [`write_with`](Self::write_with).
     ///
     /// # Errors
-    /// As [`persist`](Self::persist).
+    /// Returns the same errors as [`persist`](Self::persist).
     pub fn persist_with(&self, ready: &Ready, program: &[(u64, &[u8])]) -> Result<(), Error> {
         let waiting = lock(&self.folder.shared.state).unsynced.remove(&self.id);
         if !waiting.is_some_and(|waiting| waiting == Unsynced::new(ready, program)) {
@@ -132,22 +139,25 @@ impl GroupStorage {
         result
     }
 
-    /// Buffers the entries, hard state and snapshot of a Ready in the next batch. They are durable
-    /// after the next [`Folder::sync`]: atomically, and never without earlier writes.
+    /// Buffers the entries, hard state and snapshot of a Ready. They are durable after the next
+    /// [`Folder::sync`]. They become durable atomically, and only if all earlier writes are
+    /// durable.
     ///
     /// # Errors
-    /// [`ErrorKind::Refused`] if the Ready conflicts with the log, [`ErrorKind::TooLarge`] if it
-    /// exceeds a limit of the format, and the errors of [`store_snapshot`](Self::store_snapshot);
-    /// nothing is changed then. [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`].
+    /// Fails with [`ErrorKind::Refused`] if the Ready conflicts with the log, with
+    /// [`ErrorKind::TooLarge`] if it exceeds a limit of the format, or with an error of
+    /// [`store_snapshot`](Self::store_snapshot). In these cases nothing is changed. It can also
+    /// fail with [`ErrorKind::Stopped`] or [`ErrorKind::UnknownGroup`].
     pub fn write(&self, ready: &Ready) -> Result<(), Error> {
         self.write_with(ready, &[])
     }
 
-    /// Like [`write`](Self::write), but atomically adds small key-value records of the program.
-    /// Each replaces the record with the same key, and an empty value removes the key.
+    /// Like [`write`](Self::write), but also writes small key-value records of the application,
+    /// atomically with the Ready. Each record replaces the stored record with the same key, and an
+    /// empty value removes the key.
     ///
     /// # Errors
-    /// As [`write`](Self::write).
+    /// Returns the same errors as [`write`](Self::write).
     pub fn write_with(&self, ready: &Ready, program: &[(u64, &[u8])]) -> Result<(), Error> {
         self.write_work(Work {
             snapshot: ready.snapshot.as_deref(),
@@ -161,7 +171,7 @@ impl GroupStorage {
     /// after the next [`Folder::sync`].
     ///
     /// # Errors
-    /// As [`write`](Self::write).
+    /// Returns the same errors as [`write`](Self::write).
     pub fn write_append(&self, append: &StorageAppend) -> Result<(), Error> {
         self.write_work(Work {
             snapshot: append.snapshot.as_deref(),
@@ -171,10 +181,11 @@ impl GroupStorage {
         })
     }
 
-    /// Writes small records of the program; see [`write_with`](Self::write_with).
+    /// Writes small key-value records of the application, without a Ready. See
+    /// [`write_with`](Self::write_with).
     ///
     /// # Errors
-    /// [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`], [`ErrorKind::TooLarge`].
+    /// Fails with [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`] or [`ErrorKind::TooLarge`].
     pub fn write_records(&self, program: &[(u64, &[u8])]) -> Result<(), Error> {
         self.write_work(Work { program, ..Work::default() })
     }
@@ -206,7 +217,9 @@ impl GroupStorage {
         let (entries, entry_bytes) = self.new_entries(work.entries, base, last)?;
         size.once += entry_bytes;
         for (_, value) in work.program {
-            // Removing a record stays possible when the summary has reached its limit.
+            // Stored keys count as `lasting` bytes, and their total is limited. An empty value
+            // removes a key, so count it as `once`, which is outside that limit. Keys can then
+            // still be removed when the limit is reached.
             let total = if value.is_empty() { &mut size.once } else { &mut size.lasting };
             *total += record::program_bytes(value);
         }
@@ -227,8 +240,9 @@ impl GroupStorage {
         Ok(())
     }
 
-    /// Returns the entries that are not compacted, and an upper bound on the length of their
-    /// records. Fails if they would leave a gap in the log.
+    /// Drops from `entries` those at or below the compacted index `base`. Returns the remaining
+    /// entries and an upper bound on their encoded length. Fails if the entries would leave a gap
+    /// in the log.
     fn new_entries(
         &self,
         entries: Option<&Entries>,
@@ -261,11 +275,12 @@ impl GroupStorage {
         act(&mut state)
     }
 
-    /// Stores the membership that a restarted node starts with, for programs whose state machine is
-    /// durable. `index` is the last entry whose change it includes.
+    /// Stores the membership that a restarted node starts with, for applications whose state
+    /// machine is durable. `conf_state` includes the membership changes of all entries up to
+    /// `index`.
     ///
     /// # Errors
-    /// [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`], [`ErrorKind::TooLarge`].
+    /// Fails with [`ErrorKind::Stopped`], [`ErrorKind::UnknownGroup`] or [`ErrorKind::TooLarge`].
     pub fn set_conf_state(&self, index: Index, conf_state: ConfState) -> Result<(), Error> {
         self.with_state(|state| {
             check_index(self.id, index)?;
@@ -276,20 +291,21 @@ impl GroupStorage {
         })
     }
 
-    /// The last index whose change the stored membership includes, whether it comes from
-    /// [`set_conf_state`](Self::set_conf_state) or from a snapshot.
+    /// The log index up to which the stored membership includes all changes. The stored membership
+    /// comes from [`set_conf_state`](Self::set_conf_state) or from a snapshot.
     ///
     /// # Errors
-    /// [`ErrorKind::UnknownGroup`].
+    /// Fails with [`ErrorKind::UnknownGroup`] if the group does not exist in the data folder.
     pub fn membership_index(&self) -> Result<Index, Error> {
         let mut state = lock(&self.folder.shared.state);
         Ok(state.group(self.id)?.membership_index())
     }
 
-    /// The program's small records, by key.
+    /// Returns the small key-value records that the application has stored for this group, sorted
+    /// by key.
     ///
     /// # Errors
-    /// [`ErrorKind::UnknownGroup`].
+    /// Fails with [`ErrorKind::UnknownGroup`] if the group does not exist in the data folder.
     pub fn records(&self) -> Result<Vec<(u64, Bytes)>, Error> {
         let mut state = lock(&self.folder.shared.state);
         let records = state.group(self.id)?.program.iter();
@@ -306,9 +322,10 @@ impl GroupStorage {
     /// is not applied, and keep some entries for members that lag slightly.
     ///
     /// # Errors
-    /// [`ErrorKind::Refused`] if `index` is already compacted or beyond the log.
-    /// [`ErrorKind::NeedsSnapshot`] if neither the stored snapshot nor the membership of
-    /// [`set_conf_state`](Self::set_conf_state) covers `index`: a restart would need the entries.
+    /// Fails with [`ErrorKind::Refused`] if `index` is already compacted or beyond the log. Fails
+    /// with [`ErrorKind::NeedsSnapshot`] if neither the stored snapshot nor the membership from
+    /// [`set_conf_state`](Self::set_conf_state) covers `index`, because a restart would then need
+    /// the entries.
     pub fn compact(&self, index: Index) -> Result<(), Error> {
         self.with_state(|state| {
             let group = state.group(self.id)?;
@@ -327,16 +344,17 @@ impl GroupStorage {
         })
     }
 
-    /// Stores the program's state after the entry at `index` as the snapshot for lagging members.
-    /// `conf_state` is the membership after that entry. `None` derives it from the stored
-    /// membership and the later changes in the log, which is only correct if the program rejected
-    /// none of them; the folder logs a warning if it used such changes, or if the stored membership
-    /// is too new. For a state that does not fit into memory, use
-    /// [`write_snapshot`](Self::write_snapshot).
+    /// Stores `data`, the application's state after the entry at `index`, as the snapshot for
+    /// lagging members. For a state that does not fit into memory, use
+    /// [`write_snapshot`](Self::write_snapshot). `conf_state` is the membership after the entry at
+    /// `index`. If `conf_state` is `None`, this method derives it: it starts from the stored
+    /// membership, and applies the membership changes that follow in the log. The result is correct
+    /// only if the application rejected none of those changes. A warning is logged if the result
+    /// differs from the stored membership, or if the stored membership is newer than the snapshot.
     ///
     /// # Errors
-    /// [`ErrorKind::Refused`] if the stored snapshot is at least as new, or if there is no such
-    /// entry; [`ErrorKind::Full`].
+    /// Fails with [`ErrorKind::Refused`] if the stored snapshot is at `index` or later, or if the
+    /// log has no entry at `index`. Fails with [`ErrorKind::Full`] if the disk is full.
     pub fn create_snapshot(
         &self,
         index: Index,
@@ -359,19 +377,22 @@ impl GroupStorage {
         Ok(())
     }
 
-    /// The membership after the entry at `index`: the stored membership plus the later changes up
-    /// to `index`. It is correct only if the program rejected none of these changes.
+    /// Returns the membership after the entry at `index`. Starts from the stored membership, and
+    /// applies the membership changes that follow it in the log, up to `index`. The result is
+    /// correct only if the application rejected none of those changes.
     ///
     /// # Errors
-    /// [`ErrorKind::Refused`] if there is no such entry, and errors of the disk.
+    /// Fails with [`ErrorKind::Refused`] if the log has no entry at `index`, or with a disk error.
     pub fn conf_state_at(&self, index: Index) -> Result<ConfState, Error> {
         let (_, stored) = self.initial_state().map_err(|error| Error::refused(self.id, error))?;
         self.conf_state_from(&stored, self.membership_index()?, index)
     }
 
-    /// Derives the membership for a snapshot at `index` from `known`, which includes the changes up
-    /// to `counted`. Also returns a warning if the result may be wrong. It is for the bindings,
-    /// which may hold a membership that is not stored.
+    /// Derives the membership for a snapshot at `index`. The argument `known` is the membership as
+    /// of log index `counted`. This method applies the log's later membership changes to it, up to
+    /// `index`. It also returns a warning if the result may be wrong. For example, `known` may
+    /// already include a change after `index`. Intended for the language bindings, which may know a
+    /// membership that is not in the storage.
     #[doc(hidden)]
     pub fn snapshot_members(
         &self,
@@ -379,7 +400,9 @@ impl GroupStorage {
         counted: Index,
         index: Index,
     ) -> Result<(ConfState, Option<Event>), Error> {
-        // If the node could not derive its membership from the log, the storage cannot either.
+        // `known` has no voters if the Raft node had not yet learned its membership at `index`. The
+        // log does not have enough information to derive that membership, so return `known`
+        // unchanged.
         if known.voters.is_empty()
             && index < self.with_state(|state| Ok(state.group(self.id)?.members_known_from))?
         {
@@ -439,12 +462,12 @@ impl GroupStorage {
         })
     }
 
-    /// Starts writing a snapshot that need not fit into memory: the program's own state, or a
-    /// snapshot that another member sends. The writer holds no lock, and the group is unchanged
-    /// until the snapshot is stored.
+    /// Starts writing a snapshot as a stream, so that it need not fit into memory. The data is
+    /// either the application's own state or a snapshot that another member sends. The writer holds
+    /// no lock, and the group is unchanged until the snapshot is stored.
     ///
     /// # Errors
-    /// [`ErrorKind::Stopped`], [`ErrorKind::Full`] and other errors of the disk.
+    /// Fails with [`ErrorKind::Stopped`], [`ErrorKind::Full`] or another disk error.
     pub fn write_snapshot(
         &self,
         position: Position,
@@ -457,14 +480,15 @@ impl GroupStorage {
     /// next sync. The log keeps its entries: see [`compact`](Self::compact).
     ///
     /// # Errors
-    /// As [`create_snapshot`](Self::create_snapshot). [`ErrorKind::UnknownSnapshot`] when its data
-    /// refers to a file that is gone, or that was written for another group.
+    /// Returns the same errors as [`create_snapshot`](Self::create_snapshot). Also fails with
+    /// [`ErrorKind::UnknownSnapshot`] if the snapshot's data refers to a file that was deleted, or
+    /// that was written for another group.
     pub fn store_snapshot(&self, snapshot: &Snapshot) -> Result<(), Error> {
         self.store_own_snapshot(snapshot, false)
     }
 
-    /// Like [`store_snapshot`](Self::store_snapshot), but also accepts the index of the stored
-    /// snapshot, so that the host can replace a damaged file.
+    /// Like [`store_snapshot`](Self::store_snapshot), but also accepts a snapshot with the same
+    /// index as the stored one. The host uses this to replace a damaged snapshot file.
     #[doc(hidden)]
     pub fn replace_snapshot(&self, snapshot: &Snapshot) -> Result<(), Error> {
         self.store_own_snapshot(snapshot, true)
@@ -479,11 +503,13 @@ impl GroupStorage {
         })
     }
 
-    /// Opens a snapshot whose data is a reference, to stream it to another member.
+    /// Opens the file that a snapshot's data refers to, so that its contents can be streamed to
+    /// another member.
     ///
     /// # Errors
-    /// [`ErrorKind::UnknownSnapshot`] if a newer snapshot has replaced it, or if its data is not a
-    /// reference to this folder. Report to the node that sending has failed.
+    /// Fails with [`ErrorKind::UnknownSnapshot`] if a newer snapshot has replaced `snapshot`, or if
+    /// its data does not refer to a file in this data folder. The caller should then report to the
+    /// Raft node that sending the snapshot failed.
     pub fn open_snapshot(&self, snapshot: &Snapshot) -> Result<SnapshotReader, Error> {
         match self.folder.shared.resolve(&snapshot.data)? {
             Some((file, bytes)) => self.folder.shared.open_snapshot(file, bytes),
@@ -491,8 +517,8 @@ impl GroupStorage {
         }
     }
 
-    /// Whether the stored snapshot's file is missing or truncated, so that the folder opens only
-    /// with [`allows_lost_snapshots`](crate::Options::allows_lost_snapshots).
+    /// Whether the stored snapshot's file is missing or truncated. A data folder in that state can
+    /// be opened only with [`allows_lost_snapshots`](crate::Options::allows_lost_snapshots).
     #[doc(hidden)]
     pub fn is_snapshot_lost(&self) -> Result<bool, Error> {
         let shared = &self.folder.shared;
@@ -503,8 +529,9 @@ impl GroupStorage {
         }
     }
 
-    /// Calls `write` if this group may adopt the snapshot: it must be newer than the stored
-    /// snapshot, and its file must be complete and belong to this group.
+    /// Checks that this group may store `snapshot`, and then calls `write`. The snapshot must be
+    /// newer than the stored one (or equally new, with `may_be_as_old`), and its file must be
+    /// complete and belong to this group.
     fn adopt(
         &self,
         snapshot: &Snapshot,
@@ -515,7 +542,8 @@ impl GroupStorage {
         let shared = &self.folder.shared;
         let stored = self.stage(snapshot)?;
         let (file, is_stream) = (stored.file, stored.is_stream);
-        // Running out of file descriptors does not mean that the file is gone.
+        // Check whether the snapshot file is missing or truncated. Ignore operating system errors,
+        // such as running out of file descriptors, because the file may still be intact.
         let is_gone = is_stream
             && snapshot::check_file(&*shared.disk, &stored)
                 .is_err_and(|it| it.os_error().is_none());
@@ -541,7 +569,9 @@ impl GroupStorage {
             && !is_stream
             && lock(&shared.state).snapshot_files.unstage(self.id, file)
         {
-            // Nothing refers to this file. If removing it fails, the next start removes it.
+            // Storing the snapshot failed. This call created the snapshot file and the caller has
+            // no reference to it, so remove the file. If the removal fails, the file is removed
+            // when the log is next opened.
             let _ = shared.disk.remove(&snapshot::file_name(file));
         }
         result

@@ -1,8 +1,8 @@
 //! Disk usage, and how much space must stay free.
 //!
-//! A program can drop entries only after a snapshot. If the log used up the space for that
-//! snapshot, the disk would stay full forever, so the host's log leaves it free. The public items
-//! are for the host.
+//! An application can compact the log only after taking a snapshot. If the log used up the space
+//! needed for that snapshot, the disk would stay full forever. So the host configures the log to
+//! leave that space free. The public items of this module are intended for the host.
 
 use std::ops::Range;
 
@@ -19,9 +19,11 @@ use crate::writer::Writer;
 /// The disk usage at one moment.
 #[derive(Debug, Default)]
 pub struct Usage {
-    /// The free space, if known. Snapshots that are not adopted yet count as free.
+    /// The free disk space in bytes, if known. A new snapshot file deliberately counts as free
+    /// space at first. It reduces this value only once a log record refers to it.
     pub free_bytes: Option<u64>,
-    /// The bytes written to the existing log files, plus the size of the spare files.
+    /// The bytes written to the existing log files, plus the size of the spare files (old log files
+    /// kept for reuse).
     pub log_bytes: u64,
     /// The groups that have entries or a snapshot, sorted by id.
     pub groups: Vec<GroupUsage>,
@@ -34,22 +36,24 @@ pub struct GroupUsage {
     pub id: u64,
     /// The size of the stored snapshot.
     pub snapshot: u64,
-    /// The size of the entries that the snapshot covers.
+    /// The size of the log entries up to the snapshot's index that are still stored, in bytes.
     pub covered: u64,
-    /// The size of the entries after the snapshot.
+    /// The size of the log entries that the snapshot does not cover, in bytes.
     pub uncovered: u64,
 }
 
 impl Usage {
-    /// The space that would be free without the log: an upper bound on the size of a new snapshot.
+    /// The disk space that would be free if the log took up no space, in bytes. A new snapshot that
+    /// is larger than this can never fit on the disk.
     #[must_use]
     pub fn free_without_log(&self) -> u64 {
         self.free_bytes.map_or(u64::MAX, |free| free + self.log_bytes)
     }
 
-    /// The space to keep free for the largest next snapshot, estimated as a group's snapshot plus
-    /// its later entries. Groups whose snapshot can never fit are ignored, because keeping space
-    /// for them would only take it from other groups.
+    /// The disk space to keep free for the next snapshot of the largest group. A group's next
+    /// snapshot is estimated as its current snapshot plus the entries after it. Groups whose
+    /// snapshot can never fit on the disk are ignored, because keeping space for them would only
+    /// take it from other groups.
     #[must_use]
     pub fn snapshot_room(&self) -> u64 {
         let possible = self.groups.iter().filter(|group| group.snapshot <= self.free_without_log());
@@ -84,7 +88,8 @@ impl Shared {
         }
     }
 
-    /// Fails if another log file would use the space that the next snapshot needs.
+    /// Fails if creating one more log file would leave too little free disk space for the next
+    /// snapshot.
     pub(crate) fn check_snapshot_room(&self) -> Result<(), Error> {
         if !self.options.keeps_snapshot_room {
             return Ok(());
@@ -94,7 +99,9 @@ impl Shared {
         if usage.free_bytes.is_none_or(|free| free >= room + self.options.segment_bytes) {
             return Ok(());
         }
-        let reason = format!("{room} bytes are kept free for the next snapshot");
+        let reason = format!(
+            "the log cannot grow, because {room} bytes are kept free for the next snapshot"
+        );
         Err(Error::new(ErrorKind::Full).because(reason))
     }
 
@@ -108,7 +115,7 @@ impl Shared {
 }
 
 impl Folder {
-    /// Measures the disk usage. It scans the whole index of the log.
+    /// Measures the disk usage. This walks the in-memory entry locations of all groups.
     #[doc(hidden)]
     #[must_use]
     pub fn usage(&self) -> Usage {
@@ -123,7 +130,9 @@ impl Folder {
         if state.is_batch_stuck { 0 } else { state.allocated_bytes }
     }
 
-    /// Counts `bytes` of entries that the program holds towards `memory_bytes`.
+    /// Reports how many bytes of log entries the application holds in its own memory. The log
+    /// counts these bytes towards its cache limit `memory_bytes`, and shrinks its cache if
+    /// necessary.
     #[doc(hidden)]
     pub fn set_lent_bytes(&self, bytes: u64) {
         let mut state = lock(&self.shared.state);
@@ -133,13 +142,15 @@ impl Folder {
 }
 
 impl GroupStorage {
-    /// Removes the file of a finished snapshot, unless it was adopted.
+    /// Removes the file of a completely written snapshot, unless the snapshot has been stored in
+    /// the log.
     #[doc(hidden)]
     pub fn discard_snapshot(&self, snapshot: &Snapshot) {
         let shared = &self.folder().shared;
         let Ok(Some((file, _))) = shared.resolve(&snapshot.data) else { return };
         if lock(&shared.state).snapshot_files.unstage(self.id(), file) {
-            // If this fails, the next start removes the file.
+            // Ignore a failure to remove the snapshot file: it is removed when the log is next
+            // opened.
             let _ = shared.disk.remove(&snapshot::file_name(file));
         }
     }

@@ -15,7 +15,7 @@ use crate::sector::{self, BLOCK, PAYLOAD, SECTOR};
 /// The temporary name of a log file that is being created.
 pub(crate) const NEW_SEGMENT: &str = "new.log";
 
-/// The buffers of larger batches are freed instead of reused.
+/// The largest batch buffer, in bytes, that is kept for reuse. Larger buffers are freed.
 const KEPT_BYTES: usize = 1 << 20;
 
 /// The name of a file of the log.
@@ -23,24 +23,30 @@ pub(crate) fn segment_name(number: u64) -> String {
     format!("{number:010}.log")
 }
 
-/// The state of the thread that writes. Its lock grants access to the disk.
+/// The state of the log's write path. A thread must hold the lock on this state to write to the log
+/// files.
 pub(crate) struct Writer {
-    /// The number of the current log file, and of its first batch.
+    /// `segment` is the number of the current log file. `first_batch` is the number of the first
+    /// batch in that file.
     pub(crate) segment: u64,
     pub(crate) first_batch: u64,
     pub(crate) file: Arc<dyn DiskFile>,
-    /// The file's durable length (whole blocks) and the position of the next batch, both in
-    /// sectors.
+    /// `capacity` is the durable length of the current log file, rounded to whole blocks. `place`
+    /// is the position at which the next batch will be written. Both are in sectors.
     pub(crate) capacity: u64,
     pub(crate) place: u64,
-    /// The sectors before `place` in the same block. The next write repeats them unchanged.
+    /// The sectors already written to the current, partly filled disk block. Writes cover whole
+    /// blocks, so the next write repeats these sectors unchanged.
     pub(crate) block: Vec<u8>,
-    /// Invariant: the numbers of the reserve's files directly follow the current file's number.
+    /// The preallocated log files. Invariant: their numbers directly follow the current file's
+    /// number.
     pub(crate) reserve: Reserve,
-    /// How many old files the reserve may keep beyond its configured size.
+    /// How many old log files may be kept for reuse, in addition to the configured reserve of
+    /// preallocated files.
     pub(crate) max_spare_files: usize,
     pub(crate) identity: Identity,
-    /// A batch that waits because no file had room for it.
+    /// A batch that could not be written because no log file had room for it. The next sync retries
+    /// it.
     pub(crate) unwritten: Option<Batch>,
     /// Reusable buffers for a batch: one for its encoded sectors, one for its payload.
     pub(crate) buffer: AlignedBytes,
@@ -57,8 +63,8 @@ impl Writer {
         self.capacity.saturating_sub(self.place)
     }
 
-    /// The bytes that a batch can use without free disk space: the rest of this file, or the
-    /// reserve.
+    /// How many bytes a batch can write without allocating more disk space. This is the larger of
+    /// two sizes: the unused part of the current log file, and the preallocated reserve files.
     pub(crate) fn allocated_bytes(&self, options: &Options) -> u64 {
         let files = self.reserve.files.len().min(options.reserve_files());
         (self.room() * SECTOR as u64).max(files as u64 * options.segment_bytes)
@@ -88,7 +94,8 @@ impl Writer {
 
 impl Shared {
     pub(crate) fn sync(&self) -> Result<(), Error> {
-        // Do not wait for later writes, or busy writers could keep this call from ever returning.
+        // Sync only the writes made before this call. If it also waited for later writes, busy
+        // writers could keep it from ever returning.
         let end = lock(&self.state).end_address();
         let mut writer = lock(&self.writer);
         let (written, is_copy_due) = self.write_up_to(&mut writer, end)?;
@@ -104,8 +111,8 @@ impl Shared {
         lock(&self.state).check_open()
     }
 
-    /// Writes batches until everything before this address is durable. Returns their length, and
-    /// whether old entries are due to be copied.
+    /// Writes batches until everything before the log address `end` is durable. Returns the number
+    /// of bytes written, and whether live entries should now be copied out of old log files.
     pub(crate) fn write_up_to(&self, writer: &mut Writer, end: u64) -> Result<(u64, bool), Error> {
         let mut written = 0;
         loop {
@@ -126,7 +133,8 @@ impl Shared {
 
     fn write_batch(&self, writer: &mut Writer, batch: Batch) -> Result<(), Error> {
         let sectors = sector::sectors_for(batch.payload.len());
-        // Allocate the buffer first: running out of memory must not count as a failed write.
+        // Allocate the buffer before writing anything. A failed write stops the log, whereas after
+        // a failed allocation the batch can be retried.
         let mut prepared = match writer.buffer.get(sectors as usize * SECTOR + 2 * BLOCK) {
             Ok(_) => Ok(()),
             Err(error) => Err(Error::io(&segment_name(writer.segment), error)),
@@ -135,7 +143,7 @@ impl Shared {
             prepared = self.begin_segment(writer, sectors);
         }
         if let Err(error) = prepared {
-            // Nothing was written yet, so the batch can wait.
+            // No part of the batch has been written, so keep it for the next sync to retry.
             writer.unwritten = Some(batch);
             lock(&self.state).is_batch_stuck = error.kind == ErrorKind::Full;
             return Err(error);
@@ -161,7 +169,7 @@ impl Shared {
         state.reclaim.is_due |= batch.oldest_needed.is_some();
         state.shrink_memory(self.options.memory_bytes);
         drop(state);
-        // The batch is durable, whatever fails from here on.
+        // The batch is durable now, so a failure in the following cleanup does not fail the write.
         if batch.oldest_needed.is_some() || !batch.replaced.is_empty() {
             self.note_last_file(writer);
             self.remove_unneeded(writer, &batch);
@@ -177,7 +185,8 @@ impl Shared {
         Ok(())
     }
 
-    /// Switches to the next file. Numbers are consecutive, so that a missing file is noticed.
+    /// Switches to the next log file. File numbers are consecutive, so that a missing file can be
+    /// detected.
     fn begin_segment(&self, writer: &mut Writer, sectors: u64) -> Result<(), Error> {
         (writer.file, writer.capacity) = self.prepare_next_file(writer, sectors)?;
         writer.reserve.files.pop_front();
@@ -187,7 +196,8 @@ impl Shared {
         Ok(())
     }
 
-    /// Records a new log file in the identity file, so that a copy without that file is detected.
+    /// Records in the identity file (`raftcore-log`) which log file is the newest. If a copy of the
+    /// data folder omits that log file, opening the copy can then detect the omission.
     pub(crate) fn note_last_file(&self, writer: &mut Writer) {
         let last = writer.last_file();
         if writer.identity.last == Some(last) {
@@ -202,7 +212,8 @@ impl Shared {
         }
     }
 
-    /// Syncs the folder's directory entries. Like any failed sync, a failure stops the log.
+    /// Syncs the data folder's directory entries. If this fails, the log rejects all further
+    /// writes, as after any failed sync.
     pub(crate) fn sync_folder(&self) -> Result<(), Error> {
         self.disk.sync().map_err(|error| self.stop(Error::io("", error)))
     }

@@ -23,7 +23,7 @@ unsafe impl GlobalAlloc for Counting {
 
     unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
         BYTES.fetch_sub(layout.size() as i64, Ordering::Relaxed);
-        // SAFETY: as above.
+        // SAFETY: the caller upholds the contract of `GlobalAlloc`.
         unsafe { System.dealloc(memory, layout) }
     }
 }
@@ -31,7 +31,8 @@ unsafe impl GlobalAlloc for Counting {
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-/// The bytes that `act` leaves allocated, divided by the `count` of objects that it creates.
+/// Runs `act`, which creates `count` objects. Returns the bytes left allocated per object, and the
+/// result of `act`.
 fn bytes_each<T>(count: u64, act: impl FnOnce() -> T) -> (i64, T) {
     let before = BYTES.load(Ordering::Relaxed);
     let result = act();
@@ -78,7 +79,7 @@ impl Drop for Temporary {
 }
 
 #[test]
-fn groups_at_rest_and_small_batches_take_little_memory() {
+fn idle_groups_and_small_batches_use_little_memory() {
     const GROUPS: u64 = 2000;
     const BATCHES: u64 = 1000;
     let members = ConfState::with_voters([1, 2, 3]);
@@ -93,12 +94,12 @@ fn groups_at_rest_and_small_batches_take_little_memory() {
         }
         storages
     });
-    assert!(storage_bytes < 1500, "a group at rest takes {storage_bytes} bytes");
+    assert!(storage_bytes < 1500, "an idle group uses too much memory: {storage_bytes} bytes");
     let (node_bytes, _nodes) = bytes_each(GROUPS, || {
         let node = |storage: &GroupStorage| Node::new(&Config::new(1, 1), storage.clone()).unwrap();
         storages.iter().map(node).collect::<Vec<_>>()
     });
-    assert!(node_bytes < 1500, "its node takes {node_bytes} bytes");
+    assert!(node_bytes < 1500, "an idle node uses too much memory: {node_bytes} bytes");
 
     let one = Temporary::new("small-batches");
     let storage = one.folder.create_group(1, members).unwrap();
@@ -108,5 +109,5 @@ fn groups_at_rest_and_small_batches_take_little_memory() {
             one.folder.sync().unwrap();
         }
     });
-    assert!(batch_bytes < 30, "a batch takes {batch_bytes} bytes");
+    assert!(batch_bytes < 30, "a batch uses too much memory: {batch_bytes} bytes");
 }

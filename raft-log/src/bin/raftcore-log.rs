@@ -1,4 +1,5 @@
-//! The command `raftcore-log`: lists and verifies a log folder that no program has open.
+//! The command `raftcore-log`, which lists and verifies the contents of a log's data folder. No
+//! other process may have the folder open.
 
 use std::process::ExitCode;
 

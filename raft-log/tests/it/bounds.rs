@@ -1,5 +1,5 @@
-//! The cost of the log with thousands of groups: write amplification, space amplification, and the
-//! work of one call. Every sync of every workload is checked.
+//! Tests of the log's cost with thousands of groups: write amplification, space amplification, and
+//! the I/O done by a single call. The bounds are checked at every sync of every workload.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -11,7 +11,8 @@ use crate::support::{compact_all, read_all, write_entries};
 use crate::watched::{self, Watch};
 
 const KIB: u64 = 1024;
-/// Upper bounds on the size of a group's summary, and on the overhead of an entry.
+/// Upper bounds, in bytes, on one group's metadata at the start of a log file, and on the overhead
+/// of an entry.
 const GROUP_BYTES: u64 = 180;
 const ENTRY_OVERHEAD: u64 = 38;
 
@@ -21,9 +22,10 @@ struct Workload {
     folder: Folder,
     watch: Arc<Watch>,
     groups: Vec<GroupStorage>,
-    /// The bytes of each group's entries that are not compacted.
+    /// For each group, the total size in bytes of its uncompacted entries.
     live: Vec<u64>,
-    /// The bytes that the program wrote since the last sync, and in total.
+    /// `unsynced` counts the bytes that the workload has written since the last sync. `appended`
+    /// counts all bytes that it has written.
     unsynced: u64,
     appended: u64,
     /// The test fails if the disk's count of written bytes passes this limit during a sync.
@@ -50,7 +52,8 @@ impl Workload {
         Self { disk, options, folder, watch, groups, live, unsynced: 0, appended: 0, write_limit }
     }
 
-    /// The size of a file, which grows with the summary of the groups.
+    /// The size of a log file. It grows with the number of groups, because each file starts with
+    /// the metadata of all groups.
     fn file_bytes(&self) -> u64 {
         self.options.segment_bytes.max(4 * GROUP_BYTES * self.groups.len() as u64)
     }
@@ -68,9 +71,10 @@ impl Workload {
         }
     }
 
-    /// Syncs, and checks that the sync wrote a bounded amount.
+    /// Syncs, and checks that the sync wrote and read a bounded amount.
     fn sync(&mut self) {
-        // A write covers whole blocks.
+        // Add 8 KiB to the bytes that the workload wrote, because disk writes are padded to whole
+        // blocks.
         let own = std::mem::take(&mut self.unsynced) + 8 * KIB;
         self.appended += own;
         let (written, read) = (self.watch.written.load(Relaxed), self.watch.read.load(Relaxed));
@@ -84,10 +88,14 @@ impl Workload {
 
     fn check_files(&self) {
         let (used, live) = (self.disk.used(), self.live.iter().sum::<u64>());
-        assert!(used <= 3 * live + 7 * self.file_bytes(), "{used} bytes of files for {live}");
+        assert!(
+            used <= 3 * live + 7 * self.file_bytes(),
+            "the files take {used} bytes for {live} bytes of live entries"
+        );
     }
 
-    /// Checks the totals, and that the reopened log has the same contents.
+    /// Checks the total bytes written and the total file size against their bounds, and checks that
+    /// the reopened log has the same contents.
     fn finish(self) {
         let (written, appended) = (self.watch.written.load(Relaxed), self.appended);
         assert!(written <= 5 * appended + self.file_bytes(), "{written} written for {appended}");
@@ -98,18 +106,18 @@ impl Workload {
 }
 
 #[test]
-fn batches_that_leave_half_of_each_file_empty_are_not_copied() {
+fn unused_space_at_the_end_of_log_files_is_not_treated_as_garbage() {
     let mut work = Workload::new(1500, 512 * KIB);
     for _ in 0..45 {
         work.append(0, 20, 10_000);
         work.sync();
     }
-    assert!(work.watch.read.load(Relaxed) < 10_000, "an entry was read to be copied");
+    assert!(work.watch.read.load(Relaxed) < 10_000, "entries were copied, but none should be");
     work.finish();
 }
 
 #[test]
-fn a_summary_that_is_longer_than_a_file_is_not_written_with_every_batch() {
+fn group_metadata_larger_than_a_log_file_is_not_rewritten_with_every_batch() {
     let mut work = Workload::new(3000, 64 * KIB);
     for round in 0..400 {
         work.append(round % 7, 4, 2000);
@@ -133,7 +141,7 @@ fn sync_after_a_compaction_frees_the_files_of_a_write_burst() {
 }
 
 #[test]
-fn a_large_idle_group_is_copied_in_steps_and_keeps_no_garbage() {
+fn large_idle_group_is_moved_out_of_old_log_files_gradually() {
     let mut work = Workload::new(2, 64 * KIB);
     for _ in 0..100 {
         work.append(1, 10, 1000);
@@ -151,7 +159,7 @@ fn a_large_idle_group_is_copied_in_steps_and_keeps_no_garbage() {
 }
 
 #[test]
-fn thousands_of_groups_that_write_and_compact_at_random_stay_within_the_bounds() {
+fn random_workload_of_thousands_of_groups_keeps_io_and_disk_usage_bounded() {
     for seed in 1..=3u64 {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut work = Workload::new(1000 * seed, (256 * KIB) << (seed % 3));
@@ -175,7 +183,7 @@ fn thousands_of_groups_that_write_and_compact_at_random_stay_within_the_bounds()
 
 #[cfg(target_os = "linux")]
 #[test]
-fn opening_takes_cpu_time_linear_in_the_groups_with_snapshots() {
+fn cpu_time_of_opening_is_linear_in_the_number_of_groups_with_snapshots() {
     fn processor_seconds() -> f64 {
         let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
         // SAFETY: the pointer is valid for the call.
@@ -200,5 +208,8 @@ fn opening_takes_cpu_time_linear_in_the_groups_with_snapshots() {
         (0..3).map(once).fold(f64::MAX, f64::min)
     };
     let (few, many) = (seconds_to_open(500), seconds_to_open(8000));
-    assert!(many < 60.0 * few, "16 times the groups take {many} s instead of {few} s");
+    assert!(
+        many < 60.0 * few,
+        "opening took {many} s for 8000 groups but {few} s for 500: not linear"
+    );
 }

@@ -22,7 +22,7 @@ struct Member {
 struct Cluster {
     members: Vec<Member>,
     messages: Vec<Message>,
-    /// For each index, the data that the first member applied there.
+    /// For each log index, the entry data seen by the member that applied that index first.
     applied: Vec<Vec<u8>>,
     random: Rng,
 }
@@ -124,7 +124,11 @@ impl Cluster {
             match self.applied.get(place) {
                 Some(data) => assert_eq!(data, &entry.data, "entry {}", entry.index),
                 None => {
-                    assert_eq!(self.applied.len(), place, "an entry was left out");
+                    assert_eq!(
+                        self.applied.len(),
+                        place,
+                        "a committed entry was skipped during apply"
+                    );
                     self.applied.push(entry.data.to_vec());
                 }
             }

@@ -1,4 +1,5 @@
-//! Races with a sync or a read. Hooks of the disk act as the other threads.
+//! Tests of operations that race with a sync or a read. Hooks in the simulated disk play the role
+//! of the concurrent threads.
 
 use raftcore::{ConfState, Index, Storage, StorageError};
 use raftcore_log::{Disk, GroupStorage, SimDisk};
@@ -7,7 +8,7 @@ use crate::support::{compact_all, small_options, write_entries};
 use crate::watched;
 
 #[test]
-fn a_sync_does_not_wait_for_what_is_written_after_it_began() {
+fn sync_does_not_wait_for_writes_made_after_it_started() {
     let (folder, watch) = watched::open(&SimDisk::new(1), &small_options());
     let storage = folder.create_group(1, ConfState::default()).unwrap();
     let mut writes = 0..100u8;
@@ -19,8 +20,9 @@ fn a_sync_does_not_wait_for_what_is_written_after_it_began() {
     assert_eq!(folder.metrics().syncs, 1);
 }
 
-/// A group with five entries on disk. During its next read, `act` runs, and then another group
-/// writes until the entries' file is recycled.
+/// Returns a group with five entries on disk, and installs a hook that runs just before the next
+/// disk read. The hook calls `act`, and then writes to another group until the log file with the
+/// five entries is reused.
 fn group_whose_file_is_reused(blocks: bool, act: fn(&GroupStorage)) -> GroupStorage {
     let (disk, mut options) = (SimDisk::new(1), small_options());
     (options.memory_bytes, options.blocking_reads) = (0, blocks);
@@ -33,25 +35,30 @@ fn group_whose_file_is_reused(blocks: bool, act: fn(&GroupStorage)) -> GroupStor
         act(&same);
         let first = disk.open("0000000001.log").unwrap();
         while disk.open("0000000001.log").is_ok() {
-            assert!(folder.metrics().syncs < 100, "the first file stays");
+            assert!(
+                folder.metrics().syncs < 100,
+                "the first log file was not freed within 100 syncs"
+            );
             write_entries(&busy, 1, 3000);
             compact_all(&busy);
             folder.sync().unwrap();
         }
-        // A removed file stays readable, but a recycled file does not. Overwrite it to cover both.
+        // The log has freed its first file. Overwrite that file, as the log would when reusing it.
+        // Deleting a file is not enough for this test, because the pending read could still get the
+        // old data through its open handle.
         first.write(0, &[0; 1024]).unwrap();
     }));
     idle
 }
 
 #[test]
-fn entries_that_are_copied_during_a_read_are_found() {
+fn read_succeeds_while_its_entries_are_moved_to_another_log_file() {
     let idle = group_whose_file_is_reused(true, |_| {});
     assert_eq!(idle.entries(Index(1), Index(6), u64::MAX).map(|all| all.len()), Ok(5));
 }
 
 #[test]
-fn entries_that_are_copied_during_a_fetch_are_found() {
+fn fetch_succeeds_while_its_entries_are_moved_to_another_log_file() {
     let idle = group_whose_file_is_reused(false, |_| {});
     let read = || idle.entries(Index(1), Index(6), u64::MAX).map(|all| all.len());
     assert_eq!(read(), Err(StorageError::TemporarilyUnavailable));
@@ -66,7 +73,7 @@ fn entries_compacted_during_a_read_return_the_compacted_error() {
 }
 
 #[test]
-fn snapshot_replaced_during_a_read_returns_the_new_snapshot() {
+fn reading_a_snapshot_while_it_is_replaced_returns_the_new_snapshot() {
     let (folder, watch) = watched::open(&SimDisk::new(1), &small_options());
     let storage = folder.create_group(1, ConfState::default()).unwrap();
     write_entries(&storage, 2, 1);

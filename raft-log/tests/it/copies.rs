@@ -1,4 +1,6 @@
-//! A copy of a folder that lacks the end of the log is rejected, but a folder after a crash is not.
+//! Tests that opening a data folder can tell an incomplete copy from a crash. Both can leave a log
+//! that ends early. An incomplete copy may lack durable entries, so it must be rejected. A folder
+//! after a crash must open.
 
 use std::fs;
 use std::io;
@@ -37,7 +39,7 @@ fn written(entries: u64) -> (SimDisk, Vec<String>) {
 }
 
 #[test]
-fn truncated_copy_is_rejected_or_has_every_entry() {
+fn an_incomplete_folder_copy_opens_only_if_no_entry_is_missing() {
     for entries in [1, 15, 16, 17, 40] {
         let (disk, names) = written(entries);
         for (place, name) in names.iter().enumerate() {
@@ -102,7 +104,7 @@ fn noted_number(disk: &SimDisk) -> u64 {
 }
 
 #[test]
-fn stale_batches_in_a_reused_last_file_are_rejected() {
+fn opening_a_copy_fails_if_its_last_log_file_is_missing_or_outdated() {
     let disk = SimDisk::new(1);
     let storage = open(&disk).unwrap().create_group(1, ConfState::default()).unwrap();
     let (mut before, mut outdated) = (disk.copy(), 0);
@@ -117,8 +119,9 @@ fn stale_batches_in_a_reused_last_file_are_rejected() {
         let kinds = [ErrorKind::Damaged, ErrorKind::MissingFile];
         assert!(kinds.contains(&error.kind), "round {round}: {error}");
 
-        // Simulate a copy with a new identity file, but the stale contents of the recycled log
-        // file.
+        // Simulate a copy of the data folder whose files were copied at different times. The
+        // identity file (`raftcore-log`) is current, but a log file that has since been reused
+        // still has its old contents. Opening the copy must fail.
         if noted_number(&before) != noted_number(&disk) && noted_number(&before) > 1 {
             let bytes = disk.open("raftcore-log").unwrap().bytes().unwrap();
             let note = contents(&disk, "raftcore-log", bytes);
@@ -129,13 +132,14 @@ fn stale_batches_in_a_reused_last_file_are_rejected() {
         }
         before = disk.copy();
     }
-    assert!(outdated > 3, "{outdated} copies had an outdated file");
+    assert!(outdated > 3, "only {outdated} folder copies with a stale log file were tested");
 }
 
-/// Release 0.1.1 is killed while it extends a file for a long batch. After its restart the
-/// power fails while it writes the batch, and the file has its old length again.
+/// Simulates this sequence in an earlier release: the process is killed while it extends a log file
+/// for a long batch. After the restart, the power fails during the write of that batch, and the
+/// file reverts to its old length.
 #[test]
-fn batch_beyond_an_unsynced_file_length_counts_as_incomplete() {
+fn losing_the_extension_of_a_log_file_counts_as_an_incomplete_write() {
     let (disk, names) = written(1);
     let bytes = disk.open("raftcore-log").unwrap().bytes().unwrap();
     let note = contents(&disk, "raftcore-log", bytes);
@@ -155,8 +159,10 @@ fn batch_beyond_an_unsynced_file_length_counts_as_incomplete() {
     assert_eq!(read_all(&open(&disk.copy()).unwrap()), read_all(&folder));
 }
 
+/// Simulates an earlier raftcore release, which writes to the log without updating the last log
+/// file number stored in the identity file.
 #[test]
-fn outdated_last_file_number_does_not_prevent_opening() {
+fn the_log_opens_when_the_identity_file_is_out_of_date() {
     let disk = SimDisk::new(1);
     let storage = open(&disk).unwrap().create_group(1, ConfState::default()).unwrap();
     let bytes = disk.open("raftcore-log").unwrap().bytes().unwrap();
@@ -174,11 +180,13 @@ fn outdated_last_file_number_does_not_prevent_opening() {
 }
 
 #[test]
-fn opening_a_first_release_folder_records_its_last_file() {
+fn opening_a_0_1_1_folder_records_its_last_log_file_in_the_identity_file() {
     let folder = Temporary::with_fixture("note", "format-1");
     let last = folder.0.join("0000000002.log");
     let whole = fs::read(&last).unwrap();
-    // Even without the note on the last file, a truncation inside a batch is detected.
+    // An earlier release wrote this data folder, so its identity file (`raftcore-log`) does not
+    // name the last log file. Even so, a truncation of the last log file is detected if it cuts
+    // through a batch.
     fs::write(&last, &whole[..2048]).unwrap();
     assert_eq!(inspect(&folder.0, false).unwrap_err().kind, ErrorKind::Damaged);
     fs::write(&last, whole).unwrap();
@@ -190,19 +198,24 @@ fn opening_a_first_release_folder_records_its_last_file() {
     assert_eq!(inspect(&folder.0, false).unwrap_err().kind, ErrorKind::Damaged);
 }
 
-/// The page cache can show a name or a length that the disk does not have.
+/// After a failed sync, the page cache can show a file name or a file length that is not durable on
+/// the disk.
 #[test]
-fn a_failed_sync_then_a_restart_then_a_power_loss_opens_without_data_loss() {
+fn a_failed_sync_then_a_restart_then_a_power_loss_loses_no_confirmed_entry() {
     for seed in 0..600 {
         let disk = SimDisk::new(seed);
         let storage = open(&disk).unwrap().create_group(1, ConfState::default()).unwrap();
         write_entries(&storage, 1, 100);
         storage.folder().sync().unwrap();
-        // This needs a longer file, and a new one for the reserve: the first file stays in use.
+        // Make the next sync both extend a file and create one, so that either step can fail. This
+        // write is too large for the preallocated next file, so the log must extend that file. The
+        // log then needs a new preallocated file. It cannot recycle the first file, which is still
+        // in use.
         write_entries(&storage, 1, 30_000);
         disk.fail_sync_at(disk.operations() + 1 + seed % 10, io::ErrorKind::Other);
         let _ = storage.folder().sync();
-        // Operations count from one, so this disables the failure.
+        // Disable the injected sync failure: operations are numbered from one, so operation 0 never
+        // occurs.
         disk.fail_sync_at(0, io::ErrorKind::Other);
 
         let folder = open(&disk).unwrap();

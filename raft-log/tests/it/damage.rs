@@ -47,7 +47,7 @@ fn a_flipped_bit_anywhere_is_reported_with_its_offset_or_is_harmless() {
             let context = format!("{name}, offset {offset}");
             match open(&copy) {
                 Ok(folder) => {
-                    assert!(!is_used, "{context}: a flipped bit was accepted");
+                    assert!(!is_used, "{context}: a flipped bit in used data was not detected");
                     assert_eq!(read_all(&folder), expected, "{context}");
                 }
                 Err(error) if name == "raftcore-log" => {
@@ -68,7 +68,7 @@ fn a_flipped_bit_anywhere_is_reported_with_its_offset_or_is_harmless() {
 }
 
 #[test]
-fn a_flipped_bit_names_its_group() {
+fn error_for_a_flipped_bit_names_the_affected_group() {
     let disk = SimDisk::new(1);
     let folder = open(&disk).unwrap();
     for id in [5, 6] {

@@ -1,4 +1,5 @@
-//! A folder in the format of 0.1.1, the first release with a log. Every later release must read it.
+//! Tests with a data folder in the format of 0.1.1, the first release with an on-disk log. Every
+//! later release must be able to read that folder.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -50,7 +51,7 @@ fn fill(folder: &Folder) {
 }
 
 #[test]
-fn the_folder_of_the_first_release_is_read() {
+fn data_folder_written_by_release_0_1_1_is_readable() {
     let copy = std::env::temp_dir().join(format!("raftcore-log-fixture-{}", std::process::id()));
     let _ = fs::remove_dir_all(&copy);
     let written = Folder::open(&copy, &small_options()).unwrap();

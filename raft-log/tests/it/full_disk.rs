@@ -1,5 +1,5 @@
-//! A full disk: nothing is lost, the shortage is reported in time, and the log continues
-//! afterwards.
+//! Tests with a full disk: no data is lost, the lack of space is reported early enough, and the log
+//! continues once space is freed.
 
 use std::sync::Arc;
 
@@ -9,14 +9,14 @@ use raftcore_log::{ErrorKind, Folder, GroupStorage, SimDisk};
 use crate::support::{Program, entry, open, read_all, small_options};
 
 #[test]
-fn a_disk_that_is_full_from_any_operation_on_loses_nothing() {
+fn disk_filling_up_at_any_operation_loses_no_data() {
     let failed: Vec<String> = (1..=5).flat_map(fill_up_at_each_operation).collect();
     let count = |suffix| failed.iter().filter(|file| file.ends_with(suffix)).count();
     assert!(count(".snapshot") > 10 && count(".log") > 10, "{failed:?}");
 }
 
-/// Reruns this seed's workload with the disk full from each operation on. Returns the file that
-/// each failure names.
+/// Reruns the workload of `seed` once for each disk operation, with the disk becoming full at that
+/// operation. Returns the file name from each resulting error.
 fn fill_up_at_each_operation(seed: u64) -> Vec<String> {
     let disk = SimDisk::new(1);
     let mut program = Program::new(open(&disk).unwrap(), seed);
@@ -25,7 +25,7 @@ fn fill_up_at_each_operation(seed: u64) -> Vec<String> {
     }
     let (start, mut failed) = (10, Vec::new());
     for full_at in start..disk.operations() {
-        let context = format!("seed {seed}, full from operation {full_at} on");
+        let context = format!("seed {seed}, disk becomes full at operation {full_at}");
         let disk = SimDisk::new(1);
         let mut program = Program::new(open(&disk).unwrap(), seed);
         disk.fill_up_at(full_at);
@@ -39,11 +39,12 @@ fn fill_up_at_each_operation(seed: u64) -> Vec<String> {
         if let Some(error) = error {
             failed.push(error.file.clone());
             assert_eq!(error.kind, ErrorKind::Full, "{context}: {error}");
-            // A snapshot does not use the reserve.
+            // A snapshot write can fail without `is_space_short` being set, because snapshots do
+            // not use the log's preallocated reserve.
             let is_snapshot = error.file.ends_with(".snapshot");
             let is_said = program.folder.is_space_short();
-            assert!(is_said || is_snapshot, "{context}: the shortage was not reported");
-            // A restart needs no space.
+            assert!(is_said || is_snapshot, "{context}: is_space_short is false on a full disk");
+            // Reopening the log must not need any free disk space.
             let found = read_all(&open(&disk.copy()).unwrap());
             assert!(program.history[program.confirmed..].contains(&found), "{context}");
         }
@@ -65,7 +66,7 @@ fn append(storage: &GroupStorage, bytes: usize) {
 }
 
 #[test]
-fn the_reserve_holds_votes_and_a_compaction_that_frees_the_disk() {
+fn preallocated_reserve_lets_votes_and_compaction_succeed_on_a_full_disk() {
     let disk = SimDisk::new(1);
     disk.set_capacity(Some(80_000));
     let mut options = small_options();
@@ -75,7 +76,8 @@ fn the_reserve_holds_votes_and_a_compaction_that_frees_the_disk() {
     while !folder.is_space_short() {
         append(&storage, 300);
     }
-    // The reserve must hold earlier proposals and the votes of some elections.
+    // The preallocated reserve must have room for the proposals that were already accepted, and for
+    // the votes of several elections.
     for term in 2..10 {
         append(&storage, 300);
         let mut ready = Ready::default();
@@ -97,7 +99,7 @@ fn the_reserve_holds_votes_and_a_compaction_that_frees_the_disk() {
 }
 
 #[test]
-fn the_log_of_a_host_leaves_room_for_a_snapshot_of_all_its_entries() {
+fn the_log_can_leave_room_for_a_snapshot_as_large_as_itself() {
     let disk = SimDisk::new(1);
     disk.set_capacity(Some(200_000));
     let mut options = small_options();
@@ -121,13 +123,14 @@ fn empty_sync_detects_that_space_is_available_again() {
         append(&storage, 300);
     }
     disk.set_capacity(None);
-    // The program has stopped proposing, so this sync may have nothing to write.
+    // An application stops proposing while space is short, so there may be nothing to write. The
+    // sync must still notice that the disk has space again.
     folder.sync().unwrap();
     assert!(!folder.is_space_short());
 }
 
 #[test]
-fn a_ready_that_found_the_disk_full_is_persisted_again_but_written_once() {
+fn ready_persisted_again_after_a_full_disk_error_is_written_only_once() {
     for has_snapshot in [false, true] {
         let disk = SimDisk::new(1);
         disk.set_capacity(Some(80_000));
@@ -151,7 +154,8 @@ fn a_ready_that_found_the_disk_full_is_persisted_again_but_written_once() {
         let syncs = folder.metrics().syncs;
         disk.set_capacity(None);
         assert_eq!(refusal(&ready), None);
-        // Expect one sync for the batch that had no space, and one for the snapshot's batch.
+        // Expect one sync for the write batch that failed on the full disk. With `has_snapshot`,
+        // expect a second sync for the batch that stores the snapshot.
         assert_eq!(folder.metrics().syncs, syncs + 1 + u64::from(has_snapshot));
         assert_eq!(storage.last_index(), Ok(Index(if has_snapshot { 9999 } else { index })));
     }

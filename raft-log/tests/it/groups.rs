@@ -1,4 +1,4 @@
-//! Tests of the API for groups, as nodes and programs use it.
+//! Tests of the API for a group's storage, as Raft nodes and applications use it.
 
 use std::sync::{Arc, Mutex};
 
@@ -29,7 +29,8 @@ fn group(disk: &SimDisk) -> GroupStorage {
     open(disk).unwrap().create_group(1, ConfState::with_voters([1])).unwrap()
 }
 
-/// Compacts the log of a program whose own state is durable.
+/// Compacts the log up to `index` without a snapshot, as an application does that stores its own
+/// state durably.
 fn compact(storage: &GroupStorage, index: u64) {
     storage.set_conf_state(Index(index), ConfState::with_voters([1])).unwrap();
     storage.compact(Index(index)).unwrap();
@@ -125,7 +126,7 @@ fn appended_entries_replace_the_tail_and_gaps_are_rejected() {
 }
 
 #[test]
-fn compaction_beyond_snapshot_and_membership_is_rejected() {
+fn compaction_needs_a_recent_enough_snapshot_or_stored_membership() {
     let storage = group(&SimDisk::new(1));
     storage.persist(&ready((1..=6).map(|index| (1, index)))).unwrap();
     let refused = |index| storage.compact(Index(index)).unwrap_err();
@@ -137,22 +138,26 @@ fn compaction_beyond_snapshot_and_membership_is_rejected() {
          or membership only covers index 3"
     );
     assert_eq!(storage.first_index(), Ok(Index(1)));
-    // Entries that the snapshot covers may be compacted, whatever membership is stored.
+    // The `compact` helper stores a membership as of index 2, and compacts up to there. That
+    // membership is too old for the second call, which compacts up to 3. The call succeeds anyway,
+    // because the snapshot above was taken at index 3.
     compact(&storage, 2);
     storage.compact(Index(3)).unwrap();
-    // A program whose own state is durable stores the membership alone.
+    // The `compact` helper stores the membership but no snapshot. That is enough for compaction,
+    // and is what an application with a durable state machine does.
     compact(&storage, 5);
     assert_eq!(refused(7).kind, ErrorKind::Refused);
 }
 
 #[test]
-fn entries_are_replaced_before_the_next_sync_too() {
+fn reads_return_the_new_entries_after_an_overwrite_both_before_and_after_the_sync() {
     let mut options = small_options();
     options.memory_bytes = 0;
     let folder = Folder::open_on(Arc::new(SimDisk::new(1)), &options).unwrap();
     let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
     storage.persist(&ready([(1, 1), (1, 2), (2, 3), (2, 4)])).unwrap();
-    // The next leader has more entries of the first leader's term.
+    // In the log of the leader of term 3, entries 3 and 4 are from term 1. They overwrite this
+    // node's entries 3 and 4 from term 2.
     let expected = [(1, 1), (1, 2), (1, 3), (1, 4), (3, 5)];
     storage.write(&ready(expected[2..].iter().copied())).unwrap();
     assert_eq!(terms(&storage.entries(Index(1), Index(6), u64::MAX).unwrap()), expected);
@@ -234,7 +239,7 @@ fn one_sync_makes_the_readies_of_many_groups_durable() {
     folder.sync().unwrap();
     assert_eq!(disk.operations(), before + 1);
     folder.sync().unwrap();
-    assert_eq!(disk.operations(), before + 1, "there was nothing to sync");
+    assert_eq!(disk.operations(), before + 1, "a sync with nothing to write accessed the disk");
     let copy = open(&disk.copy()).unwrap();
     for storage in groups {
         assert_eq!(Group::read(&copy.group(storage.id()).unwrap()), Group::read(&storage));
@@ -247,7 +252,8 @@ fn old_files_are_freed_despite_entries_of_idle_groups() {
     let folder = open(&disk).unwrap();
     let idle = folder.create_group(1, ConfState::with_voters([1])).unwrap();
     idle.persist(&ready((1..=9).map(|index| (1, index)))).unwrap();
-    // Half of a run is replaced, and part of it compacted.
+    // Overwrite the tail of these entries and compact their head, so that only the middle of the
+    // stored record is still live.
     idle.persist(&ready([(2, 7)])).unwrap();
     compact(&idle, 2);
     let mut expected = Group::read(&idle);
@@ -259,7 +265,7 @@ fn old_files_are_freed_despite_entries_of_idle_groups() {
         }
         assert!(folder.metrics().segments < 8);
         if index == 30 {
-            // These entries go into a later file than the earlier ones.
+            // These entries go into a later log file than the idle group's first entries.
             idle.persist(&ready([(2, 8), (2, 9)])).unwrap();
             expected = Group::read(&idle);
         }
@@ -291,7 +297,7 @@ fn groups_are_created_listed_and_deleted_durably() {
     let folder = open(&disk).unwrap();
     assert_eq!(folder.groups(), [7]);
     let again = folder.create_group(3, Default::default()).unwrap();
-    assert_eq!(again.last_index(), Ok(Index(0)), "the deleted group left no data");
+    assert_eq!(again.last_index(), Ok(Index(0)), "the deleted group's entries still exist");
 }
 
 #[test]
@@ -316,7 +322,7 @@ fn incomplete_write_after_a_crash_is_reported() {
 }
 
 #[test]
-fn snapshot_membership_derived_from_the_log_causes_a_warning() {
+fn a_warning_is_logged_when_a_snapshot_takes_its_members_from_log_entries() {
     let lines = Arc::new(Mutex::new(Vec::new()));
     let mut options = small_options();
     let kept = lines.clone();

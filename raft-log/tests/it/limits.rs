@@ -59,7 +59,7 @@ fn is_unknown(disk: &SimDisk, storage: &GroupStorage, snapshot: &Snapshot) {
 }
 
 #[test]
-fn a_snapshot_whose_file_is_gone_is_refused() {
+fn snapshot_whose_file_was_deleted_is_rejected() {
     let disk = SimDisk::new(1);
     let before_restart = finished(&two_groups(&disk)[0], 5);
     let storage = open(&disk).unwrap().group(1).unwrap();
@@ -69,7 +69,8 @@ fn a_snapshot_whose_file_is_gone_is_refused() {
     disk.remove("0000000002.snapshot").unwrap();
     is_unknown(&disk, &storage, &removed);
 
-    // This snapshot's file still exists, but the next sync removes it.
+    // `store_snapshot` must also refuse a snapshot that a newer one has replaced. Its file still
+    // exists, but the next sync deletes it. The log would then refer to a missing file.
     let replaced = finished(&storage, 6);
     storage.store_snapshot(&replaced).unwrap();
     storage.store_snapshot(&finished(&storage, 7)).unwrap();
@@ -78,7 +79,7 @@ fn a_snapshot_whose_file_is_gone_is_refused() {
 }
 
 #[test]
-fn a_snapshot_of_another_group_or_length_is_refused() {
+fn a_snapshot_reference_with_the_wrong_group_or_file_length_is_refused() {
     let disk = SimDisk::new(1);
     let [one, two] = two_groups(&disk);
     let snapshot = finished(&one, 5);
@@ -88,10 +89,11 @@ fn a_snapshot_of_another_group_or_length_is_refused() {
     is_unknown(&disk, &one, &Snapshot { data: longer.into(), ..snapshot.clone() });
     one.store_snapshot(&snapshot).unwrap();
     is_unknown(&disk, &two, &snapshot);
-    // A group may store its own file again, for a later entry.
+    // A group may store its own snapshot file a second time, as the snapshot for a later index.
     one.store_snapshot(&Snapshot { position: at(6), ..snapshot }).unwrap();
 }
 
+/// An earlier release could give one snapshot file to two groups, as it did in this fixture.
 #[test]
 fn snapshot_file_shared_by_two_groups_stays_until_neither_needs_it() {
     let path = Temporary::with_fixture("shared", "shared-snapshot");

@@ -1,5 +1,5 @@
-//! Power losses, failed syncs and hung syncs at every operation, with random subsets of the
-//! unsynced data surviving.
+//! Tests that inject a power loss, a failed sync or a hung sync at every disk operation. A random
+//! subset of the unsynced data survives each power loss.
 
 use std::io;
 use std::sync::mpsc;
@@ -28,7 +28,7 @@ fn check(found: &Groups, possible: &[Groups], context: &str) {
     );
 }
 
-/// Runs a program until something fails.
+/// Runs the random workload for `STEPS` steps, or until a step fails.
 fn run(program: &mut Program) {
     for _ in 0..STEPS {
         if program.step().is_err() {
@@ -37,7 +37,7 @@ fn run(program: &mut Program) {
     }
 }
 
-/// The number of disk operations in a run with this seed.
+/// The number of disk operations that the workload of `seed` performs without failures.
 fn operations(seed: u64) -> u64 {
     let disk = SimDisk::new(seed);
     run(&mut Program::new(open(&disk).unwrap(), seed));
@@ -73,10 +73,11 @@ fn repeated_power_losses_lose_nothing_confirmed() {
         let mut possible_now = vec![Groups::new()];
         for life in 0..8 {
             let context = format!("seed {seed}, life {life}");
-            // The power often fails so early that the log is still being opened.
+            // Schedule a power loss, often so early that the log is still being opened.
             disk.fail_power_at(1 + (seed * 31 + life * 17) % 60 / (1 + life % 3));
             match open(&disk) {
-                // The power can fail after the log was read back, too.
+                // The power failed during `open`, but only after the log was read, so `open` still
+                // succeeded.
                 Ok(_) if disk.list().is_err() => {}
                 Ok(folder) => {
                     let mut program = Program::new(folder, seed * 100 + life);
@@ -93,7 +94,8 @@ fn repeated_power_losses_lose_nothing_confirmed() {
     }
 }
 
-/// The remains of an incomplete batch have the same number as the batch that overwrites them.
+/// After a crash, the next batch reuses the number of the incomplete batch that it overwrites.
+/// Sectors of the two batches must not be mistaken for one batch.
 #[test]
 fn two_unfinished_batches_never_combine_into_a_valid_batch() {
     for seed in 0..200 {
@@ -142,7 +144,7 @@ fn torn_sectors_may_fail_opening_but_never_lose_data_silently() {
     assert!(opened > 100 && refused > 0, "{opened} opened, {refused} refused");
 }
 
-/// After a failed sync the page cache shows data that the disk does not have.
+/// After a failed sync, reads from the page cache can return data that never reached the disk.
 #[test]
 fn after_a_failed_sync_the_log_stops_and_reopens_with_only_durable_data() {
     let mut stopped = 0;
@@ -150,7 +152,8 @@ fn after_a_failed_sync_the_log_stops_and_reopens_with_only_durable_data() {
         for fails_at in 1..=operations(seed) {
             let context = format!("seed {seed}, operation {fails_at} fails");
             let disk = SimDisk::new(seed);
-            // File systems that never overwrite in place run out of space here, too.
+            // Also inject `StorageFull`: on a file system that never overwrites in place, a sync
+            // can run out of space even in a preallocated file.
             let cause = [io::ErrorKind::Other, io::ErrorKind::StorageFull][fails_at as usize % 2];
             disk.fail_sync_at(fails_at, cause);
             let Ok(folder) = open(&disk) else { continue };

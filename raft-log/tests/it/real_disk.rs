@@ -1,4 +1,5 @@
-//! Tests on the real disk: locks, and folders of other programs.
+//! Tests on the real disk, including locking and the rejection of folders that belong to other
+//! programs.
 
 use std::fs;
 use std::path::Path;
@@ -38,7 +39,7 @@ fn log_can_be_reopened_and_inspected() {
 }
 
 #[test]
-fn each_folder_that_cannot_be_used_has_its_own_error() {
+fn the_error_kind_says_why_a_folder_cannot_be_opened() {
     let folder = Temporary::new("kinds");
     let path = &folder.0;
     fs::create_dir_all(path).unwrap();
@@ -50,7 +51,7 @@ fn each_folder_that_cannot_be_used_has_its_own_error() {
     assert_eq!(open(path).unwrap_err().kind, ErrorKind::ForeignFolder);
     fs::remove_file(path.join("raftcore-log")).unwrap();
 
-    // An interrupted creation of the log starts over.
+    // If the creation of a log was interrupted, opening the folder creates the log again.
     fs::write(path.join("new.log"), "half").unwrap();
     drop(open(path).unwrap());
     let storage = open(path).unwrap().create_group(1, ConfState::default()).unwrap();
@@ -74,12 +75,16 @@ fn each_folder_that_cannot_be_used_has_its_own_error() {
 }
 
 #[test]
-fn one_call_opens_a_folder_for_one_group() {
+fn open_creates_a_single_group_and_keeps_its_stored_membership_when_reopened() {
     let folder = Temporary::new("one");
     let members = ConfState::with_voters([1]);
     let storage = raftcore_log::open(&folder.0, members.clone()).unwrap();
     storage.folder().sync().unwrap();
     drop(storage);
     let storage = raftcore_log::open(&folder.0, ConfState::with_voters([1, 2])).unwrap();
-    assert_eq!(storage.initial_state().unwrap().1, members, "what is stored already stays");
+    assert_eq!(
+        storage.initial_state().unwrap().1,
+        members,
+        "the stored membership was overwritten"
+    );
 }

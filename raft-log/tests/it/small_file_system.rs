@@ -1,5 +1,5 @@
-//! A real file system of 400 KB that is filled up, or becomes read-only: a tmpfs in a mount
-//! namespace of the test's own.
+//! Tests on a real file system of 400 KB that fills up or becomes read-only. It is a tmpfs, mounted
+//! in a private mount namespace.
 
 use std::env;
 use std::fs;
@@ -48,7 +48,8 @@ fn fill(path: &Path) {
         assert!(!folder.is_space_short(), "{:?}", folder.metrics());
     }
 
-    // A program that ignores the shortage writes until the reserve is used up too.
+    // An application that ignores `is_space_short` keeps writing until the preallocated reserve is
+    // also used up.
     let error = loop {
         if let Err(error) = append(&storage) {
             break error;
@@ -79,7 +80,8 @@ fn in_small_file_system(test: &str, act: fn(&Path)) {
     if let Some(folder) = env::var_os(FOLDER) {
         return act(Path::new(&folder));
     }
-    // The mount is visible only in the namespace, which ends with the command.
+    // First test whether mounting works. This trial mount has no lasting effect: it exists only in
+    // a new mount namespace, which disappears when `unshare` exits.
     let temporary = env::temp_dir();
     let mount = ["mount", "-t", "tmpfs", "none", temporary.to_str().unwrap()];
     if skips_without(test, &[&["unshare", "--map-root-user", "--mount"], &mount[..]].concat()) {

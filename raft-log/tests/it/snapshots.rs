@@ -1,4 +1,5 @@
-//! Snapshots as streams: staged, adopted, sent, replaced.
+//! Tests of streamed snapshots: writing their files, storing them in the log, sending them and
+//! replacing them.
 
 use std::io::{Read, Write};
 use std::sync::Arc;
@@ -44,7 +45,8 @@ fn snapshot_is_streamed_from_one_folder_to_another() {
     let (leader, follower) = (group(&sending, 1), group(&receiving, 1));
     leader.store_snapshot(&write(&leader, 5)).unwrap();
 
-    // The leader's message carries a reference, and its transport streams the contents.
+    // The leader's snapshot message carries only a reference to the snapshot file. The transport
+    // streams the file's contents.
     let sent = leader.snapshot().unwrap();
     assert!(is_reference(&sent.data) && sent.data.len() < 100);
     let mut reader = leader.open_snapshot(&sent).unwrap();
@@ -61,7 +63,9 @@ fn snapshot_is_streamed_from_one_folder_to_another() {
     assert_eq!([first, rest.clone()].concat(), contents());
     assert_eq!(leader.open_snapshot(&sent).unwrap_err().kind, ErrorKind::UnknownSnapshot);
 
-    // The reference is invalid in another folder, even one with a file of this number and length.
+    // A reference to a snapshot file is valid only in the data folder that created it. The follower
+    // must refuse the leader's reference, even though the follower has a file with the same number
+    // and length.
     let received = write(&follower, 20);
     let mut ready = Ready::default();
     ready.snapshot = Some(Arc::new(Snapshot { position: at(20), ..sent.clone() }));
@@ -77,7 +81,7 @@ fn snapshot_is_streamed_from_one_folder_to_another() {
 }
 
 #[test]
-fn staged_snapshot_is_removed_by_a_restart() {
+fn snapshot_that_was_written_but_not_stored_is_removed_by_a_restart() {
     let disk = SimDisk::new(1);
     let storage = group(&disk, 1);
     write(&storage, 5);
@@ -123,9 +127,11 @@ fn small_snapshot_is_returned_inline() {
     assert_eq!(snapshot.conf_state, ConfState::with_voters([1]));
 }
 
-/// In a group that was bootstrapped or has grown, the membership comes from log entries.
+/// If a group was bootstrapped, or has added members since its last snapshot, its stored membership
+/// can be out of date. The storage must then derive a new snapshot's membership from the log
+/// entries.
 #[test]
-fn a_snapshot_without_members_takes_them_from_the_log() {
+fn snapshot_created_without_a_membership_derives_it_from_the_log() {
     let disk = SimDisk::new(1);
     let storage = group(&disk, 1);
     let change = |node| {

@@ -16,7 +16,8 @@ fn number(variable: &str, default: u64) -> u64 {
     std::env::var(variable).map_or(default, |text| text.parse().unwrap())
 }
 
-/// Files of 4 to 16 KiB, a reserve of one to three of them, and memory for few entries or many.
+/// Options that vary with the seed. Log files have 4 to 16 KiB. One to three of them are
+/// preallocated for use on a full disk. The entry cache is off, small or large.
 fn options(seed: u64) -> Options {
     let mut options = small_options();
     options.segment_bytes = 4096 << (seed % 3);
@@ -47,14 +48,15 @@ fn run(seed: u64) {
             _ => disk.fail_power_at(at),
         }
         match Folder::open_on(Arc::new(disk.clone()), &options) {
-            // The power can fail after the log was read back, too.
+            // The simulated power failed after `open_on` had read the log, so `open_on` still
+            // succeeded. The disk is unusable, so go straight to the next restart.
             Ok(_) if disk.list().is_err() => {}
             Ok(folder) => {
                 let mut program = Program::with_idle_groups(folder, seed * 100 + life);
                 assert!(possible.contains(program.now()), "{context}: lost or invented");
                 for step in 0..600 {
-                    // The disk can also fail while old files are removed, and no call returns that
-                    // error.
+                    // The disk can fail while the log removes old files, and no log call returns
+                    // that error. So call `list` to check whether the disk has failed.
                     if program.step().is_err() || disk.list().is_err() {
                         break;
                     }
@@ -74,12 +76,12 @@ fn run(seed: u64) {
 }
 
 #[test]
-fn files_with_copies_of_old_entries_are_read_back() {
+fn log_with_entries_copied_from_old_files_reopens_correctly_after_failures() {
     (0..60).for_each(run);
 }
 
 #[test]
-#[ignore = "takes as long as SECONDS says"]
+#[ignore = "long-running: the SECONDS environment variable sets the duration"]
 fn soak() {
     let (first, time) = (number("SEED", 0), Duration::from_secs(number("SECONDS", 60)));
     let (start, mut seed) = (Instant::now(), first);

@@ -1,4 +1,4 @@
-//! Old files that the log keeps for reuse.
+//! Tests of spare files: old log files that are kept for reuse instead of being deleted.
 
 use raftcore::{ConfState, Storage};
 use raftcore_log::{Disk, GroupStorage, PowerLoss, SimDisk};
@@ -9,7 +9,8 @@ fn log_files(disk: &SimDisk) -> usize {
     disk.list().unwrap().iter().filter(|name| name.ends_with(".log")).count()
 }
 
-/// Fills about four files and compacts them. Returns the number of files after each sync.
+/// Writes entries that fill about four log files, then compacts the whole log. Syncs after each
+/// step, and returns the number of log files after each sync.
 fn cycle(disk: &SimDisk, storage: &GroupStorage) -> Vec<usize> {
     let sync = |step| {
         if step < 16 {
@@ -36,7 +37,7 @@ fn busy_log(spare_files: usize) -> (SimDisk, GroupStorage) {
 fn a_busy_log_with_spare_files_neither_creates_nor_deletes_a_file() {
     let (disk, storage) = busy_log(0);
     let without = cycle(&disk, &storage);
-    assert_eq!(without.last(), Some(&2), "the file in use and the reserve");
+    assert_eq!(without.last(), Some(&2), "expected the current file and one reserve file");
     let peak = without.into_iter().max().unwrap();
 
     let (disk, storage) = busy_log(8);
@@ -44,7 +45,7 @@ fn a_busy_log_with_spare_files_neither_creates_nor_deletes_a_file() {
 }
 
 #[test]
-fn a_lower_limit_removes_spare_files_at_once() {
+fn reducing_the_maximum_number_of_spare_files_deletes_the_excess_at_once() {
     let (disk, storage) = busy_log(8);
     let folder = storage.folder();
     assert!(folder.set_max_spare_files(1));
@@ -96,8 +97,10 @@ fn power_losses_with_a_changing_number_of_spare_files_lose_nothing_confirmed() {
 }
 
 #[test]
-fn spare_files_of_the_last_run_leave_room_for_a_copy() {
-    // The disk has room for the current file, the reserve, and a copy of the current file.
+fn spare_log_files_do_not_prevent_copying_the_data_folder_after_a_restart() {
+    // Size the disk so that a log with 8 spare files fills it completely. The test then copies the
+    // data folder to a subfolder on the same disk. The copy fits only if the spare files give up
+    // their space.
     let capacity = busy_log(8).0.used();
     assert!(capacity > 4 * 8192);
     for spare_files in [0, 8] {

@@ -1,4 +1,5 @@
-//! Test support: a reference model of a folder's contents, and a random workload that updates both.
+//! Test support: a reference model of a data folder's contents, and a random workload that updates
+//! both the model and the real log.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -113,7 +114,8 @@ pub(crate) fn write_entries(storage: &GroupStorage, count: u64, bytes: usize) {
     storage.write(&ready).unwrap();
 }
 
-/// Drops all entries with the next sync, as a program does whose own state is durable.
+/// Compacts all entries without a snapshot, as an application with a durable state machine would.
+/// Takes effect with the next sync.
 pub(crate) fn compact_all(storage: &GroupStorage) {
     let last = storage.last_index().unwrap();
     storage.set_conf_state(last, ConfState::with_voters([1, 2, 3])).unwrap();
@@ -138,7 +140,9 @@ impl Program {
         Self { folder, random: Rng::with_seed(seed), history, confirmed: 0, has_idle_groups: false }
     }
 
-    /// The entries of idle groups keep old files alive until they are copied.
+    /// Creates a workload in which all groups but one are mostly idle. The idle groups' entries
+    /// stay in old log files, which cannot be freed until those entries are copied to the end of
+    /// the log.
     pub(crate) fn with_idle_groups(folder: Folder, seed: u64) -> Self {
         Self { has_idle_groups: true, ..Self::new(folder, seed) }
     }
@@ -219,7 +223,8 @@ impl Program {
         Ok(())
     }
 
-    /// A snapshot from a leader comes in a Ready, as a stream.
+    /// Simulates receiving a snapshot from a leader: streams its contents to a file, and then
+    /// writes a Ready that refers to the file.
     fn receive_snapshot(&mut self, storage: &GroupStorage, group: &mut Group) -> Result<(), Error> {
         let last = group.last().max(group.snapshot.position);
         let position = Position { term: last.term, index: last.index.plus(self.random.u64(1..=5)) };

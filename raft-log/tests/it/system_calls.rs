@@ -1,5 +1,6 @@
-//! Records the real disk's system calls with strace, and checks the folder as a power loss after
-//! each call could leave it. Killing the process would prove nothing: the page cache survives.
+//! Records the log's system calls on the real disk with strace. Then checks the data folder in the
+//! states that a power loss after each call could leave. Killing the process would not test this,
+//! because the page cache survives a kill.
 
 use std::collections::HashMap;
 use std::env;
@@ -22,7 +23,8 @@ fn options() -> Options {
     options
 }
 
-/// The workload that strace records. It prints each confirmed index to standard error.
+/// The workload that strace records. Each time `persist` returns, it prints the index of the
+/// persisted entry to standard error.
 fn use_a_log(folder: &Path) {
     let folder = Folder::open(folder, &options()).unwrap();
     let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
@@ -138,7 +140,7 @@ fn record(folder: &Path) -> Vec<Call> {
         let path = above.to_str().unwrap().bytes();
         let path: String = path.map(|byte| format!("\\x{byte:02x}")).collect();
         let syncs = |line: &String| line.contains(" fsync(") && line.contains(&format!("<{path}>"));
-        assert!(lines.iter().any(syncs), "a name in {} is not durable", above.display());
+        assert!(lines.iter().any(syncs), "the directory {} was not synced", above.display());
     }
     lines.iter().filter_map(|line| parse(line, folder.to_str().unwrap())).collect()
 }
@@ -205,7 +207,8 @@ fn power_loss_after_any_system_call_loses_nothing_confirmed() {
             let last = folder.group(1).map_or(0, |group| group.last_index().unwrap().0);
             assert!(
                 (confirmed..=confirmed + 1).contains(&last),
-                "after call {end}, seed {seed}: entry {confirmed} is confirmed, {last} is there"
+                "power loss after call {end}, seed {seed}: synced up to {confirmed}, log ends at \
+                 {last}"
             );
         }
     }
@@ -213,7 +216,7 @@ fn power_loss_after_any_system_call_loses_nothing_confirmed() {
 
 #[test]
 fn ancestors_of_an_existing_folder_are_synced() {
-    if skips_without("the_names_that_lead_to_an_existing_folder", &["strace", "-f", "true"]) {
+    if skips_without("ancestors_of_an_existing_folder_are_synced", &["strace", "-f", "true"]) {
         return;
     }
     let top = env::temp_dir().join(format!("raftcore-log-existing-{}", std::process::id()));

@@ -47,7 +47,8 @@ fn group(path: impl AsRef<Path>) -> GroupStorage {
     folder.group(1).or_else(|_| folder.create_group(1, ConfState::default())).unwrap()
 }
 
-/// Appends entries, three to a file, until there are `count` or a sync fails.
+/// Appends and syncs `count` entries one by one, and stops at the first failed sync. Three entries
+/// fit in one log file.
 fn append(storage: &GroupStorage, count: u64) -> Result<(), Error> {
     (0..count).try_for_each(|_| {
         write_entries(storage, 1, 2000);
@@ -70,7 +71,7 @@ fn a_relative_path_survives_a_change_of_working_directory() {
 }
 
 #[test]
-fn a_symbolic_link_that_changes_has_no_effect() {
+fn log_stays_in_its_folder_when_the_symbolic_link_to_it_is_redirected() {
     let top = Temporary::new("link");
     let [first, second, link] = ["first", "second", "link"].map(|name| top.0.join(name));
     [&first, &second].into_iter().for_each(|path| fs::create_dir_all(path).unwrap());
@@ -84,7 +85,7 @@ fn a_symbolic_link_that_changes_has_no_effect() {
 }
 
 #[test]
-fn moved_or_replaced_folder_is_not_reported_as_full_and_loses_nothing() {
+fn moving_or_replacing_an_open_folder_gives_an_io_error_and_loses_no_entries() {
     for is_replaced in [false, true] {
         let top = Temporary::new("moved");
         let (path, moved) = (top.0.join("data"), top.0.join("moved"));
@@ -127,7 +128,8 @@ fn a_lack_of_descriptors_is_retryable() {
         assert_eq!(error.os_error().and_then(Errno::from_io_error), Some(Errno::MFILE));
         assert!(!folder.is_space_short());
         assert!(lines.lock().unwrap().contains("only the preallocated reserve is left"));
-        // This syncs the folder, which needs no descriptor.
+        // The process has no file descriptors left. Finishing a snapshot must still succeed,
+        // although it has to sync the data folder.
         snapshot.finish().unwrap();
 
         drop(taken);
@@ -140,7 +142,7 @@ fn a_lack_of_descriptors_is_retryable() {
 
 #[test]
 fn interrupted_calls_are_repeated() {
-    // Every second call of each kind fails.
+    // Make strace interrupt every second invocation of each of these system calls.
     let calls = "pwritev2,pwrite64,fallocate,fsync,fdatasync,flock,/^rename,/^unlink,/^mkdir";
     let (trace, inject) =
         (format!("trace={calls}"), format!("inject={calls}:error=EINTR:when=1+2"));
@@ -158,7 +160,8 @@ fn interrupted_calls_are_repeated() {
     });
 }
 
-/// NFS grants an exclusive lock only on a file that is open for writing.
+/// Inspection must take a shared lock, because NFS grants an exclusive lock only on a file that is
+/// open for writing.
 #[test]
 fn inspecting_takes_a_shared_lock() {
     let folder = Temporary::with_fixture("shared-lock", "format-1");
@@ -170,7 +173,7 @@ fn inspecting_takes_a_shared_lock() {
 }
 
 #[test]
-fn every_error_names_its_folder_once() {
+fn every_error_message_contains_the_folder_path_exactly_once() {
     let top = Temporary::new("named");
     let path = top.0.join("data");
     let check = |text: String, file: &str| {

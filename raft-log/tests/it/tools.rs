@@ -1,9 +1,11 @@
-//! Skips a test whose tool is missing, or is forbidden as in many containers.
+//! Skips a test if an external tool that it needs is missing or not permitted to run, as is common
+//! in containers.
 
 use std::io::Write as _;
 use std::process::Command;
 
-/// Whether the test must be skipped because this command fails. Reports a skip on standard error.
+/// Runs `command` to check that a required tool works. If the command fails, prints to standard
+/// error that `test` is skipped, and returns true.
 ///
 /// # Panics
 /// Panics instead of skipping if `RAFTCORE_TEST_NO_SKIP` is set.
@@ -15,7 +17,8 @@ pub(crate) fn skips_without(test: &str, command: &[&str]) -> bool {
     };
     let reason = format!("`{}` fails: {error}", command.join(" "));
     assert!(std::env::var_os("RAFTCORE_TEST_NO_SKIP").is_none(), "{reason}");
-    // The test harness would capture `eprintln!`. One write keeps the line whole.
+    // Write to standard error directly, because the test harness would capture `eprintln!`. A
+    // single write keeps the line from being interleaved with other output.
     std::io::stderr().write_all(format!("skipped: {test}: {reason}\n").as_bytes()).unwrap();
     true
 }

@@ -10,15 +10,15 @@ type Action = Box<dyn FnMut() + Send>;
 
 #[derive(Default)]
 pub(crate) struct Watch {
-    /// The bytes of synced writes, and the zeros of new files.
+    /// The total bytes written: the data of synced writes, plus the zeros that fill new files.
     pub(crate) written: AtomicU64,
     pub(crate) read: AtomicU64,
     /// Runs once, before the next read of a file or before the next file is opened.
     pub(crate) before_read: Mutex<Option<Action>>,
     /// Runs before every synced write.
     pub(crate) before_write: Mutex<Option<Action>>,
-    /// Skips folder syncs: the simulated disk copies all names in each, which is slow with many
-    /// files.
+    /// If set, folder syncs are skipped. The simulated disk copies all file names on each folder
+    /// sync, which is slow with many files.
     pub(crate) skips_folder_syncs: AtomicBool,
 }
 
