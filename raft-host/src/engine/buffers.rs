@@ -1,7 +1,7 @@
 //! Helpers for vectors that are reused as buffers.
 
-/// The capacity that a reused buffer keeps. A burst, such as opening all groups at once, must not
-/// raise the host's memory use permanently.
+/// The capacity, in items, that a reused buffer keeps when it is shrunk. A burst, such as opening
+/// all groups at once, must not raise the host's memory use permanently.
 pub(crate) const KEPT_ITEMS: usize = 512;
 
 /// Moves all items to the end of `to`. If `to` is empty, no item is copied.

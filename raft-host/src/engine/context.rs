@@ -19,7 +19,7 @@ use crate::options::Options;
 use crate::replay::ReplayFile;
 use crate::status::Status;
 
-/// Ticks in an election timeout.
+/// The number of ticks in one election timeout.
 pub(crate) const TICKS_PER_ELECTION: u32 = 10;
 
 /// The settings, which are constant while the host runs.
@@ -29,8 +29,8 @@ pub(crate) struct Settings {
     /// The address that this host advertises. With `None`, the groups keep the address that they
     /// have stored for this host.
     pub(crate) address: Option<String>,
-    /// Until this time, this host does not found a group: members of an existing group may still
-    /// connect to it.
+    /// Until this time, this host does not found (create) a new group, because members of an
+    /// existing group may still connect to it.
     pub(crate) founding_wait_ends: Option<Duration>,
 }
 
@@ -38,19 +38,23 @@ pub(crate) struct Settings {
 pub(crate) struct Context {
     pub(crate) settings: Settings,
     pub(crate) clocks: Clocks,
-    /// `None` in a simulation. Dropped before `disk`, while the folder is still locked.
+    /// The file that records the commands being applied, for crash diagnosis; `None` in a
+    /// simulation. This field precedes `disk` so that it is dropped first, while the data folder is
+    /// still locked.
     pub(crate) replay: Option<Arc<ReplayFile>>,
     pub(crate) disk: Disk,
     pub(crate) peers: Peers,
     pub(crate) snapshots: Outgoing,
-    /// Limits on the groups that concurrently save a snapshot, and that restore one.
+    /// Only a limited number of groups may save a snapshot at the same time, so groups take turns.
+    /// The next field does the same for restoring a snapshot.
     pub(crate) saves: Turns,
     pub(crate) restores: Turns,
     /// The committed entries that the groups hold in memory.
     pub(crate) pages: Pages,
     /// The groups that this host leads.
     pub(crate) led: BTreeSet<GroupId>,
-    /// Whether the host hands over leadership in all groups, because it is being closed.
+    /// Whether the host is being closed. A closing host transfers leadership in all groups that it
+    /// leads.
     pub(crate) is_closing: bool,
     /// The total size of the entries that are stored but not applied, over all groups.
     pub(crate) backlog_bytes: u64,
@@ -61,7 +65,8 @@ pub(crate) struct Context {
     pub(crate) spare_ready: Option<Ready>,
     /// Frames that wait for the next sync.
     pub(crate) after_sync: Vec<(Endpoint, Frame)>,
-    /// Whether the directory of other hosts' addresses must be rebuilt from the groups' members.
+    /// Whether a group's members have changed, so that the table of other hosts' addresses must be
+    /// rebuilt.
     pub(crate) have_members_changed: bool,
     pub(crate) seed: u64,
 }

@@ -1,5 +1,5 @@
-//! The host's data folder: which host owns it, which run of that host uses it (the incarnation),
-//! and when it is synced.
+//! The host's data folder: which host owns it, which incarnation (run of that host's process) uses
+//! it, and when it is synced.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,13 +19,15 @@ pub(crate) struct Disk {
     pub(crate) folder: Folder,
     /// The host's own records, which belong to no group.
     records: GroupStorage,
-    /// Identifies this run of the host, and holds the folder's epoch (a count of syncs). The epoch
-    /// is durable after a successful [`sync`](Self::sync).
+    /// Identifies this run of the host. It also carries the data folder's `epoch`, which grows
+    /// during the run. The epoch counts the syncs of data that another host relies on, such as a
+    /// vote. It is durable after a successful [`sync`](Self::sync).
     incarnation: Incarnation,
     is_owner_recorded: bool,
     /// Whether peers or callers are waiting for a write to become durable.
     needs_sync: bool,
-    /// Whether the unsynced writes include a promise to another host, such as a vote or an entry.
+    /// Whether the unsynced writes include one that another host will rely on, such as a vote or a
+    /// log entry.
     has_promise: bool,
     /// Whether the host refuses commands for lack of disk space. The flag is cleared only some time
     /// after space is free again.
@@ -47,13 +49,14 @@ impl SyncTimes {
         *self = Self { before_last: self.last, last: ended.saturating_sub(began), ended };
     }
 
-    /// The current sync latency. A single slow sync is ignored, and so is one older than `max_age`.
+    /// The current sync latency: the shorter of the last two sync times, so that a single slow sync
+    /// is ignored. Zero if the last sync ended more than `max_age` ago.
     pub(crate) fn current(&self, now: Duration, max_age: Duration) -> Duration {
         if now > self.ended + max_age { Duration::ZERO } else { self.last.min(self.before_last) }
     }
 }
 
-/// The state that earlier runs have stored in the folder.
+/// The state that the host stored in its data folder before this start.
 pub(crate) struct Stored {
     pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
     /// The groups that this host is a member of.
@@ -61,8 +64,8 @@ pub(crate) struct Stored {
 }
 
 impl Disk {
-    /// Checks that this host may run on the folder, and records this new run in it. A rejected
-    /// folder is not modified.
+    /// Checks that this host may use the data folder, and records this start of the host in the
+    /// folder. A rejected folder is not modified.
     pub(crate) fn open(
         folder: Folder,
         options: &Options,
@@ -80,7 +83,9 @@ impl Disk {
                 founder = founder.or(stored.founders.owner_of(id));
             }
         }
-        // A folder in format version 1 records its host id only if that host founded a group.
+        // Refuse a data folder that belongs to another host. Format version 1 has no `owner`
+        // record. But each group records the host and the folder id of its initial members.
+        // `founder` is the host recorded with this folder's id, if any.
         if let Some(owner) = owner.or(founder).filter(|owner| *owner != host) {
             return Err(Failure::WrongHost { owner, opener: host });
         }
@@ -127,7 +132,9 @@ impl Disk {
         Ok(())
     }
 
-    /// Records the latest known run and epoch (sync count) for each of another host's folders.
+    /// Stores what this host knows about the peer `host`. `known` has one element for each data
+    /// folder that the peer has used. The element tells how far that folder had advanced. This lets
+    /// the host notice if the peer later runs on an old copy.
     pub(crate) fn record_other(
         &mut self,
         host: HostId,
@@ -137,20 +144,21 @@ impl Disk {
         HostRecords::write_other(&self.records, host, known)
     }
 
-    /// Records that another host has refused this folder as an outdated copy, so that no later
-    /// start uses the folder.
+    /// Records that another host has refused this data folder as an outdated copy, so that later
+    /// starts on the folder fail.
     pub(crate) fn record_refusal(&mut self, reason: &str) -> Result<(), Error> {
         HostRecords::write_refusal(&self.records, reason)?;
         self.folder.sync()
     }
 
-    /// Requests a sync in this turn.
+    /// Requests a disk sync in the current iteration of the engine's loop.
     pub(crate) const fn request_sync(&mut self) {
         self.needs_sync = true;
     }
 
-    /// Requests a sync for a write that another host will rely on. A copy of the folder that lacks
-    /// this write is detected as an old copy.
+    /// Requests a sync for a write that another host will rely on, such as a vote. That sync also
+    /// raises the data folder's epoch counter, so other hosts can detect that an earlier copy of
+    /// the folder is outdated.
     pub(crate) const fn request_sync_for_promise(&mut self) {
         (self.needs_sync, self.has_promise) = (true, true);
     }
@@ -159,8 +167,9 @@ impl Disk {
         self.needs_sync
     }
 
-    /// Makes all writes durable. A promise to another host, such as a vote, is stored in the same
-    /// sync as the raised epoch counter that exposes older copies of the folder.
+    /// Makes all writes durable. Other hosts rely on some writes, such as a vote. If such a write
+    /// is pending, this sync also increments and stores the data folder's epoch counter. Other
+    /// hosts use that counter to detect outdated copies of the folder.
     pub(crate) fn sync(&mut self) -> Result<(), Error> {
         if std::mem::take(&mut self.has_promise) {
             self.incarnation.epoch += 1;
@@ -176,13 +185,14 @@ impl Disk {
     /// Sets how many old files the log keeps for reuse. Returns whether it has deleted files.
     pub(crate) fn limit_spare_files(&mut self, count: usize) -> bool {
         let has_deleted = self.folder.set_max_spare_files(count);
-        // If the log cannot sync the deletion of the files, it stops. The next sync reports that
-        // failure to the engine.
+        // Request a sync after each deletion. The log stops if it cannot make a deletion durable,
+        // and the engine finds out that the log has stopped only when a sync fails.
         self.needs_sync |= has_deleted;
         has_deleted
     }
 
-    /// Removes the file of a snapshot that was written or received, unless the log has adopted it.
+    /// Removes the file of a snapshot that was written or received, unless the log already
+    /// references that file.
     pub(crate) fn discard_snapshot(&self, group: GroupId, snapshot: &Snapshot) {
         if let Ok(storage) = self.folder.group(group.0) {
             storage.discard_snapshot(snapshot);
@@ -190,7 +200,8 @@ impl Disk {
     }
 }
 
-/// Opens a group of the log, or creates it. Also returns whether it was created.
+/// Opens a group's storage in the data folder, or creates it. Also returns whether the storage was
+/// created.
 pub(crate) fn open_group(folder: &Folder, group: GroupId) -> Result<(GroupStorage, bool), Error> {
     match folder.group(group.0) {
         Err(error) if error.kind == ErrorKind::UnknownGroup => {

@@ -36,7 +36,7 @@ pub trait Environment {
     /// default accepts every peer.
     ///
     /// # Errors
-    /// A message that names the expected and the actual peer.
+    /// Returns an error message that names the expected and the actual peer if the check fails.
     fn check_identity(&mut self, connection: u64, addresses: &[&str]) -> Result<(), String> {
         let _ = (connection, addresses);
         Ok(())
@@ -48,14 +48,16 @@ pub trait Environment {
         let _ = connection;
     }
 
-    /// Closes a connection once the bytes that `send` has accepted are transmitted. The engine gets
-    /// no notification.
+    /// Closes a connection once the bytes that `send` has accepted are transmitted. The engine is
+    /// not notified when the connection has closed.
     fn close(&mut self, connection: u64);
 
     /// Moves the application's new calls into `requests`, which is empty.
     fn take_requests(&mut self, requests: &mut Vec<Request>);
 
-    /// Like `take_requests`, for calls that [`Ask`] cannot express. The default returns none.
+    /// Moves the application's new operations into `operations`. Operations are the calls that
+    /// [`Ask`] cannot express, so `take_requests` does not return them. The default implementation
+    /// adds nothing.
     fn take_operations(&mut self, operations: &mut Vec<Operation>) {
         let _ = operations;
     }
@@ -63,20 +65,21 @@ pub trait Environment {
     /// Delivers the results of calls, and empties the list. Callers may make new calls immediately.
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>);
 
-    /// Runs slow jobs in order. The result goes to [`on_done`](super::Engine::on_done).
+    /// Runs a slow job. File jobs run in the order of submission; state machine jobs may run in
+    /// parallel with them. Each result must be passed to [`on_done`](super::Engine::on_done).
     fn run(&mut self, job: Job);
 
-    /// Runs a call of a state machine that is usually quick: `apply`, `read` or `persist`. The
-    /// default runs it at once. If this returns `None`, the result must go to
-    /// [`on_done`](super::Engine::on_done) later.
+    /// Runs a state machine call that is usually quick: `apply`, `read` or `persist`. The default
+    /// implementation runs the call at once. If this method returns `None`, the result must be
+    /// passed to [`on_done`](super::Engine::on_done) later.
     fn run_now(&mut self, job: Job) -> Option<Done> {
         Some(job.run())
     }
 
-    /// Delivers an event to the program.
+    /// Delivers an event to the application.
     fn event(&mut self, event: Event);
 
-    /// Publishes the status of the groups and the counters.
+    /// Publishes the status of the groups, and the host's metrics counters.
     fn publish(&mut self, metrics: &Metrics);
 }
 
@@ -102,24 +105,27 @@ pub enum Ask {
     Read(Vec<u8>),
     /// Transfer leadership to the host with this id.
     Transfer(u64),
-    /// Hand over leadership in all groups. The call completes when that is done.
+    /// Transfer leadership away from this host in all groups. The call completes when the transfers
+    /// are done.
     Close,
 }
 
-/// A call that [`Ask`] cannot express. `Ask` is a released enum and cannot get new variants.
+/// A call that [`Ask`] cannot express. This type exists because `Ask` is part of the released API,
+/// where new variants would be a breaking change.
 #[non_exhaustive]
 pub struct Operation {
     pub(crate) group: u64,
     pub(crate) call: u64,
     pub(crate) deadline: Duration,
     pub(crate) kind: OperationKind,
-    /// How many `Request`s of the same batch were made before this operation. This preserves the
-    /// order of the calls.
+    /// The number of `Request`s in the same batch that were made before this operation. The engine
+    /// uses it to handle requests and operations in their original order.
     pub(crate) requests_before: usize,
 }
 
 impl Operation {
-    /// For the simulator. The arguments are the fields of a [`Request`].
+    /// Creates an operation, for the simulator. The arguments have the same meaning as the fields
+    /// of a [`Request`].
     #[doc(hidden)]
     #[must_use]
     pub const fn new(group: u64, call: u64, deadline: Duration, kind: OperationKind) -> Self {
@@ -127,7 +133,8 @@ impl Operation {
     }
 }
 
-/// The action that an operation requests. The methods of [`Group`](crate::Group) document them.
+/// The action that an operation requests. Each variant is documented at the corresponding method of
+/// [`Group`](crate::Group).
 #[doc(hidden)]
 #[non_exhaustive]
 pub enum OperationKind {
@@ -143,7 +150,7 @@ pub enum OperationKind {
         id: Vec<u8>,
         command: Vec<u8>,
     },
-    /// Without `min_index` the read is linearizable.
+    /// Read from the state machine. The read is linearizable if `min_index` is `None`.
     Read {
         reader: Reader,
         min_index: Option<u64>,

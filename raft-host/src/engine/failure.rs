@@ -1,4 +1,4 @@
-//! The errors that stop a group or a job on this host.
+//! The errors that stop a group, or one of its background jobs, on this host.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -9,8 +9,8 @@ use raftcore::{Index, StorageError};
 use super::ids::{GroupId, HostId};
 use crate::error::Error;
 
-/// Why a group or a job has stopped. The message names the cause and, where there is one, the
-/// remedy.
+/// Why a group or one of its background jobs has stopped. The `Display` message names the cause
+/// and, where there is one, the remedy.
 #[derive(Debug)]
 pub(crate) enum Failure {
     Log(raftcore_log::Error),
@@ -26,25 +26,25 @@ pub(crate) enum Failure {
     },
     /// An entry or a snapshot has a format that this release cannot read.
     UnknownFormat,
-    /// A durable state machine returned a mark (the host's metadata that it persists with its
-    /// state) that the host did not write.
+    /// A durable state machine's `persisted` method returned bytes that are not a mark. A mark is
+    /// the metadata that the host passes to `persist`, and `persisted` must return it unchanged.
     UnknownMark,
     /// The database of a durable state machine belongs to another member.
     ForeignState,
-    /// A durable state machine has the state of this other group.
+    /// A durable state machine holds the state of a different group, whose id is given.
     StateOfGroup(GroupId),
     /// A durable state machine has applied entries that the log does not have.
     StateAhead {
         state: Index,
         log: Index,
     },
-    /// The folder belongs to another host.
+    /// The data folder belongs to another host.
     WrongHost {
         owner: HostId,
         opener: HostId,
     },
-    /// This folder is an outdated copy: another host has seen a later state of it. The message
-    /// comes from that host.
+    /// The data folder is an outdated copy: another host has seen a later state of the folder. The
+    /// string is the message from that other host.
     OldCopy(String),
     /// The restore of a backup into this folder did not finish.
     RestoreInterrupted,
@@ -52,14 +52,15 @@ pub(crate) enum Failure {
     RecoveryInterrupted,
     /// This member was removed, and the removal is final.
     Removed,
-    /// The program has closed the group.
+    /// The application has closed the group.
     Closed,
-    /// The group has been upgraded to a later state machine version than the program supports.
+    /// The group has been upgraded to a later state machine version than the application supports.
     TooOld {
         group: u32,
         supported: u32,
     },
-    /// The state machine failed on this command. `place` is the command's position in its entry.
+    /// The state machine failed on the command with index `command`. A log entry can hold several
+    /// commands; `place` is this command's position within its entry.
     InCommand {
         command: u64,
         place: u32,
@@ -124,8 +125,8 @@ impl fmt::Display for Failure {
                  restore the backup again",
             ),
             Self::RecoveryInterrupted => f.write_str(
-                "the recovery of a lost quorum was interrupted in this folder, or has set the \
-                 folder aside: run the recovery again, with the same reports or folders",
+                "a quorum recovery was interrupted in this data folder, or has set this folder \
+                 aside as a backup: run the recovery again, with the same reports or folders",
             ),
             Self::Removed => f.write_str(
                 "this host was removed from the group. To rejoin, add it again, then \
@@ -151,8 +152,9 @@ impl fmt::Display for Failure {
 /// Returns advice for the operator if `reason` reports that the state machine cannot decode this
 /// command.
 ///
-/// This matches on the message, because a string is all that state machines of every language and
-/// release report, and all that a stopped host's folder stores.
+/// This function matches on the text of the error, because no structured error is available. State
+/// machines of all languages and releases report only a string, and a stopped host's data folder
+/// stores only that string.
 #[must_use]
 pub fn cure_if_undecodable(command: u64, reason: &str) -> Option<&'static str> {
     reason.contains(&format!("command {command} cannot be decoded")).then_some(
@@ -191,7 +193,8 @@ impl From<&Failure> for Error {
     }
 }
 
-/// Calls the state machine. A panic in it becomes a failure, and does not end the thread.
+/// Runs `act`, which calls the state machine. A panic in `act` is returned as a failure, and does
+/// not end the thread.
 pub(crate) fn guarded<T>(act: impl FnOnce() -> T) -> Result<T, Failure> {
     let result = catch_unwind(AssertUnwindSafe(act));
     result.map_err(|panic| Failure::MachinePanicked(panic_text(&*panic)))

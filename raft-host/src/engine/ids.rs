@@ -19,19 +19,20 @@ macro_rules! id {
 }
 
 id! {
-    /// The id that the program gives to a host.
+    /// The id that the application gives to a host.
     HostId(u64)
 }
 id! {
-    /// The id that the program gives to a group.
+    /// The id that the application gives to a group.
     GroupId(u64)
 }
 id! {
-    /// A member number: the node id in the core. A group never reuses a number.
+    /// A member number: the member's Raft node id. A group never reuses a number.
     MemberId(u64)
 }
 id! {
-    /// The random number that a folder got when it was created. Copies of the folder share it.
+    /// The random id that a data folder gets when it is created. Copies of the folder have the same
+    /// id.
     FolderId(u128)
 }
 id! {
@@ -48,13 +49,14 @@ id! {
 }
 
 impl HostId {
-    /// Whether a host may have this id. The other values are reserved as keys of the host's own
-    /// records.
+    /// Whether a host may have this id. Zero and the values from 2^63 up are reserved as storage
+    /// keys for the host's own records.
     pub(crate) const fn is_valid(self) -> bool {
         self.0 > 0 && self.0 < 1 << 63
     }
 
-    /// The member number of a founder is its host's id.
+    /// The member number that this host has as a founder (initial member) of a group. It equals the
+    /// host id.
     pub(crate) const fn as_founder(self) -> MemberId {
         MemberId(self.0)
     }
@@ -75,22 +77,24 @@ impl From<NodeId> for MemberId {
 /// The call that receives a result; `None` if no caller waits.
 pub(crate) type Caller = Option<CallId>;
 
-/// Identifies one group of one cluster. Every frame for a started group carries this tag.
+/// Identifies a group, and distinguishes it from groups with the same id in other clusters. Once a
+/// group has started, every network frame for it carries this tag.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct GroupTag {
     pub(crate) group: GroupId,
     pub(crate) identity: GroupIdentity,
 }
 
-/// A host id together with its folder. The same id with another folder is another endpoint: that
-/// host has lost its disk, or belongs to another cluster.
+/// A host id together with the id of the host's data folder. The same host id with a different
+/// folder is a different endpoint: that host has lost its disk, or belongs to another cluster.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Endpoint {
     pub(crate) host: HostId,
     pub(crate) folder: FolderId,
 }
 
-/// The destination of a frame: a host and, if known, the folder that the host must run on.
+/// The destination of a frame: a host and, if known, the id of the data folder that the host must
+/// run on.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Route {
     pub(crate) host: HostId,

@@ -1,5 +1,5 @@
-//! Jobs: calling a state machine, reading old entries, reading and writing snapshots. They run
-//! outside of the engine, and their results come back as inputs.
+//! Jobs: calling a state machine, reading old entries, and reading and writing snapshots. Jobs run
+//! outside the engine, and their results are passed back to the engine as inputs.
 
 use std::io::{self, Read, Write};
 
@@ -35,12 +35,13 @@ pub(super) enum Work {
         save: Box<Save>,
         copy: Frozen,
     },
-    /// Drops a state machine. This is a job because the destructor is application code.
+    /// Drops a state machine. Its destructor is application code and may block. Jobs run outside
+    /// the engine, so dropping it in a job cannot stall the engine.
     Drop {
         group: GroupId,
         machine: Machine,
     },
-    /// Reads entries that a node wants to send and that are on the disk only.
+    /// Reads entries that a Raft node needs to send and that are only on disk, not in memory.
     Fetch {
         storage: GroupStorage,
     },
@@ -50,7 +51,8 @@ pub(super) enum Work {
         reader: SnapshotReader,
         offset: u64,
     },
-    /// Reads the next chunk of the stored snapshot with this last index, to detect corruption.
+    /// Reads the next chunk of a stored snapshot, to detect corruption. `index` is the snapshot's
+    /// last log index.
     CheckChunk {
         group: GroupId,
         index: Index,
@@ -109,8 +111,8 @@ pub(super) enum Written {
 }
 
 impl Job {
-    /// Whether the job calls a state machine. That may be slow, so other work should not wait for
-    /// it.
+    /// Whether the job calls a state machine. Such a job may be slow, so other work should not wait
+    /// for it.
     #[must_use]
     pub const fn is_for_state_machine(&self) -> bool {
         matches!(self.0, Work::Call { .. } | Work::SaveCopy { .. } | Work::Drop { .. })
@@ -135,12 +137,15 @@ impl Job {
         matches!(self.0, Work::Call { task: Task::Apply(_), .. })
     }
 
-    /// Whether the job only calls `persist`, which must still run while the host is closing.
+    /// Whether this job could be a state machine's last `persist` call, which makes its state
+    /// durable. A closing host makes that call for each state machine, and discards all other jobs.
+    /// The last call looks like any other, so every `persist` job counts unless it prepares a
+    /// snapshot.
     pub(crate) const fn is_last_persist(&self) -> bool {
         matches!(self.0, Work::Call { task: Task::Persist { freezes: false, .. }, .. })
     }
 
-    /// Runs the job. It blocks for as long as the disk and the state machine do.
+    /// Runs the job. Blocks until the job's disk I/O or state machine call has finished.
     #[must_use]
     pub fn run(self) -> Done {
         Done(match self.0 {
@@ -183,7 +188,7 @@ impl Job {
 }
 
 impl Work {
-    /// The group that cannot be closed until the job has finished.
+    /// Returns the group, if any, that must wait for this job's result before it can be closed.
     pub(super) fn group(&self) -> Option<GroupId> {
         match self {
             Self::Call { group, .. } | Self::Drop { group, .. } => Some(*group),

@@ -1,13 +1,16 @@
-//! The host without sockets, threads and clock: a deterministic state machine for all groups of a
-//! process. It writes and syncs through the [`Folder`](raftcore_log::Folder) that it is given.
+//! The logic of a host, without sockets, threads or a clock: a deterministic state machine for all
+//! groups of a process. It writes and syncs through the [`Folder`](raftcore_log::Folder) that it is
+//! given.
 //!
 //! 1. Report inputs: [`Engine::on_accepted`], [`Engine::on_connected`], [`Engine::on_received`],
 //!    [`Engine::on_closed`], [`Engine::on_done`]. These methods only queue the input.
 //! 2. Call [`Engine::turn`], which processes the inputs and acts through an [`Environment`].
-//! 3. Call it again at the time that [`Engine::next_turn`] returns, or when there is new input.
+//! 3. Call [`Engine::turn`] again at the time that [`Engine::next_turn`] returns, or when there is
+//!    new input.
 //!
-//! A turn sends new entries before it syncs, so that all members sync in parallel. Responses and
-//! results that depend on the disk follow the sync. A turn visits only the groups that have work.
+//! Each turn (event loop iteration) sends new entries before it syncs the log, so that all members
+//! sync in parallel. Responses and results that depend on the disk are sent after the sync. A turn
+//! visits only the groups that have work.
 
 // Each module below imports only the modules that are declared before it.
 

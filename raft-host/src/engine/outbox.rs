@@ -1,4 +1,5 @@
-//! The outputs that a turn collects: call results, events, jobs and status updates.
+//! The outputs that one iteration of the event loop collects: call results, events, jobs and status
+//! updates.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -17,8 +18,9 @@ use crate::status::{MemberStatus, Status};
 
 /// A warning about a persistent fault is repeated after this time.
 const REPEAT_WARNING_AFTER: Duration = Duration::from_secs(60);
-/// How many host warnings, and how many group warnings, are remembered to suppress duplicates.
-/// While the group list is full, further group warnings are suppressed.
+/// How many warnings are remembered to suppress duplicates. Host warnings and group warnings each
+/// have a list of this size. While the list of group warnings is full, further group warnings are
+/// suppressed.
 const REMEMBERED_WARNINGS: usize = 256;
 
 #[derive(Debug, Default)]
@@ -33,17 +35,19 @@ pub(crate) struct Outbox {
     group_warnings: VecDeque<(Event, Duration)>,
     /// The host's own counters, without those of its groups.
     pub(crate) metrics: Metrics,
-    /// The latest clock reading, used only to measure durations. Everything else uses the time at
-    /// which the turn began.
+    /// A precise clock reading for measuring how long something took. The engine's usual clock,
+    /// `Context::now`, stands still during an iteration of the event loop. This reading is also
+    /// refreshed within an iteration, for example after a disk sync.
     pub(crate) stopwatch: Duration,
     pub(crate) shared_status: SharedStatus,
     has_shared_status_changed: bool,
-    /// The member list of a replaced status. The next status reuses its allocation.
+    /// The member list of an outdated group status, kept so that the next status can reuse its
+    /// allocation.
     spare_members: Vec<MemberStatus>,
 }
 
 impl Outbox {
-    #[inline(always)] // A call would copy the answer once more.
+    #[inline(always)] // Inlining saves one copy of the `answer` argument.
     pub(crate) fn answer(&mut self, caller: Caller, answer: Answer) {
         if let Some(call) = caller {
             self.answers.push((call.0, answer));
@@ -92,8 +96,10 @@ impl Outbox {
             return;
         }
         if recent.len() == REMEMBERED_WARNINGS {
-            // A fault often affects all groups. In a bounded list their warnings would evict each
-            // other, and so all be repeated.
+            // The list of recent warnings is full. If the new warning is about a group, drop it
+            // instead of evicting an old warning. One fault often affects all groups. Their
+            // warnings would keep evicting each other from the list, and each would then be
+            // reported again.
             if group.is_some() {
                 let reason = "too many warnings about groups: some are suppressed".to_owned();
                 return self.warn(now, None, reason);
@@ -123,7 +129,8 @@ impl Outbox {
         self.pending_jobs.shrink_to(KEPT_ITEMS);
     }
 
-    /// Publishes the last applied entry and command, before the callers get their results.
+    /// Updates the group's shared status with the indexes of the last applied entry and command.
+    /// This happens before the callers of those commands get their results.
     pub(crate) fn publish_applied(&mut self, group: GroupId, applied: u64, commands: u64) {
         self.has_shared_status_changed = true;
         self.shared_status.set_applied(group.0, applied, commands);
@@ -139,8 +146,8 @@ impl Outbox {
         self.shared_status.set_host(self.metrics.clone(), contacts);
     }
 
-    /// Passes a copy of the statuses to an environment that does not share them, if they have
-    /// changed.
+    /// Passes a copy of the group statuses to `env` if they have changed. Only an `Environment`
+    /// that does not read `shared_status` directly needs the copy.
     pub(crate) fn copy_shared_status(&mut self, env: &mut dyn Environment) {
         if std::mem::take(&mut self.has_shared_status_changed) {
             env.publish(&self.shared_status.metrics());

@@ -1,8 +1,9 @@
 //! The host-wide memory budget for committed entries that wait to be applied.
 //!
-//! A node returns committed entries in pages of about 1 MiB. While the pages of all groups exceed
-//! the budget, the groups take turns. Two exceptions keep slow state machines from blocking other
-//! groups: a group may always hold its share, and one group at a time may exceed the budget.
+//! A Raft node returns committed entries in pages of about 1 MiB. When the pages of all groups
+//! together exceed the memory budget, a group must wait in a queue before it loads another page.
+//! Slow state machines could then block all other groups, so there are two exceptions. A group may
+//! always hold its equal share of the budget, and one group at a time may exceed the budget.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -12,12 +13,14 @@ use crate::options::Options;
 
 #[derive(Debug)]
 pub(crate) struct Pages {
-    /// The memory limit for `bytes`. The per-group shares also add up to this limit.
+    /// The memory budget for the unapplied committed entries of all groups, in bytes. Each group's
+    /// share is this budget divided by the number of groups.
     budget: u64,
     bytes: u64,
     waiting: VecDeque<GroupId>,
-    /// The one group that may exceed the memory budget, and the time after which it counts as hung
-    /// and the next group takes its place.
+    /// The one group that may currently exceed the memory budget, and the time at which its
+    /// permission expires. A group that has not released its entries by that time is assumed to
+    /// hang, and the permission passes to the next queued group.
     extra: Option<(GroupId, Duration)>,
     patience: Duration,
 }
@@ -33,12 +36,14 @@ impl Pages {
         self.bytes
     }
 
-    /// Whether any group may load more committed entries without queueing.
+    /// Whether all groups may load more committed entries without waiting. That is the case if the
+    /// memory budget is not exceeded, and no group is already waiting for memory.
     pub(crate) fn is_free(&self) -> bool {
         self.bytes <= self.budget && self.waiting.is_empty()
     }
 
-    /// The bytes that each group may hold without waiting, given the number of groups.
+    /// Each group's equal share of the budget, in bytes. A group may hold this much without
+    /// waiting.
     pub(crate) fn share(&self, groups: usize) -> u64 {
         self.budget / groups.max(1) as u64
     }
@@ -66,7 +71,9 @@ impl Pages {
         self.has_next(now).then(|| self.waiting.pop_front())?
     }
 
-    /// Records that a queued group has loaded its page of committed entries.
+    /// Called when `group` leaves the queue and may load its next page of committed entries. If the
+    /// memory budget is already exceeded, `group` becomes the one group that is allowed to exceed
+    /// it.
     pub(crate) fn on_turn(&mut self, group: GroupId, now: Duration) {
         if self.bytes > self.budget {
             self.extra = Some((group, now + self.patience));

@@ -15,7 +15,7 @@ use super::state::{State, prefix};
 /// How many bytes of entries are read from the log at a time.
 const PAGE_BYTES: u64 = 1 << 20;
 
-/// The member table and configuration as of some entry.
+/// The member table and Raft configuration after the log is replayed up to a given entry.
 pub(crate) struct Replay {
     version: Version,
     pub(crate) members: Members,
@@ -23,7 +23,8 @@ pub(crate) struct Replay {
 }
 
 impl Replay {
-    /// Reads the start of the snapshot, and the entries from there up to `last`.
+    /// Reads the member table from the snapshot's header, then replays the entries after the
+    /// snapshot up to `last`.
     pub(crate) fn up_to(storage: &GroupStorage, last: Index) -> Result<Self, Failure> {
         let snapshot = storage.snapshot()?;
         let State { version, members, .. } = if snapshot.is_empty() {
@@ -43,7 +44,8 @@ impl Replay {
         Ok(replay)
     }
 
-    /// Returns `None` for an entry that this release does not know.
+    /// Applies an entry to the member table and configuration. Returns `None` if this release
+    /// cannot decode the entry.
     pub(crate) fn apply(&mut self, entry: &Entry) -> Option<()> {
         let Self { version, members, configuration } = self;
         if entry.kind != EntryKind::Normal {
@@ -83,8 +85,9 @@ impl Replay {
         }
     }
 
-    /// The data of an entry that removes all other members that are not already leaving. Every
-    /// release can apply it.
+    /// Builds the data of an entry that removes every member other than `id`. Members that are
+    /// already leaving need no removal, and are skipped. Every raftcore release can apply this
+    /// entry.
     pub(crate) fn removals(&self, id: MemberId) -> Vec<u8> {
         let mut part = PartWriter::after(command::begin_entry(0, 0), Origin(0), 1);
         for other in self.members.iter().filter(|it| it.id != id && it.leaving.is_none()) {
@@ -93,8 +96,8 @@ impl Replay {
         part.finish()
     }
 
-    /// Whether the table has this member as a voter at this endpoint, and all other members are
-    /// leaving.
+    /// Whether member `id` is the group's only member, not counting members that are leaving. It
+    /// must also be a voter, on the host and data folder given by `at`.
     pub(crate) fn has_only(&self, id: MemberId, at: Endpoint) -> bool {
         let is_it = |member: &Member| {
             (member.id, member.host) == (id, at.host)

@@ -15,16 +15,17 @@ pub(crate) struct SharedStatus(Arc<Mutex<Contents>>);
 #[derive(Debug, Default)]
 struct Contents {
     groups: IdMap<u64, Entry>,
-    /// The groups that the host's folder stores. The set is accurate only for groups that are not
-    /// open.
+    /// The ids of the groups that are stored in the host's data folder. For a group that is
+    /// currently open, this set may be out of date.
     stored: BTreeSet<u64>,
-    /// The host's own counters. Their `groups` field is empty.
+    /// The host's own counters. The `groups` field of this value is empty.
     host: Metrics,
     contacts: Arc<Contacts>,
     engine: EngineState,
 }
 
-/// Conditions under which the engine stops publishing, so that the statuses are stale.
+/// Whether the engine has failed or is stalled. In both cases it publishes no updates, so the
+/// statuses are stale.
 #[derive(Clone, Debug, Default)]
 struct EngineState {
     /// The reason, if the engine has failed.
@@ -32,8 +33,8 @@ struct EngineState {
     is_stalled: bool,
 }
 
-/// The time of the last contact with each other host. A resting group publishes no status, so its
-/// contact times come from here.
+/// When this host last heard from each other host. A resting (idle) group does not publish new
+/// statuses. So when its status is read, the contact times in it are refreshed from this struct.
 #[derive(Debug, Default)]
 pub(crate) struct Contacts {
     pub(crate) now: Duration,
@@ -44,7 +45,8 @@ pub(crate) struct Contacts {
 struct Entry {
     status: Arc<Status>,
     published: Duration,
-    /// `applied` and `commands` are updated after each batch, so they are newer than the status.
+    /// The applied index. This field and `commands` are updated after each batch of entries, so
+    /// they are newer than the values in `status`.
     applied: u64,
     commands: u64,
 }
@@ -73,7 +75,8 @@ impl Entry {
 }
 
 impl SharedStatus {
-    /// Returns the replaced status for reuse, unless a reader is still copying it.
+    /// Publishes a group's status. Returns the previous status so that its memory can be reused,
+    /// unless a reader is still copying it.
     pub(super) fn set_status(&self, status: Status, published: Duration) -> Option<Status> {
         let Status { group, applied, commands, .. } = status;
         let mut contents = lock(&self.0);
@@ -103,7 +106,7 @@ impl SharedStatus {
         _ = if is_stored { stored.insert(group) } else { stored.remove(&group) };
     }
 
-    /// The groups that the folder stores, open or not.
+    /// The ids of the groups that are stored in the data folder, whether or not they are open.
     #[cfg(unix)]
     pub(crate) fn stored(&self) -> BTreeSet<u64> {
         lock(&self.0).stored.clone()
@@ -125,7 +128,8 @@ impl SharedStatus {
         lock(&self.0).engine.failure.clone()
     }
 
-    /// While the engine is stalled, no status may report a leader or readiness.
+    /// Records whether the engine is stalled. While it is, no status may report a leader or
+    /// readiness.
     pub(crate) fn set_stalled(&self, is_stalled: bool) {
         lock(&self.0).engine.is_stalled = is_stalled;
     }
@@ -134,7 +138,7 @@ impl SharedStatus {
         lock(&self.0).engine.is_stalled
     }
 
-    /// `None` if the group is not open.
+    /// The status of a group, or `None` if the group is not open.
     pub(crate) fn status(&self, group: u64) -> Option<Status> {
         let contents = lock(&self.0);
         Some(contents.groups.get(&group)?.status(&contents.contacts, &contents.engine))

@@ -1,6 +1,7 @@
-//! Estimates how many entries and snapshots still fit on the disk between two surveys. A survey
-//! measures the usage of all groups, so it runs only after enough was written, or when space is
-//! short.
+//! Estimates how many entries and snapshots still fit on the disk. An exact measurement of disk
+//! usage (a survey) is costly, because it visits all groups. So a survey runs only when needed: for
+//! example when the log has grown by a set amount, while a snapshot is in progress, or when space
+//! is short. Between surveys, the host relies on the estimate.
 
 use std::time::Duration;
 
@@ -14,33 +15,35 @@ const SECTOR_BYTES: u64 = 512;
 
 #[derive(Debug, Default)]
 pub(crate) struct Space {
-    /// Whether only the log's emergency reserve of disk space was left at the last sync.
+    /// Whether, at the last sync, the log had no disk space left except its emergency reserve.
     pub(crate) is_short: bool,
-    /// The space left in the log's allocated files at the last sync.
+    /// The unused space in the log's allocated files, in bytes, as of the last sync.
     allocated: u64,
-    /// The part of the log's emergency reserve that is kept for votes, and for the log records that
-    /// free space.
+    /// The part of the log's emergency reserve that Raft entries may not use, in bytes. It is kept
+    /// for votes, and for the records that the log must write before it can free disk space.
     for_records: u64,
     segment_bytes: u64,
-    /// The free disk space at the last measurement (survey), and the part of it that the next
-    /// snapshot does not need.
+    /// `free` is the free disk space at the last measurement. `spare` is the part of `free` that is
+    /// not needed for the next snapshot.
     free: u64,
     spare: u64,
     free_without_log: u64,
-    /// The size of the entries that were allowed into the log since the last sync.
+    /// The total size, in bytes, of the entries that have passed the disk space check since the
+    /// last sync.
     admitted: u64,
-    /// The expected size of the snapshots that were being written at the last disk usage survey, or
-    /// have started since.
+    /// The disk space set aside for snapshots, in bytes. Each measurement of disk usage resets it
+    /// to the expected size of the snapshots in progress. Each snapshot that starts later adds its
+    /// expected size.
     claimed: u64,
-    /// The log's growth since the last disk usage survey, and the growth at which the next survey
-    /// is due.
+    /// `growth` is how much the log has grown since disk usage was last measured. Once `growth`
+    /// reaches `growth_per_survey`, disk usage is measured again.
     growth: u64,
     growth_per_survey: u64,
     is_survey_due: bool,
     last_survey: Duration,
-    /// Whether the last disk usage survey found little free space.
+    /// Whether the last measurement of disk usage found little free space.
     is_tight: bool,
-    /// Whether a snapshot has failed for lack of space since the last disk usage survey.
+    /// Whether a snapshot has failed for lack of space since disk usage was last measured.
     pub(crate) has_snapshot_failed: bool,
 }
 
@@ -71,8 +74,9 @@ impl Space {
         self.admitted = 0;
     }
 
-    /// Whether the next sync has room for entries of this size. A new leader's empty entry is
-    /// always admitted, and so is one entry of any size unless space is short.
+    /// Admits entries of `bytes` bytes to the next sync if the disk has room for them, and counts
+    /// their size. Returns whether they were admitted. Two cases are admitted regardless of room: a
+    /// new leader's empty entry, and, unless `is_short` is set, the first entry of a sync.
     pub(crate) fn admit(&mut self, bytes: u64) -> bool {
         let spare = if self.is_short { 0 } else { self.spare / 2 };
         let room = self.allocated.saturating_sub(self.for_records) + spare;
@@ -85,7 +89,8 @@ impl Space {
         fits
     }
 
-    /// Truncates a leader's entries to those that fit. Returns `false` if none fits.
+    /// Truncates the entries received from a leader to those that fit on the disk. Returns `false`
+    /// if none fits.
     pub(crate) fn admit_first_of(&mut self, entries: &mut Entries) -> bool {
         let count = entries.iter().take_while(|entry| self.admit(entry.data.len() as u64)).count();
         let is_any_refused = count < entries.len();
@@ -95,13 +100,17 @@ impl Space {
         count > 0 || !is_any_refused
     }
 
-    /// Counts applied entries as log growth too, because they may have been written before startup.
+    /// Adds the size of applied entries to `growth`. Enough growth triggers a new measurement of
+    /// disk usage. After a restart, the host applies entries that an earlier process wrote. `admit`
+    /// has never counted those, so they are counted here. New entries are counted in both places.
     pub(crate) const fn on_applied(&mut self, bytes: u64) {
         self.growth += bytes;
     }
 
-    /// Whether a snapshot of this size may start. Snapshots that do not fit together would all fail
-    /// repeatedly, so they run one after the other. The log may need new files meanwhile.
+    /// Whether a snapshot of `bytes` bytes may start now. It may always start if no other snapshot
+    /// is in progress. Otherwise the disk must have room for this snapshot, those in progress, and
+    /// two new log files. Without this limit, concurrent snapshots could fill the disk, and all
+    /// fail repeatedly.
     pub(crate) const fn may_claim(&self, bytes: u64) -> bool {
         let all = self.claimed.saturating_add(bytes).saturating_add(2 * self.segment_bytes);
         self.claimed == 0 || all <= self.free
@@ -111,8 +120,10 @@ impl Space {
         self.claimed = self.claimed.saturating_add(bytes);
     }
 
-    /// The limit for unapplied entries. They use disk space several times: in the room for the next
-    /// snapshot, and while old files are copied. They must not fill the disk for other groups.
+    /// The size limit for a group's unapplied entries, so that one group cannot fill the disk that
+    /// all groups share. The limit is only an eighth of the available space, because unapplied
+    /// entries cost several times their own size: they enlarge the space reserved for the next
+    /// snapshot, and they are copied when old log files are freed.
     pub(crate) const fn max_backlog_bytes(&self) -> u64 {
         self.free_without_log / 8
     }
@@ -121,8 +132,10 @@ impl Space {
         bytes <= self.free
     }
 
-    /// Reserves space for an announced incoming snapshot, if it may start. The sender retries on
-    /// each heartbeat, so the groups compact their logs only if that can free enough.
+    /// Reserves disk space for an incoming snapshot, and returns whether its transfer may start. If
+    /// the snapshot does not fit, the groups are made to compact their logs, but only if that can
+    /// free enough space. Without that condition, a useless compaction would run each time the
+    /// sender retries, which is at every heartbeat.
     pub(crate) const fn claim_for_received(&mut self, bytes: u64) -> bool {
         if !self.has_room_for(bytes) {
             self.has_snapshot_failed |= bytes <= self.free_without_log;
@@ -136,8 +149,9 @@ impl Space {
         may_begin
     }
 
-    /// Called when a snapshot or a compaction lets the log free space. If space is needed, it is
-    /// freed immediately.
+    /// Called after a snapshot or a compaction has made part of the log unnecessary. If disk space
+    /// is tight, this schedules an immediate measurement of disk usage, so that the host compacts
+    /// as much as it can without delay.
     pub(crate) const fn on_freed(&mut self) {
         self.is_survey_due |= self.is_tight;
     }
@@ -149,8 +163,8 @@ impl Space {
             || (self.claimed > 0 || self.is_short) && now >= self.last_survey + tick
     }
 
-    /// Records the result of a disk usage survey: the usage, and the size of the snapshots in
-    /// progress.
+    /// Records a new measurement of disk usage. `claimed` is the expected total size of the
+    /// snapshots in progress. `is_tight` is whether little free space is left.
     pub(crate) fn on_survey(&mut self, usage: &Usage, claimed: u64, is_tight: bool, now: Duration) {
         self.free = usage.free_bytes.unwrap_or(u64::MAX);
         self.free_without_log = usage.free_without_log();

@@ -9,15 +9,16 @@ pub(crate) struct Turns {
     running: BTreeSet<GroupId>,
     waiting: VecDeque<GroupId>,
     is_waiting: BTreeSet<GroupId>,
-    /// The groups that have reached the front of the queue. A group that does not start now loses
-    /// its place.
+    /// The groups whose turn has come. Only `LIMIT` groups may save (or restore) a snapshot at
+    /// once, and the others wait in a queue. `call_next` moves groups from that queue to this list.
+    /// A group must then call `begin` before the next `call_next`, or it loses its turn.
     called: Vec<GroupId>,
 }
 
 impl Turns {
     const LIMIT: usize = 8;
 
-    /// Returns whether the group may start. If not, the group is queued.
+    /// Tries to acquire a permit for `group`. On failure, queues the group and returns false.
     pub(crate) fn begin(&mut self, group: GroupId) -> bool {
         let is_next = self.waiting.is_empty() || self.called.contains(&group);
         if is_next && self.running.len() < Self::LIMIT {
@@ -42,7 +43,8 @@ impl Turns {
         self.running.len() < Self::LIMIT && !self.waiting.is_empty()
     }
 
-    /// Returns the groups that may start now.
+    /// Removes one group from the queue for each free permit, and returns the removed groups. They
+    /// may then call `begin` to acquire a permit.
     pub(crate) fn call_next(&mut self) -> &[GroupId] {
         self.called.clear();
         while self.running.len() + self.called.len() < Self::LIMIT

@@ -1,5 +1,6 @@
-//! Backups: exports a stored snapshot from one folder, and imports it into another as a new group.
-//! The engine only opens the snapshot. The rest runs on other threads, or without a host.
+//! Backups: exports a stored snapshot from one data folder, and imports it into another folder as a
+//! new group. The engine's thread only opens the snapshot. All other work runs on other threads, or
+//! without a running host.
 
 pub(crate) mod restore;
 pub(crate) mod source;
@@ -14,23 +15,27 @@ use super::formats::records::{GroupRecords, HOST_GROUP};
 use super::state::{State, prefix};
 use crate::error::{Error, ErrorKind};
 
-/// The minimum by which a restore or a recovery raises the term.
+/// A restore from a backup or a lost-quorum recovery raises the term by at least this much.
 const TERM_STEP: u64 = 1 << 20;
-/// Caps the term derived from the clock (the year 2112), so that terms stay below 2^53 and fit a
-/// double exactly.
+/// A restored or recovered group may take the Unix time in microseconds as its term (see
+/// `raised_term`). This constant caps that time, and is reached in the year 2112. The cap keeps
+/// terms below 2^53, so that a double represents them exactly.
 const MAX_CLOCK_TERM: u64 = 1 << 52;
 
-/// The new term of a restored or recovered group. `time` is Unix time in microseconds.
+/// Returns the term in which a restored or recovered group starts. `known` is the old group's last
+/// known term, and `time` is Unix time in microseconds.
 ///
-/// Terms are fencing tokens, and the old group may have reached terms above `known`. Adding
-/// `TERM_STEP` passes any term that the old group reached by elections. Using the clock passes any
-/// term that it got from an earlier restore or recovery.
+/// Applications use terms as fencing tokens, so the new term must exceed every term of the old
+/// group, including terms above `known`. Elections may have raised the old group's term, so this
+/// function adds `TERM_STEP`. An earlier restore or recovery may also have raised it, so this
+/// function uses the current time as a lower bound.
 pub(crate) fn raised_term(known: Term, time: u64) -> Term {
     Term(known.0.saturating_add(TERM_STEP).max(time.min(MAX_CLOCK_TERM)))
 }
 
-/// Whether a backup of the whole folder must include a group: the folder is a member, or is
-/// becoming one. A deleted or departed group is excluded, and an unreadable group is included.
+/// Whether a backup of the whole data folder must include `group`. It must if this host is a member
+/// of the group or is becoming one, or if the group's records are unreadable. A group that the host
+/// has deleted or left is excluded.
 pub(crate) fn is_stored(folder: &Folder, group: u64) -> bool {
     let is_kept = |storage| !GroupRecords::read(&storage).is_ok_and(|it| it.is_gone());
     group != HOST_GROUP.0 && folder.group(group).is_ok_and(is_kept)
@@ -84,7 +89,7 @@ impl Opened<'_> {
     }
 }
 
-/// Reads the host's state from the start of a snapshot.
+/// Reads the host's own replicated state, which precedes the application state in a snapshot.
 fn read_state(snapshot: &mut dyn Read) -> io::Result<State> {
     Ok(prefix::read(snapshot)?.ok_or(Defect::UnknownContents)?)
 }
@@ -101,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_raised_term_exceeds_the_known_term_and_the_clock_and_fits_a_double() {
+    fn restored_group_gets_a_higher_term_based_on_the_clock() {
         let (now, second) = (1_800_000_000_000_000, 1_000_000);
         let first = raised_term(Term(7), now);
         assert_eq!(first, Term(now));

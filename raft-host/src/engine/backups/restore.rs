@@ -1,12 +1,14 @@
-//! Creates new groups from a set of backups, in a folder that no host is using.
+//! Creates new groups from a set of backups, in a data folder that no host is using.
 //!
-//! A first sync marks all groups of the set as being restored, so that after a crash the host does
-//! not found them as empty groups. Then the snapshots are written to unreferenced files. A second
-//! sync stores all snapshots and member identities, and removes the marks. So a host finds all
-//! groups or none.
+//! A restore has three steps. First, one sync marks all its groups as being restored, so that after
+//! a crash the host does not create them as empty groups. Next, the snapshots are written to files
+//! that the log does not reference yet. Last, a second sync stores all snapshots and member
+//! identities, and removes the marks. So after a crash, a host finds either all restored groups or
+//! none.
 //!
-//! A group that already equals the result of the restore is left unchanged. So a caller that missed
-//! the completion of a restore can retry it.
+//! If a group was already restored from the same backup with the same members, and has not run
+//! since, a restore leaves it unchanged. So a caller that does not know whether a restore completed
+//! can retry it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Write};
@@ -26,25 +28,26 @@ use crate::engine::state::prefix;
 use crate::error::Error;
 use crate::restore::Restored;
 
-/// The settings of the groups that a restore creates. Their states come from the backups.
+/// The settings for the groups that are restored from backups. The backups themselves supply only
+/// each group's state.
 pub(crate) struct Target<'a> {
     pub(crate) host: HostId,
-    /// All hosts with their addresses, `host` among them.
+    /// The addresses of all hosts of the restored groups, by host id. Includes `host`.
     pub(crate) members: &'a BTreeMap<u64, String>,
     pub(crate) identity: GroupIdentity,
     /// The current Unix time in microseconds.
     pub(crate) time: u64,
 }
 
-/// The state of a group in the folder before the restore.
+/// The state in which a restore finds a group in the data folder.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Before {
     Nothing,
-    /// The folder has records of the group, but its host is not a member of the group.
+    /// The data folder has records about the group, but this host is not a member of the group.
     Vacant,
     /// An earlier restore of the group was interrupted.
     Marked,
-    /// A restored group that has never run. It may come from this same backup.
+    /// The group was restored earlier, possibly from the same backup, and has not run since.
     Restored,
 }
 
@@ -56,7 +59,8 @@ struct Step {
 }
 
 impl Target<'_> {
-    /// Restores all backups or none. If a backup is rejected, the folder's groups are unchanged.
+    /// Restores all backups or none. If any backup is rejected, the groups in the data folder are
+    /// unchanged.
     pub(crate) fn restore(
         &self,
         backups: Vec<Unread<'_>>,
@@ -67,14 +71,15 @@ impl Target<'_> {
         for Unread { header, .. } in &backups {
             let group = header.group;
             if !seen.insert(group) {
-                let reason = format!("two backups are of group {group}: keep only one");
+                let reason =
+                    format!("two backups contain the same group {group}: keep only one of them");
                 return Err(Error::misuse(reason));
             }
             steps.push(Step { group, before: look(folder, header)?, staged: None });
         }
         let restored = self.prepare(backups, &mut steps, folder).inspect_err(|_| {
-            // Report the restore's error, not an error of `undo`. A leftover "being restored" mark
-            // does not block the next restore.
+            // If `undo` fails too, report only the original error. A failed `undo` may leave a
+            // group marked as being restored, but that mark does not prevent another restore.
             let _ = undo(&steps, folder);
         })?;
         self.commit(steps, folder)?;
@@ -105,7 +110,8 @@ impl Target<'_> {
         Ok(restored)
     }
 
-    /// Makes this host a member of all groups, with one sync.
+    /// Finishes the restore. For each staged group, writes the snapshot, the hard state and this
+    /// host's member identity. One sync then makes all groups durable.
     fn commit(&self, steps: Vec<Step>, folder: &Folder) -> Result<(), Error> {
         HostRecords::write_owner(&open_group(folder, HOST_GROUP)?.0, self.host)?;
         for Step { group, staged, .. } in steps {
@@ -125,10 +131,13 @@ impl Target<'_> {
         Ok(folder.sync()?)
     }
 
-    /// Rejects a folder that this host could not start on.
+    /// Rejects a data folder that belongs to another host, or that this host could not start on for
+    /// another reason.
     fn check_owner(&self, folder: &Folder) -> Result<(), Error> {
         let Ok(storage) = folder.group(HOST_GROUP.0) else {
-            // Without an owner, the folder may contain only the marks of an interrupted restore.
+            // The data folder has no host records, so no host owns it. Accept the folder only if
+            // all its groups are leftovers of an interrupted restore, which are marked
+            // `is_restoring`.
             for group in folder.groups() {
                 if !GroupRecords::read(&folder.group(group)?)?.is_restoring {
                     return Err(Error::misuse(
@@ -139,7 +148,8 @@ impl Target<'_> {
             return Ok(());
         };
         let HostRecords { mut owner, refusal, .. } = HostRecords::read(&storage)?;
-        // A folder in format version 1 records its host only if that host was a founder.
+        // A data folder in the host's format version 1 has no separate record of its owner. The
+        // owner can only be found in a group's list of founders (initial members).
         for group in folder.groups().into_iter().filter(|group| *group != HOST_GROUP.0) {
             let founders = GroupRecords::read(&folder.group(group)?)?.founders;
             owner = owner.or(founders.owner_of(FolderId(folder.identity())));
@@ -153,7 +163,7 @@ impl Target<'_> {
         failure.map_or(Ok(()), |failure| Err(Error::misuse(failure.to_string())))
     }
 
-    /// The configuration of a restored group: this host is the only voter at first.
+    /// The initial configuration of a restored group, in which this host is the only voter.
     fn conf_state(&self) -> ConfState {
         ConfState::with_voters([self.host.as_founder().0])
     }
@@ -174,8 +184,10 @@ impl Target<'_> {
 
     /// Writes the backup's snapshot to a file that the log does not reference yet.
     fn stage(&self, backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<Snapshot, Error> {
-        // Keep the log index, because client sessions expire by index. Raise the term, so that no
-        // state machine database of the old group is mistaken for a later state of the new group.
+        // The snapshot keeps the backup's log index, because client sessions expire by log index.
+        // But it gets a higher term. A durable state machine may still have a database from the
+        // group that was backed up. With the old term, that database could be mistaken for a later
+        // state of the restored group.
         let term = raised_term(backup.header.term, self.time);
         let position = Position { term, ..backup.header.position };
         let mut writer = storage.write_snapshot(position, self.conf_state())?;
@@ -187,8 +199,9 @@ impl Target<'_> {
     }
 }
 
-/// Finds the group's state in the folder. Rejects a folder that already runs a member of the group,
-/// or that the group's other founders may count as a member.
+/// Returns how far the backup's group has already been restored into the data folder. Fails if the
+/// folder is in use for that group: either it holds a member that has already run, or the other
+/// initial members may already count it as a member.
 fn look(folder: &Folder, header: &Header) -> Result<Before, Error> {
     let Ok(storage) = folder.group(header.group.0) else { return Ok(Before::Nothing) };
     let records = GroupRecords::read(&storage)?;
@@ -196,7 +209,9 @@ fn look(folder: &Folder, header: &Header) -> Result<Before, Error> {
     if records.member_identity.is_none() && !has_founded {
         return Ok(if records.is_restoring { Before::Marked } else { Before::Vacant });
     }
-    // A restored group that has run has a higher term than its snapshot, from its first election.
+    // A restore stores the same term in the snapshot and in the hard state. Any election then
+    // raises the term in the hard state. So equal terms mean that the group has not run since the
+    // restore.
     let has_never_run = || -> Result<bool, Failure> {
         let Position { term, index } = storage.snapshot()?.position;
         Ok(index == header.position.index
@@ -209,7 +224,8 @@ fn look(folder: &Folder, header: &Header) -> Result<Before, Error> {
     }
 }
 
-/// Rejects a backup unless the stored snapshot equals the bytes that a restore would write.
+/// Checks that the stored snapshot is byte for byte the one that restoring `backup` would write.
+/// Fails if they differ.
 fn compare(backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<(), Error> {
     let group = backup.header.group;
     let failed = |cause: &dyn std::fmt::Display| {
@@ -243,7 +259,7 @@ fn undo(steps: &[Step], folder: &Folder) -> Result<(), raftcore_log::Error> {
 
 fn occupied(group: GroupId) -> Error {
     Error::misuse(format!(
-        "the folder has group {group} already, and the group has run or comes from another \
-         restore: restore into an empty folder, or delete the group first"
+        "the data folder has group {group} already, and the group has run or was created \
+         by a different restore: restore into an empty folder, or delete the group first"
     ))
 }

@@ -13,7 +13,8 @@ use crate::engine::formats::backup::{self, CopyError, Header};
 use crate::engine::ids::GroupId;
 use crate::error::{Error, ErrorKind};
 
-/// An open snapshot. It stays readable when a newer one replaces it or the folder is closed.
+/// A snapshot that is open for reading. It stays readable even if a newer snapshot replaces it or
+/// the data folder is closed.
 #[derive(Debug)]
 pub(crate) struct Source {
     header: Header,
@@ -36,8 +37,8 @@ impl Source {
         };
         open().map_err(unreadable)?.ok_or_else(|| {
             let reason = format!(
-                "this host has no snapshot of group {group}: take the backup on a member that \
-                 runs and has the state"
+                "this host has no snapshot of group {group}: take the backup on a running member \
+                 that has the group's state"
             );
             Error::new(ErrorKind::NotAccepted, reason)
         })
@@ -88,7 +89,7 @@ fn unwritable(error: &io::Error) -> Error {
     Error::new(ErrorKind::NotAccepted, reason)
 }
 
-/// The slot in which the engine returns the snapshot that it has opened for a backup.
+/// A shared cell through which the engine hands over the snapshot that it has opened for a backup.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct BackupSlot(Arc<Mutex<Option<Source>>>);
@@ -102,10 +103,11 @@ impl BackupSlot {
         lock(&self.0).take().ok_or_else(|| Error::stopped("no snapshot was opened for this backup"))
     }
 
-    /// For the simulator: writes the backup, once the operation has succeeded.
+    /// For the simulator: writes the backup. Call this after the `OpenSnapshot` operation has
+    /// succeeded.
     ///
     /// # Errors
-    /// As [`Group::backup`](crate::Group::backup).
+    /// Returns the same errors as [`Group::backup`](crate::Group::backup).
     pub fn write(&self, out: &mut dyn Write) -> Result<u64, Error> {
         self.take()?.write(out)
     }

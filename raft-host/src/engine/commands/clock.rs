@@ -1,49 +1,55 @@
 //! The timestamps that a leader assigns to commands.
 //!
-//! The time never decreases, and a minority of wrong clocks neither moves nor stops it. All times
-//! are microseconds. An offset is a Unix time minus this host's monotonic clock, so it stays
-//! constant while time passes.
+//! Command timestamps never decrease. Wrong clocks on a minority of the voters can neither make the
+//! timestamps jump ahead nor make them stand still. All times are in microseconds. An "offset" is a
+//! Unix time minus the reading of this host's monotonic clock. Both clocks advance together, so an
+//! offset stays constant as time passes.
 
 use std::time::Duration;
 
 use crate::engine::peers::Clocks;
 
-/// The offset of the Unix time `time` from the monotonic clock reading `now`.
+/// Returns the Unix time `time` minus the monotonic clock reading `now`, in microseconds.
 pub(crate) fn offset_of(time: u64, now: Duration) -> i128 {
     i128::from(time) - now.as_micros() as i128
 }
 
-/// The tolerated difference between clocks. A reading of another host's clock lags by the network
-/// delay.
+/// The tolerated difference between two hosts' clocks. It includes a margin for network delay,
+/// because another host's clock reading is already old when it arrives.
 pub(crate) fn tolerance(election_timeout: Duration) -> i128 {
     (election_timeout + Duration::from_secs(1)).as_micros() as i128
 }
 
-/// The offset of the latest time that the clocks of a majority of voters have reached. `None` if
-/// fewer than a majority of offsets are known: those may all be wrong.
+/// Returns the clock offset that a majority of the voters have reached. An offset is a voter's wall
+/// clock minus this host's monotonic clock. For example, three voters with offsets 900, 11 and 10
+/// give 11. Returns `None` if `offsets` does not cover a majority, because a minority's clocks
+/// could all be wrong.
 pub(crate) fn agreed_offset(mut offsets: Vec<i128>, voters: usize) -> Option<i128> {
     offsets.sort_unstable_by(|a, b| b.cmp(a));
     offsets.get(voters / 2).copied()
 }
 
-/// The group's time on one member.
+/// One member's view of the group's time, from which command timestamps are taken.
 #[derive(Debug, Default)]
 pub(crate) struct GroupClock {
-    /// The largest offset (entry timestamp minus monotonic clock) of any entry so far. If the
-    /// group's time is ahead of the wall clocks, it advances from this offset with the monotonic
-    /// clock.
+    /// A lower bound for new timestamps. For each timestamp seen, subtract the monotonic clock at
+    /// that moment. This field holds the largest result. For example, timestamp 5000 seen at
+    /// monotonic time 0 gives a bound of 5030 at time 30. So timestamps keep advancing even when
+    /// they are ahead of the hosts' wall clocks.
     floor: Option<i128>,
 }
 
 impl GroupClock {
-    /// Records the timestamp of an entry that is being applied or appended.
+    /// Records the timestamp of an entry that is being applied or appended, so that later entries
+    /// do not get an earlier timestamp.
     pub(crate) fn observe(&mut self, time: u64, now: Duration) {
         self.floor = self.floor.max(Some(offset_of(time, now)));
     }
 
-    /// The timestamp for a new entry. The leader's own clock is used while it is close to the time
-    /// that a majority of voters agrees on. Without such a time, the group's time advances with the
-    /// monotonic clock.
+    /// Returns the timestamp for a new entry. `agreed` is the result of `agreed_offset`, and stands
+    /// for the time that most voters' clocks have reached. The leader uses its own wall clock if
+    /// that is within `tolerance` of this time. Otherwise it uses the voters' time. If `agreed` is
+    /// `None`, `self.floor` takes its place.
     pub(crate) fn next(&mut self, clocks: Clocks, agreed: Option<i128>, tolerance: i128) -> u64 {
         let own = offset_of(clocks.time, clocks.now);
         let agreed = agreed.or(self.floor).unwrap_or(own);
@@ -67,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn group_time_keeps_advancing_if_ahead_of_the_wall_clocks_and_catches_up_if_behind() {
+    fn timestamps_follow_most_clocks_but_never_go_backwards() {
         let at = |now, time| Clocks { now: Duration::from_micros(now), time };
         let mut clock = GroupClock::default();
         clock.observe(5000, Duration::ZERO);
@@ -76,7 +82,7 @@ mod tests {
         assert_eq!(
             clock.next(at(50, 99_999), Some(9000), 10),
             9050,
-            "only the leader's clock has jumped"
+            "a jump of only the leader's clock must not move the group's time"
         );
         assert_eq!(clock.next(at(60, 99_999), None, 10), 9060);
     }

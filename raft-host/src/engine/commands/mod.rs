@@ -1,4 +1,5 @@
-//! The pending calls of one group, and the timestamps of commands.
+//! Tracks one group's calls, such as proposals and reads, until they complete. The `clock` module
+//! chooses the timestamp that the leader puts on each entry of commands.
 
 pub(crate) mod clock;
 pub(crate) mod proposals;
@@ -19,7 +20,8 @@ use crate::error::{Error, ErrorKind};
 use proposals::Proposals;
 use reads::Reads;
 
-/// The bytes that a pending call counts against the memory limit, excluding its command.
+/// The fixed number of bytes that each pending command or read counts against the memory limit, in
+/// addition to the length of the command or query.
 const CALL_BYTES: usize = 64;
 
 /// A call that waits until the group satisfies a condition.
@@ -32,20 +34,22 @@ pub(crate) struct Wait {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Until {
-    /// The state machine is restored, so that the group is open.
+    /// Waits until the state machine is restored, which completes the opening of the group.
     Restored,
     Leads(HostId),
     Votes(HostId),
-    /// The removal of this member is settled, which means that it is final.
+    /// Waits until the removal of the given member is final, that is, until the member table stops
+    /// listing it.
     Removed(MemberId),
     AnotherLeads,
-    /// Leadership has changed: the term in which this member leads (zero if it does not lead)
-    /// differs from the given term.
+    /// Waits until this member gains or loses leadership, or leads in a different term. The value
+    /// is the term in which the caller last saw this member lead, or zero if it was not the leader.
     LeadershipChanges(u64),
-    /// A majority that excludes this member has reported, after the given time, that it has applied
-    /// the entry at the given index.
+    /// Waits until a majority of the voters has applied the entry at the given index, not counting
+    /// this member towards that majority. A voter's confirmation counts only if it was requested at
+    /// or after the given time.
     OthersHave(Index, Duration),
-    /// The stored snapshot contains this entry.
+    /// Waits until the stored snapshot covers the entry at the given index.
     Saved(Index),
 }
 
@@ -57,17 +61,19 @@ impl Until {
 
     fn timeout(self, peers: &Peers) -> Error {
         let (kind, reason) = match self {
-            Self::Restored => {
-                (ErrorKind::OutcomeUnknown, "the state is not restored yet".to_owned())
-            }
-            Self::Leads(host) => {
-                (ErrorKind::NotAccepted, format!("host {host} did not take over in time"))
-            }
+            Self::Restored => (
+                ErrorKind::OutcomeUnknown,
+                "the state machine was not restored before the timeout".to_owned(),
+            ),
+            Self::Leads(host) => (
+                ErrorKind::NotAccepted,
+                format!("host {host} did not take over leadership before the timeout"),
+            ),
             Self::Votes(host) => (
                 ErrorKind::OutcomeUnknown,
                 format!(
                     "host {host} does not vote yet: check that it was added with add_member and \
-                     runs, and look at its lag in the leader's status"
+                     is running, and look at its replication lag in the leader's status"
                 ),
             ),
             Self::Removed(_) => (
@@ -75,11 +81,12 @@ impl Until {
                 "the removal is not final yet: keep the host running, and repeat the call"
                     .to_owned(),
             ),
-            Self::AnotherLeads => {
-                (ErrorKind::NotAccepted, "no other member has taken over in time".to_owned())
-            }
+            Self::AnotherLeads => (
+                ErrorKind::NotAccepted,
+                "no other member took over leadership before the timeout".to_owned(),
+            ),
             Self::LeadershipChanges(_) => {
-                (ErrorKind::NotAccepted, "leadership has not changed in time".to_owned())
+                (ErrorKind::NotAccepted, "leadership did not change before the timeout".to_owned())
             }
             Self::OthersHave(..) => (
                 ErrorKind::NotAccepted,
@@ -87,9 +94,10 @@ impl Until {
                  caught up"
                     .to_owned(),
             ),
-            Self::Saved(_) => {
-                (ErrorKind::OutcomeUnknown, "the snapshot is not stored yet".to_owned())
-            }
+            Self::Saved(_) => (
+                ErrorKind::OutcomeUnknown,
+                "the snapshot was not stored before the timeout".to_owned(),
+            ),
         };
         let awaited = match self {
             Self::Leads(host) | Self::Votes(host) => Some(host),
@@ -106,8 +114,9 @@ pub(crate) struct Calls {
     pub(crate) proposals: Proposals,
     pub(crate) reads: Reads,
     pub(crate) waits: Vec<Wait>,
-    /// Finding a call needs a scan of all calls. So cancelled calls are removed in batches: at a
-    /// tick, or when a limit is reached.
+    /// The cancelled calls that are still in `reads` or `waits`. Removing one call would need a
+    /// scan of all calls. So cancelled calls are removed in batches: at a tick, or when a limit on
+    /// pending calls is reached.
     cancelled: BTreeSet<CallId>,
 }
 
@@ -121,7 +130,7 @@ impl Calls {
         }
     }
 
-    /// Cancels a call. Only reads and calls that wait for a condition complete early.
+    /// Cancels a call if it is a read or only waits for a condition. Other calls are not affected.
     pub(crate) fn cancel(&mut self, call: CallId) {
         self.cancelled.insert(call);
     }
@@ -145,8 +154,8 @@ impl Calls {
         self.waits.retain(|wait| !(wait.until.only_waits() && ends(wait.caller)));
     }
 
-    /// Whether the limit on pending calls that `is_full` checks is still reached after the
-    /// cancelled calls are removed.
+    /// Returns whether there is no room for another call. The closure tests the limit. Cancelled
+    /// calls may still take up room, so they are removed before the answer is `true`.
     pub(crate) fn is_full(&mut self, out: &mut Outbox, is_full: impl Fn(&Self) -> bool) -> bool {
         is_full(self) && {
             self.end_cancelled(out);
@@ -172,7 +181,8 @@ impl Calls {
             || self.waits.iter().any(|wait| !matches!(wait.until, Until::LeadershipChanges(_)))
     }
 
-    /// The earliest deadline of the calls that need no ticks.
+    /// The earliest deadline of the waiting calls and local reads. While the group gets no ticks,
+    /// it must be woken at this time to fail the calls that have timed out.
     pub(crate) fn first_deadline(&self) -> Option<Duration> {
         self.waits.iter().map(|wait| wait.deadline).chain(self.reads.first_local_deadline()).min()
     }
@@ -185,7 +195,8 @@ impl Calls {
             && self.cancelled.is_empty()
     }
 
-    /// Completes each waiting call for whose condition `answer` returns a result.
+    /// Passes each waiting call's condition to `answer`, and completes the call if `answer` returns
+    /// a result.
     pub(crate) fn finish_waits(
         &mut self,
         out: &mut Outbox,

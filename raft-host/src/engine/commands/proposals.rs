@@ -1,8 +1,9 @@
 //! Proposed commands that are not applied yet, and their callers.
 //!
-//! A proposal is tied to one term: only the leader of that term may append it. Terms in a log never
-//! decrease, so a command that is not applied before the first entry of a later term will never be
-//! applied. Only such commands are proposed again.
+//! A command is proposed again when its earlier proposal is certainly lost. Each proposal is tied
+//! to one term: only the leader of that term may append it. Terms in a log never decrease. So if an
+//! entry of a later term is applied while the proposal is still unapplied, the proposal is lost. If
+//! a snapshot hides the outcome, only commands that are safe to repeat are proposed again.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -21,12 +22,12 @@ use crate::error::{Error, ErrorKind};
 /// No more commands are added to an entry once it has this size.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 
-/// How many refusals of forwarded commands a leader remembers, in order to resend them. Only the
-/// most recent refusals can still be in flight.
+/// The maximum number of refused batches of forwarded commands that a leader remembers, so that it
+/// can resend a lost refusal. Only the most recent refusals can still be in flight.
 const MAX_REFUSALS: usize = 1024;
 
 pub(crate) const NEEDS_VERSION_TWO: &str =
-    "a member of this group runs a release without this call: upgrade all members";
+    "a member of this group runs a release that does not support this call: upgrade all members";
 
 /// A command that is not applied yet.
 #[derive(Debug)]
@@ -35,10 +36,12 @@ pub(crate) struct Proposal {
     pub(crate) kind: Kind,
     pub(crate) command: Vec<u8>,
     pub(crate) deadline: Duration,
-    /// Whether the command may already be applied: this is a retry, because a restored snapshot hid
-    /// the outcome of an earlier attempt.
+    /// Whether the command may already have been applied in an earlier attempt. Set if this member
+    /// restored a snapshot while the attempt was in flight: the snapshot may contain the command,
+    /// but does not show its outcome.
     may_be_applied: bool,
-    /// The sequence number of the call.
+    /// The command's position in the order in which the calls were made. It keeps requeued commands
+    /// in order.
     number: u64,
 }
 
@@ -82,7 +85,8 @@ struct InFlight {
     since: Duration,
 }
 
-/// A batch of commands (a part) that another host has forwarded to the leader.
+/// A batch of commands that another host has forwarded to the leader, to become one part of a log
+/// entry.
 #[derive(Debug)]
 pub(crate) struct Forwarded {
     pub(crate) sender: Endpoint,
@@ -100,26 +104,30 @@ pub(crate) struct Proposals {
     pushed: u64,
     queue: VecDeque<Proposal>,
     queued_bytes: usize,
-    /// Sorted by the number of their first call.
+    /// The batches that were proposed and are not applied yet, sorted by the sequence number of
+    /// their first call.
     in_flight: VecDeque<InFlight>,
     in_flight_bytes: usize,
     in_flight_commands: usize,
     pub(crate) window: Window,
-    /// Whether the state machine is applying a batch. The next batch may be in flight meanwhile.
+    /// Whether the state machine is applying a batch. If so, the limit on in-flight commands is
+    /// doubled, so that the next batch can be replicated meanwhile.
     pub(crate) is_applying: bool,
-    /// In-flight commands with this call number or a higher one must be forwarded again, because
-    /// the connection to the leader is new.
+    /// Set after a reconnection to the leader. The in-flight commands from this call number onwards
+    /// must be forwarded to the leader again.
     forward_again_from: Option<u64>,
-    /// On the leader: commands that other hosts forwarded in this turn and that are not proposed
-    /// yet.
+    /// On the leader: commands that other hosts forwarded in this iteration of the engine's loop,
+    /// and that are not proposed yet.
     forwarded: Vec<Forwarded>,
-    /// On the leader: the last batch that each origin (one run of a host) forwarded in this term.
-    /// This detects duplicates that are resent over a new connection.
+    /// On the leader: identifies the last batch of commands that each `Origin` (proposing process)
+    /// has forwarded in this term. The value is the number of the batch's first command. It lets
+    /// the leader detect batches that are resent over a new connection.
     seen: BTreeMap<Origin, u64>,
     seen_term: u64,
     /// On the leader: the forwarded command batches that it has refused most recently.
     refused: VecDeque<(Origin, u64)>,
-    /// Whether the group uses format version 2. Commands that need that version wait until then.
+    /// Whether the group uses version 2 of the replicated data format. Commands that need version 2
+    /// stay queued until then.
     pub(crate) has_version_two: bool,
 }
 
@@ -203,8 +211,9 @@ impl Proposals {
         self.room() > 0 && self.may_send_next()
     }
 
-    /// Whether the first queued command may be proposed. A membership request waits while another
-    /// is in flight, because the earlier request may be lost and retried, and must stay first.
+    /// Whether the first queued command may be proposed. A membership request waits while an
+    /// earlier one is in flight. The earlier request may be lost and retried, and the later request
+    /// must not overtake it.
     fn may_send_next(&self) -> bool {
         let is_about_members = |proposal: &Proposal| {
             matches!(proposal.kind, Kind::AddMember | Kind::AddLearner | Kind::RemoveMember)
@@ -223,8 +232,9 @@ impl Proposals {
         self.queue.iter().chain(in_flight).any(|proposal| proposal.kind == kind)
     }
 
-    /// The buffer capacity for the next encoded batch of commands. It is enough unless a command is
-    /// very long. It is not much larger than needed, because the log retains the buffer.
+    /// Estimates the buffer capacity for the next encoded batch of commands. The log retains the
+    /// whole buffer, so unused capacity wastes memory. The estimate is therefore deliberately
+    /// tight. It is enough unless a command is very long.
     fn next_bytes(&self) -> usize {
         let not_written = self.queue.len() * (CALL_BYTES - command::COMMAND_HEADER);
         let share = self.room().min(self.queue.len()) as f64 / self.queue.len().max(1) as f64;
@@ -232,7 +242,9 @@ impl Proposals {
             + CALL_BYTES
     }
 
-    /// Dequeues commands as one batch (a part of an entry), and appends its encoding to `before`.
+    /// Dequeues a batch of commands, and encodes it as one part of a log entry. An entry can hold
+    /// several parts, so the encoding is appended to the buffer `before`. Returns the sequence
+    /// number of the first command, the buffer, and the dequeued proposals.
     fn next_part(&mut self, before: Vec<u8>) -> (u64, Vec<u8>, Vec<Proposal>) {
         let mut part = PartWriter::after(before, self.origin, self.next);
         let room = self.room();
@@ -251,8 +263,8 @@ impl Proposals {
         (first, part.finish(), calls)
     }
 
-    /// Drops the commands that were forwarded in an earlier term, which must not be proposed in a
-    /// later one. Their hosts notice the new term, and send them again.
+    /// Drops the commands that other hosts forwarded in an earlier term, because they must not be
+    /// proposed in a later term. Those hosts notice the new term, and forward the commands again.
     pub(crate) fn forget_forwarded(&mut self, term: Option<u64>) {
         if term != Some(self.seen_term) {
             self.forwarded.clear();
@@ -289,8 +301,9 @@ impl Proposals {
         }
     }
 
-    /// Handles a batch that was not appended: local commands are queued again, and forwarded ones
-    /// are refused to their hosts.
+    /// Handles a batch of commands that was not appended to the log. Requeues the commands that
+    /// were proposed on this host. Returns the commands that other members forwarded; the caller
+    /// must send those members a refusal.
     pub(crate) fn on_not_appended(&mut self, batch: Batch) -> Vec<Forwarded> {
         self.put_back(batch.calls);
         let mut refused = batch.forwarded;
@@ -331,15 +344,15 @@ impl Proposals {
         Some(part)
     }
 
-    /// Called on a new connection to the leader. Forwarded commands without an outcome are resent
-    /// first.
+    /// Called on a new connection to the leader. Commands that were forwarded and have no outcome
+    /// yet will be resent before any new commands.
     pub(crate) fn forward_again(&mut self) {
         self.forward_again_from = self.in_flight.front().map(|flight| flight.first);
     }
 
-    /// On the leader: accepts a batch of commands that another host has forwarded. Returns the
-    /// batch if the leader has refused it before, because that refusal may have been lost with its
-    /// connection.
+    /// On the leader: accepts a batch of commands that another host has forwarded. If the leader
+    /// has already refused this batch, returns it so that the refusal can be resent. The first
+    /// refusal may have been lost when a connection closed.
     pub(crate) fn on_forward(
         &mut self,
         sender: Endpoint,
@@ -360,8 +373,8 @@ impl Proposals {
         self.refused.contains(&(origin, first)).then_some(forwarded)
     }
 
-    /// Handles the leader's refusal of a forwarded batch of commands. If the refusal has a reason,
-    /// the callers get an error.
+    /// Handles the leader's refusal of a forwarded batch of commands. If the leader gave a reason,
+    /// the commands fail with that reason. If it gave none, they are queued again.
     pub(crate) fn on_not_proposed(
         &mut self,
         origin: Origin,
@@ -369,8 +382,8 @@ impl Proposals {
         reason: Option<String>,
         out: &mut Outbox,
     ) {
-        // Ignore a refusal for an earlier incarnation of this host, which used the same call
-        // numbers.
+        // Ignore the refusal if an earlier process of this host sent the commands. Call numbers are
+        // reused after a restart, so the refusal could match an unrelated call.
         if origin != self.origin {
             return;
         }
@@ -380,7 +393,9 @@ impl Proposals {
         flight.calls.iter().for_each(|proposal| proposal.answer(Err(error.clone()), out));
     }
 
-    /// Completes the in-flight calls with this command, because its effect is known.
+    /// Returns `answer` to every in-flight call that proposed `command`. This is for commands whose
+    /// outcome is known before they are applied. For example, this member may learn that its own
+    /// removal has succeeded.
     pub(crate) fn answer_in_flight(
         &mut self,
         kind: Kind,
@@ -395,7 +410,8 @@ impl Proposals {
         }
     }
 
-    /// Takes the callers of a command batch that is being applied, if this host proposed the batch.
+    /// Called when a batch of commands is being applied. If this host proposed the batch, removes
+    /// it from the batches in flight, and returns the calls that wait for its results.
     pub(crate) fn take_callers(
         &mut self,
         part: &Part<'_>,
@@ -416,8 +432,8 @@ impl Proposals {
         taken.into_iter().filter_map(|first| self.remove_flight(first)).collect()
     }
 
-    /// Called when an entry of this term is applied. Commands still in flight from an earlier term
-    /// were overwritten, and are proposed again.
+    /// Called when an entry of `term` is applied. Any command that was proposed in an earlier term
+    /// and is still in flight must have been overwritten in the log, so it is proposed again.
     pub(crate) fn on_term_applied(&mut self, term: u64) {
         for flight in self.take_in_flight(|flight| flight.term < term).into_iter().rev() {
             self.put_back(flight.calls);
@@ -461,15 +477,18 @@ impl Proposals {
         }
     }
 
-    /// Drops the in-flight commands whose calls have timed out. Do not call it while entries wait
-    /// for the state machine: the commands may be in those entries, and must still count against
-    /// the flow control window.
+    /// Drops each in-flight batch if all its calls had timed out by `now`. A timed-out command in
+    /// the log must count against the in-flight limit until it is applied. The caller must choose
+    /// `now` so that no such command is dropped early. If the whole log is applied, the current
+    /// time is safe. Otherwise the caller must go back far enough to allow for the delay in
+    /// applying.
     pub(crate) fn forget_late(&mut self, now: Duration) {
         let is_late = |it: &Proposal| it.deadline <= now && it.caller.is_none();
         self.take_in_flight(|flight| flight.calls.iter().all(is_late));
     }
 
-    /// Called on each tick: refuses the application's commands that would not be applied in time.
+    /// Called on each tick. Refuses the application's queued commands that would not be applied
+    /// before their deadline.
     pub(crate) fn refuse_excess(&mut self, now: Duration, out: &mut Outbox) {
         const REASON: &str = "commands arrive faster than the state machine applies them, and \
                               this command would time out: retry after a pause";
@@ -500,7 +519,8 @@ impl Proposals {
         self.queued_bytes = 0;
     }
 
-    /// Fails the commands that need format version 2, so that they do not block the queue.
+    /// Fails the queued commands that can be encoded only in version 2 of the host's formats, so
+    /// that they do not block the queue.
     pub(crate) fn refuse_version_two(&mut self, out: &mut Outbox) {
         self.queue.retain(|proposal| {
             let is_refused = proposal.kind.needs_version_two();
@@ -590,7 +610,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leaders_refusal_of_commands_from_before_a_restart_is_ignored() {
+    fn a_restarted_follower_ignores_a_refusal_of_commands_that_it_forwarded_earlier() {
         let mut proposals = with_calls(1..2);
         proposals.next_to_forward(5, Duration::ZERO).unwrap();
         proposals.on_not_proposed(Origin(6), 1, None, &mut Outbox::default());
@@ -613,7 +633,7 @@ mod tests {
     }
 
     #[test]
-    fn a_session_command_that_a_snapshot_may_contain_never_fails_as_not_accepted() {
+    fn session_command_possibly_applied_via_a_snapshot_fails_with_outcome_unknown() {
         type End = fn(&mut Proposals, &mut Outbox);
         let ends: [End; 4] = [
             |all, out| all.expire(Duration::MAX, out, |kind| Error::new(kind, "")),
@@ -638,7 +658,7 @@ mod tests {
     }
 
     #[test]
-    fn a_membership_change_that_a_snapshot_may_contain_is_not_retried() {
+    fn in_flight_membership_change_is_not_retried_after_a_snapshot_is_restored() {
         for kind in [Kind::AddMember, Kind::RemoveMember] {
             let (mut proposals, mut out) = (Proposals::new(Origin(7)), Outbox::default());
             proposals.push(Proposal { kind, ..proposal(1) });
@@ -649,7 +669,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_in_flight_ends_with_an_unknown_outcome_and_is_not_proposed_again() {
+    fn expired_in_flight_command_has_an_unknown_outcome_and_is_not_proposed_again() {
         let mut proposals = with_calls(1..3);
         let batch = proposals.next_batch(0).unwrap();
         proposals.on_appended(batch, 5, Duration::ZERO);

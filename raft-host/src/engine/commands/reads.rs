@@ -1,8 +1,8 @@
 //! The pending reads of a group.
 //!
 //! Linearizable reads that arrive together share one read index request, and wait until that index
-//! is applied. Local reads and watches wait for a command index. After that a read is due, and
-//! waits for the state machine.
+//! is applied. Local reads and watches wait until a given command index is applied. A read whose
+//! index is applied is "due": it waits only for the state machine to run it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -17,7 +17,8 @@ use crate::engine::machine::read::{Query, ReadBatch, Reader};
 use crate::engine::outbox::Outbox;
 use crate::error::{Error, ErrorKind};
 
-/// The bytes that a read counts against the memory limit. Watches have a separate limit.
+/// The number of bytes that a read counts against the memory limit for pending commands and reads.
+/// Watches (calls that wait for a newer applied index) have a separate limit.
 const fn bytes_of(query: &Query) -> usize {
     match &query.reader {
         Reader::Query(query) => query.len() + CALL_BYTES,
@@ -29,11 +30,11 @@ fn late(reason: impl Into<String>) -> Error {
     Error::new(ErrorKind::NotAccepted, reason)
 }
 
-/// Queries that share their first read index request.
+/// A batch of queries that share one read index.
 #[derive(Debug)]
 struct Round {
-    /// The number of the round's first read index request. The response to any later request is
-    /// valid for these queries too.
+    /// The sequence number of the first read index request that was sent for these queries. A
+    /// response to this request, or to any later one, gives the queries their read index.
     request: u64,
     /// The read index: the queries can run once this entry is applied.
     index: Option<Index>,
@@ -43,8 +44,8 @@ struct Round {
 /// The reads of one group on this host.
 #[derive(Debug)]
 pub(crate) struct Reads {
-    /// Sent with each request, so that responses to an earlier incarnation of this host are
-    /// ignored.
+    /// Sent with each read index request, so that responses to requests from before this host
+    /// restarted are ignored.
     origin: Origin,
     next_request: u64,
     last_asked: Duration,
@@ -54,10 +55,10 @@ pub(crate) struct Reads {
     /// number.
     local: BTreeMap<(u64, u64), Query>,
     next_local: u64,
-    /// The number of watches in `local`.
+    /// The number of watches (waits for a newer applied index) in `local`.
     watches: usize,
     due: Vec<Query>,
-    /// The reads that a job is executing.
+    /// The reads that the state machine is executing.
     batch: Option<ReadBatch>,
     bytes: usize,
 }
@@ -86,8 +87,9 @@ impl Reads {
         self.queue.push(query);
     }
 
-    /// Adds a local read that waits until command `min_index` is applied. A read that returns only
-    /// the applied index is called a watch.
+    /// Adds a local read that waits until command `min_index` is applied. A watch (`Reader::Index`)
+    /// is a read without a query: it only returns the applied index. Watches are counted in
+    /// `self.watches`. Any other read adds its memory use to `self.bytes`.
     pub(crate) fn push_local(&mut self, min_index: u64, query: Query) {
         match query.reader {
             Reader::Index => self.watches += 1,
@@ -113,12 +115,14 @@ impl Reads {
         self.watches
     }
 
-    /// Whether a read waits for a read index, or for that index to be applied.
+    /// Whether any linearizable read is waiting, either to get its read index or for the entry at
+    /// its read index to be applied.
     pub(crate) fn needs_leader(&self) -> bool {
         !self.queue.is_empty() || !self.rounds.is_empty()
     }
 
-    /// Whether a read waits for the state machine, or is being executed.
+    /// Whether the state machine has any reads to execute, including reads that it is executing
+    /// now.
     pub(crate) const fn needs_machine(&self) -> bool {
         !self.due.is_empty() || self.batch.is_some()
     }
@@ -128,9 +132,9 @@ impl Reads {
         self.local.values().map(|query| query.deadline).min()
     }
 
-    /// The context of the next read index request, if one is due: for new queries, or because the
-    /// last request got no response within `retry`. The earlier request stays valid, as it may only
-    /// be slow.
+    /// Returns the context for a read index request, if one must be sent. A request is needed when
+    /// there are new queries, or when the last request got no response within `retry`. A retry does
+    /// not cancel the earlier request, whose response may still arrive.
     pub(crate) fn next_request(&self, now: Duration, retry: Duration) -> Option<Context> {
         let is_unanswered = self.rounds.back().is_some_and(|round| round.index.is_none());
         let is_due = !self.queue.is_empty() || is_unanswered && now >= self.last_asked + retry;
@@ -142,7 +146,8 @@ impl Reads {
     /// Records that the read index request was sent.
     pub(crate) fn on_asked(&mut self, now: Duration) {
         if !self.queue.is_empty() {
-            // Reserve space: the next read index request usually serves about as many queries.
+            // Preallocate the new queue, because the next read index request usually serves about
+            // as many queries as this one.
             let next = Vec::with_capacity(self.queue.len());
             let queries = std::mem::replace(&mut self.queue, next);
             self.rounds.push_back(Round { request: self.next_request, index: None, queries });
@@ -151,7 +156,8 @@ impl Reads {
         self.last_asked = now;
     }
 
-    /// Handles a read index. It is valid for all queries that arrived before its request was sent.
+    /// Handles the response to a read index request. The index is valid for every query that
+    /// arrived before that request was sent.
     pub(crate) fn on_confirmed(&mut self, state: &ReadState) {
         let Ok(context) = <[u8; 16]>::try_from(&state.context[..]) else { return };
         let context = u128::from_le_bytes(context);
@@ -163,8 +169,10 @@ impl Reads {
         }
     }
 
-    /// Called when the state machine has applied entry `applied` and command `commands`. Reads that
-    /// waited for either can now run, and reads that return only the applied index complete.
+    /// Releases the reads that were waiting for the state machine to catch up. `applied` is the
+    /// index of the last applied log entry, and `commands` is the index of the last applied
+    /// command. A read that only asks for the index (`Reader::Index`) is answered at once with the
+    /// value of `commands`. Other reads are queued to run.
     pub(crate) fn on_applied(&mut self, applied: Index, commands: u64, out: &mut Outbox) {
         let is_due = |round: &Round| round.index.is_some_and(|index| index <= applied);
         while let Some(place) = self.rounds.iter().position(is_due) {
@@ -200,12 +208,12 @@ impl Reads {
         Some(self.batch.insert(ReadBatch::new(std::mem::take(&mut self.due))).clone())
     }
 
-    /// Whether a job is executing reads.
+    /// Whether the state machine is executing a batch of reads.
     pub(crate) const fn has_batch(&self) -> bool {
         self.batch.is_some()
     }
 
-    /// Delivers the results that the job with the current batch of reads has produced so far.
+    /// Delivers the results that the running batch of reads has produced so far.
     fn collect(&self, out: &mut Outbox) {
         self.batch.iter().for_each(|batch| out.answer_all(batch.take_answers()));
     }
@@ -241,16 +249,17 @@ impl Reads {
             let Some(query) = self.local.remove(&key) else { continue };
             self.on_local_taken(&query);
             let reason = match key.0 {
-                0 => {
-                    "this host has no state of the group yet: check that it is a member".to_owned()
-                }
-                index => format!("this member has not applied command {index} in time"),
+                0 => "this host has not received the group's state yet: check that the host is a \
+                     member"
+                    .to_owned(),
+                index => format!("this member has not applied command {index} before the timeout"),
             };
             out.answer(query.caller, Err(late(reason)));
         }
     }
 
-    /// Removes the reads whose caller satisfies `ends`, except those that a job is executing.
+    /// Removes each read for whose caller `ends` returns true. Reads that the state machine is
+    /// already executing are not removed.
     pub(super) fn remove(&mut self, ends: &mut dyn FnMut(Caller) -> bool) {
         let rounds = self.rounds.iter_mut().map(|round| &mut round.queries);
         for queries in rounds.chain([&mut self.queue, &mut self.due]) {

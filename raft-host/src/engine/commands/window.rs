@@ -1,23 +1,30 @@
 //! Flow control: limits how many of this host's commands may be in the log but not applied.
 //!
 //! A command in the log cannot be withdrawn: it delays all later calls, even after its caller has
-//! timed out. So excess commands wait in a queue, where they can still be refused. The window
-//! adapts to the speed of the state machine, like TCP's congestion window.
+//! timed out. So commands beyond a limit, called the window, wait in a queue, where they can still
+//! be refused. The window adapts to the speed of the state machine, like TCP's congestion window.
 
 use std::time::Duration;
 
 use crate::engine::formats::command::Origin;
 
-/// The initial window size, which also applies after an idle period.
+/// The initial flow control window, in commands. The window returns to this size after an idle
+/// period.
 const FIRST_SIZE: usize = 64;
-/// The window grows by this factor per round trip, and stays within this factor of the peak usage.
+/// Limits the flow control window in two ways. The window grows by at most this factor per round
+/// trip. Its size is also capped at `GROWTH` times the peak number of in-flight commands, or at
+/// `FIRST_SIZE` if that is larger.
 const GROWTH: usize = 4;
-/// A forecast of the queueing delay is capped at this multiple of the observed overload time,
-/// because the next commands may be much faster.
+/// Caps the predicted queueing delay of a command. If the state machine has been overloaded for a
+/// time T, the prediction is at most `FORECAST_FACTOR` times T. A short overload is a poor basis
+/// for a long prediction, because later commands may be applied much faster.
 const FORECAST_FACTOR: u32 = 4;
-/// Another host counts as active if it had commands in one of this many recent batches.
+/// Another host counts as proposing commands if at least one of the last `RECENT_BATCHES` applied
+/// batches had a command from that host.
 const RECENT_BATCHES: u64 = 4;
-/// The maximum number of other hosts to track. In a log replay, each incarnation counts as a host.
+/// The maximum length of `Window::others`, the list of other hosts that propose commands. Each
+/// restart of a host adds a new element. Without this limit, replaying a log that spans many
+/// restarts would make the list long.
 const MAX_OTHERS: usize = 16;
 
 #[derive(Debug)]
@@ -25,17 +32,19 @@ pub(crate) struct Window {
     size: usize,
     /// The peak number of in-flight commands since the last tick.
     peak: usize,
-    /// Statistics since the window became full: the time spent in `apply`, the time per command in
-    /// the last two batches, and the number of commands (in total, and from this host).
+    /// Measurements for predicting timeouts. A tick resets all three when no commands are queued.
+    /// `busy` is the total time spent in `apply`. `paces` holds the time per command in each of the
+    /// last two batches. `commands` is a pair of counts: all applied commands, and those that this
+    /// host proposed.
     busy: Duration,
     paces: [Duration; 2],
     commands: (usize, usize),
-    /// The command count and duration of an earlier batch, and the fixed overhead per batch that is
-    /// estimated by comparing with it.
+    /// The command count and duration of an earlier batch. Comparing it with a batch of a different
+    /// size gives `overhead`, the estimated fixed time cost of a batch.
     compared: (usize, Duration),
     overhead: Duration,
-    /// The number of batches applied so far, and for each other host the last batch that had
-    /// commands from that host.
+    /// `batches` counts the batches applied so far. `others` holds, for each other host, the value
+    /// that this counter had when a batch last contained a command from that host.
     batches: u64,
     others: Vec<(Origin, u64)>,
 }
@@ -71,7 +80,8 @@ impl Window {
         self.peak = self.peak.max(in_flight);
     }
 
-    /// Records that the current batch has commands from another host.
+    /// Records that the batch being applied has commands proposed by another host, which `origin`
+    /// identifies.
     pub(super) fn on_other(&mut self, origin: Origin) {
         self.others.retain(|(other, _)| *other != origin);
         if self.others.len() < MAX_OTHERS {
@@ -79,16 +89,18 @@ impl Window {
         }
     }
 
-    /// Resizes the window. The windows of all hosts together should hold as many commands as can be
-    /// applied within `budget`.
+    /// Resizes the flow control window (the limit on this host's commands in flight) after a batch
+    /// was applied. The target is that the commands in flight from all hosts together can be
+    /// applied within the time `budget`.
     pub(crate) fn on_applied(&mut self, sample: &Sample, budget: Duration) {
         let Sample { commands, own_commands, took } = *sample;
         if commands == 0 {
             return;
         }
         self.measure_overhead((commands, took));
-        // Smaller batches would not be faster if the fixed overhead dominates, as with one
-        // transaction per batch.
+        // Each batch has a fixed overhead, such as one database transaction. If that overhead took
+        // most of the time budget, batches would shrink without becoming faster. So make the budget
+        // at least twice the overhead.
         let budget = budget.max(self.overhead * 2);
         let grown = self.size.max(FIRST_SIZE) + own_commands * (GROWTH - 1);
         let fitting = commands as f64 * budget.as_secs_f64() / took.as_secs_f64().max(1e-9);
@@ -98,13 +110,16 @@ impl Window {
         self.size = share.clamp(1, grown.min(FIRST_SIZE.max(self.peak * GROWTH)));
         self.busy += took;
         self.commands = (self.commands.0 + commands, self.commands.1 + own_commands);
-        // Cap the fixed overhead at half of the batch's time, because it is never more when the
-        // window is full.
+        // Estimate the time per command in a full batch. The budget above is at least twice the
+        // overhead, so overhead takes at most half of a full batch. In a small batch, overhead
+        // takes a larger share and would inflate the estimate. So cap the overhead at half of the
+        // time counted.
         let took = took.min(took.saturating_sub(self.overhead) * 2);
         self.paces = [self.paces[1], took.div_f64(commands as f64)];
     }
 
-    /// Estimates the fixed overhead by a linear fit through two batches of clearly different sizes.
+    /// Estimates the fixed time cost per batch, by a linear fit through two batches of clearly
+    /// different sizes.
     fn measure_overhead(&mut self, batch: (usize, Duration)) {
         let ((few, short), (many, long)) = (batch.min(self.compared), batch.max(self.compared));
         if many * 2 >= few * 3 {
@@ -121,12 +136,18 @@ impl Window {
         }
     }
 
-    /// Whether a command queued behind `ahead` others will not be applied within `left`.
+    /// Predicts whether a command will miss its deadline. `ahead` commands must be applied before
+    /// it, and `left` is the time until the deadline.
     pub(super) fn is_too_late(&self, ahead: usize, left: Duration) -> bool {
-        // Use the faster of the last two batches, so that one slow command does not skew the
-        // estimate. A result arrives only with its whole batch.
+        // Estimate how long the command will wait for its result. `pace` is the time per command.
+        // It comes from the faster of the last two batches, so that one slow command does not
+        // distort it. A result arrives only when its whole batch is applied. So the wait includes
+        // up to `self.size` further commands.
         let pace = self.paces[0].min(self.paces[1]).as_secs_f64();
-        // Other hosts' commands are interleaved with ours, at most one window from each host.
+        // The command also waits for other hosts' commands. For example, if a third of all commands
+        // come from this host, the wait triples. `dilution` is that factor. Each other host sends
+        // at most one window of commands for each window from this host. So the factor is capped at
+        // the number of proposing hosts.
         let (all, own) = self.commands;
         let dilution = (all as f64 / own.max(1) as f64).min((self.others.len() + 1) as f64);
         left <= self.busy * FORECAST_FACTOR

@@ -1,7 +1,8 @@
 //! The backup file format: a header, a snapshot in blocks, and a trailer.
 //!
-//! Each part is followed by the CRC-32C of all parts so far. So a reader returns only verified
-//! data, and detects missing or swapped blocks. `docs/src/host-backups.md` has the layout.
+//! A CRC-32C follows the header, each block and the trailer. Each checksum covers all parts up to
+//! that point. A reader can therefore verify data before returning it, and detects missing or
+//! swapped blocks. `docs/src/host-backups.md` has the layout.
 
 use std::io::{self, Read, Write};
 use std::{error, fmt};
@@ -24,13 +25,13 @@ const NUMBER_LIMIT: u64 = 1 << 62;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Header {
     pub(crate) group: GroupId,
-    /// The last entry in the snapshot.
+    /// The term and index of the last log entry that the snapshot covers.
     pub(crate) position: Position,
     /// The member's term when the backup was taken.
     pub(crate) term: Term,
     /// When the backup was taken, as Unix time in microseconds.
     pub(crate) time: u64,
-    /// The length of the snapshot.
+    /// The length of the snapshot, in bytes.
     pub(crate) bytes: u64,
 }
 
@@ -71,12 +72,13 @@ pub(crate) enum Defect {
     TooLong {
         end: u64,
     },
-    /// The checksums are right, but this release cannot use the contents.
+    /// The checksums are valid, but this release does not understand the backup's contents.
     UnknownContents,
 }
 
 impl Defect {
-    /// The defect behind an error of a [`Reader`]. `None` if the underlying reader failed.
+    /// Extracts the backup defect from an error that a [`Reader`] returned. Returns `None` if the
+    /// error came from the underlying input stream.
     pub(crate) fn of(error: &io::Error) -> Option<Self> {
         error.get_ref()?.downcast_ref().copied()
     }
@@ -121,7 +123,7 @@ impl From<Defect> for io::Error {
     }
 }
 
-/// Whether reading or writing has failed while a backup was copied.
+/// An error while a backup was copied. The variant shows whether reading or writing failed.
 #[derive(Debug)]
 pub(crate) enum CopyError {
     Read(io::Error),
@@ -157,17 +159,19 @@ fn block_bytes(left: u64) -> usize {
     left.min(BLOCK_BYTES as u64) as usize
 }
 
-/// Reads the snapshot from a backup. It reports EOF only after it has verified the trailer and the
-/// source has ended. It must not be used after an error.
+/// Reads the snapshot data from a backup. The reader reports EOF only after it has verified the
+/// trailer and the input stream has ended. It must not be used after an error.
 pub(crate) struct Reader<'a> {
     from: &'a mut dyn Read,
-    /// The number of bytes read from the source, and the running checksum.
+    /// The number of bytes read from the input stream so far, and their running checksum.
     offset: u64,
     checksum: u32,
-    /// The last header, block or trailer that was read, and how many of its bytes were returned.
+    /// `part` is the header, block or trailer that was read last. `passed` is how many of its bytes
+    /// were already returned to the caller.
     part: Vec<u8>,
     passed: usize,
-    /// The snapshot bytes that remain in the source. `None` after the trailer.
+    /// The number of snapshot bytes that remain in the input stream. `None` after the trailer was
+    /// read.
     left: Option<u64>,
 }
 
@@ -293,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn every_truncation_bit_flip_and_trailing_byte_is_rejected() {
+    fn truncated_or_corrupted_or_extended_backup_is_rejected() {
         let whole = backup(&noise(40));
         for bytes in 0..whole.len() {
             assert_eq!(read(&whole[..bytes]), Err(Defect::Cut { bytes: bytes as u64 }));

@@ -1,8 +1,10 @@
-//! The format of a log entry: the commands that the leader has batched in one turn.
+//! The format of a log entry that holds commands. The leader batches the commands from one
+//! iteration of the engine's loop into one entry.
 //!
 //! An entry consists of a kind, a timestamp, and parts. A part is a batch of commands from one
-//! host: its origin, the number of its first call, and the commands. When the proposing host
-//! applies its own part, it completes the calls.
+//! host. It holds that host's `Origin` id, the sequence number of the first call, and the commands.
+//! When the proposing host applies its own part, it completes the calls that proposed those
+//! commands.
 
 use super::{put_text, take_text};
 use crate::codec::{Put, Take};
@@ -13,12 +15,13 @@ const ENTRY_KIND: u8 = 1;
 /// The maximum command size. It is the same on all members, so that they all accept the same
 /// commands.
 pub const MAX_COMMAND_BYTES: usize = 4 << 20;
-/// The longest request id.
+/// The maximum length of a request id, in bytes.
 pub(crate) const MAX_REQUEST_ID_BYTES: usize = 128;
-/// The longest metadata of a member.
+/// The maximum length of a member's metadata, in bytes.
 pub(crate) const MAX_METADATA_BYTES: usize = 1024;
-/// The header size of a part (one host's batch of commands): origin, first call, number of
-/// commands, total size of the commands.
+/// The size in bytes of the header that precedes one host's batch of commands (a "part" of an
+/// entry). The header holds the host's `Origin` id, the sequence number of the first command, the
+/// number of commands, and their total size.
 const PART_HEADER: usize = 8 + 8 + 4 + 4;
 /// The size of a command's header: its length and its kind.
 pub(crate) const COMMAND_HEADER: usize = 4;
@@ -37,12 +40,12 @@ pub enum CommandKind {
     AddMember = 3,
     /// Removes a host.
     RemoveMember = 4,
-    /// Records a member's address and folder id in the member table.
+    /// Records a member's address and the id of its data folder in the group's member table.
     Register = 5,
 }
 
-/// All kinds of command: those of [`CommandKind`], which is released and cannot get new variants,
-/// and those of format version 2.
+/// All kinds of command: those of [`CommandKind`], and those that format version 2 added.
+/// `CommandKind` is part of the released API, so it cannot get new variants.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub(crate) enum Kind {
@@ -54,13 +57,13 @@ pub(crate) enum Kind {
     Register = 5,
     /// A command for the state machine, applied once per request id.
     Once = 6,
-    /// The leader's clock has reached the deadline that the state machine has set.
+    /// A timer event: the leader's clock has reached the deadline that the state machine has set.
     Timer = 7,
     /// Adds a host that never votes.
     AddLearner = 8,
     /// Raises the version of the state machine.
     Upgrade = 9,
-    /// All members compute a digest of their state.
+    /// Makes all members compute a digest of their state.
     Verify = 10,
 }
 
@@ -123,7 +126,8 @@ impl Kind {
 pub(crate) struct SessionHeader {
     pub(crate) session: u64,
     pub(crate) command: u64,
-    /// The client has received the results of all its commands with a lower number than this.
+    /// The client has received the results of all its commands whose sequence number is lower than
+    /// this value.
     pub(crate) acknowledged: u64,
 }
 
@@ -147,7 +151,8 @@ pub(crate) struct RequestHeader<'a> {
     pub(crate) id: &'a [u8],
     /// How long the group remembers the request id, in microseconds.
     pub(crate) window: u64,
-    /// The size of the request id table, in bytes, at which a new id is refused.
+    /// The size limit, in bytes, of the table of remembered request ids. Once the table reaches
+    /// this size, a new id is refused.
     pub(crate) max_bytes: u64,
 }
 
@@ -168,7 +173,7 @@ impl<'a> RequestHeader<'a> {
     }
 }
 
-/// The decoded fields of a command that the host itself needs.
+/// A decoded command, with only the fields that the host itself needs.
 #[derive(Debug)]
 pub(crate) enum Command<'a> {
     Plain,
@@ -207,7 +212,7 @@ pub(crate) enum MemberRequest<'a> {
 }
 
 impl<'a> Command<'a> {
-    /// `None` if the body is malformed.
+    /// Decodes the body of a command. Returns `None` if the body is malformed.
     pub(crate) fn read(kind: Kind, body: &'a [u8]) -> Option<Self> {
         use MemberRequest::{Add, AddLearner, Register, Remove};
         let mut from = Take(body);
@@ -246,7 +251,8 @@ pub fn add_member(host: u64, address: &str) -> Vec<u8> {
     command
 }
 
-/// The body of a command that registers a member's folder, and optionally its address and metadata.
+/// Encodes the body of a command that records a member's data folder id, and optionally the
+/// member's address and metadata.
 pub(crate) fn register(
     member: MemberId,
     folder: FolderId,
@@ -261,7 +267,8 @@ pub(crate) fn register(
     command
 }
 
-/// The body of a command in a session.
+/// Encodes the body of a command that belongs to a client session: a `SessionHeader`, followed by
+/// the application's command.
 #[must_use]
 pub fn session_command(session: u64, number: u64, acknowledged: u64, command: &[u8]) -> Vec<u8> {
     let mut body = Vec::with_capacity(command.len() + SessionHeader::BYTES);
@@ -270,8 +277,9 @@ pub fn session_command(session: u64, number: u64, acknowledged: u64, command: &[
     body
 }
 
-/// A random id of one incarnation of one host in one group. Call numbers restart at 1 in each
-/// incarnation, so they are unique only together with the origin.
+/// Identifies the host that proposed a command to a group. The id is random, and changes when the
+/// host restarts or reopens the group. Call numbers then restart at 1, so only the pair of origin
+/// and call number identifies a call.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Origin(pub(crate) u64);
 
@@ -285,7 +293,8 @@ pub(crate) struct PartWriter {
 }
 
 impl PartWriter {
-    /// Starts encoding a batch of commands at the end of `bytes`.
+    /// Creates a writer that appends a batch of commands to `bytes`. `first` is the call number of
+    /// the batch's first command.
     pub(crate) fn after(mut bytes: Vec<u8>, origin: Origin, first: u64) -> Self {
         let start = bytes.len();
         bytes.put_u64(origin.0);
@@ -304,7 +313,8 @@ impl PartWriter {
         self.bytes.len()
     }
 
-    /// Returns the buffer with the encoded batch of commands at its end.
+    /// Writes the command count and the length into the batch's header, and returns the whole
+    /// buffer, which ends with the batch.
     pub(crate) fn finish(mut self) -> Vec<u8> {
         let part = &mut self.bytes[self.start..];
         let len = (part.len() - PART_HEADER) as u32;
@@ -337,13 +347,14 @@ impl<'a> Part<'a> {
     pub(crate) fn take(from: &mut Take<'a>) -> Option<Self> {
         let (origin, first, count) = (Origin(from.u64()?), from.u64()?, from.u32()?);
         let commands = Take(from.bytes()?);
-        // Check the number of commands against the input size, because it sizes an allocation.
+        // Check the command count against the input size, because the count later determines the
+        // size of an allocation.
         let is_possible = count as usize <= commands.0.len() / COMMAND_HEADER;
         is_possible.then_some(Self { origin, first, count, commands })
     }
 
-    /// Checks that the bytes are exactly one well-formed batch of commands. Every member must be
-    /// able to decode an appended entry.
+    /// Checks that the bytes are exactly one well-formed batch of commands. The check is needed
+    /// because every member must be able to decode an entry once it is in the log.
     pub(crate) fn check(bytes: &'a [u8]) -> Option<Self> {
         let mut from = Take(bytes);
         let part = Self::take(&mut from)?;

@@ -1,13 +1,15 @@
 //! Log entries in which a leader records a decision about the group itself.
 //!
-//! A leader decides from information that only it has, such as which members are alive. The entry
-//! makes all members update their member tables identically. These entries need format version 2.
+//! A leader makes some decisions from information that only it has, such as which members are
+//! alive. It writes each decision to the log, so that all members update their member tables
+//! identically. Decision entries need format version 2.
 
 use super::Version;
 use crate::codec::{Put, Take};
 use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId};
 
-/// The first byte of an entry with a leader's decision. Entries with commands begin with 1.
+/// The first byte of a log entry that holds a leader's `Decision`. Entries that hold commands begin
+/// with the byte 1.
 const ENTRY_KIND: u8 = 2;
 
 const RAISE_VERSION: u8 = 1;
@@ -19,24 +21,29 @@ const RECOVER: u8 = 6;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Decision {
-    /// The group uses this format version from this entry on.
+    /// From this log entry onwards, the group uses the given format version.
     RaiseVersion(Version),
-    /// The last change of the voters is settled, which means that it is final.
+    /// Confirms that a majority knows that the last change of voters is committed. A committed
+    /// change alone does not ensure this, because followers learn the commit index later. Once this
+    /// entry is committed, the change is called "settled".
     ///
-    /// The leader appends this after it has applied the change. So every append that carries this
-    /// entry also carries the commit of the change, and members store both in one write. Once this
-    /// entry is committed, a majority of the new voters knows durably that the change is committed.
+    /// This works because the leader appends the entry only after applying the change of voters. So
+    /// every message with this entry carries a commit index that covers the change. A member stores
+    /// the entry and that commit index in one write. Committing the entry therefore makes that
+    /// commit index durable on a majority of the new voters.
     Settle,
-    /// The removal is refused, because the group would have no live majority without the member.
+    /// The leader refuses to remove `member`, because the group would have no live majority without
+    /// that member.
     RefuseRemoval { member: MemberId, reason: String },
-    /// The member has lost its folder: it is removed, and its host rejoins with a new member
-    /// number.
+    /// The given member has lost its data folder. The member is removed, and its host rejoins the
+    /// group under a new member id.
     Replace(MemberId),
-    /// `add_member` was called again for this member, but it still has its folder, so it is not
-    /// replaced.
+    /// The given member stays in the group and is not replaced. `add_member` was called again for
+    /// its host, but the member turned out not to have lost its data folder.
     Keep(MemberId),
-    /// This member becomes the only member, and a voter. Quorum recovery appends this entry only if
-    /// the member table would otherwise be wrong, because earlier releases cannot decode it.
+    /// Makes the given member the group's only member, and a voter. A quorum recovery writes this
+    /// entry as a last resort, because earlier releases cannot decode it. The recovery first tries
+    /// to get the same result with ordinary removal requests.
     Recover(MemberId, Endpoint),
 }
 
@@ -77,7 +84,8 @@ impl Decision {
         out
     }
 
-    /// Returns `None` for a decision or a version that this release does not know.
+    /// Decodes a decision entry. Returns `None` if this release does not know the kind of decision,
+    /// or the format version to which the decision raises the group.
     pub(crate) fn decode(entry: &[u8]) -> Option<Self> {
         let mut from = Take(entry.strip_prefix(&[ENTRY_KIND])?);
         match from.u8()? {
@@ -106,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_decision_round_trips_and_a_truncated_one_is_rejected() {
+    fn a_decision_entry_round_trips_and_fails_to_decode_if_truncated() {
         let member = MemberId(7);
         for decision in [
             Decision::RaiseVersion(Version::TWO),

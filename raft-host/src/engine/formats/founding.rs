@@ -1,4 +1,5 @@
-//! The response to a host that asks about a group before it is a member.
+//! The format of the response to a `FoundingQuery`. With that query, a host that is not yet a
+//! member of a group asks another host for the state of the group.
 
 use super::records::Founders;
 use super::{put_text, take_text};
@@ -7,10 +8,11 @@ use crate::engine::ids::{GroupIdentity, MemberId};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Answer {
-    /// For protocol version 1: why the asking host cannot be a founder. `None` confirms it as a
-    /// founder with its current folder.
+    /// The only part of the answer that protocol version 1 has. `Some` holds the reason why the
+    /// asking host cannot be a founder (initial member) of the group. `None` means that the asking
+    /// host, with its current data folder, is accepted as a founder.
     pub(crate) refusal: Option<String>,
-    /// Protocol version 1 does not send this field.
+    /// The state of the group on the responding host. `None` if that host uses protocol version 1.
     pub(crate) view: Option<View>,
 }
 
@@ -19,25 +21,29 @@ pub(crate) struct Answer {
 pub(crate) enum View {
     /// The application has not opened the group yet.
     NotOpen,
-    /// The host is not a founder, and waits to be added.
+    /// The responding host is not a founder (initial member), and waits to be added to the group.
     Joining,
-    /// The host waits to found the group with these founders. `is_refused` is set if a member of an
-    /// existing group has objected.
+    /// The responding host waits to create the group with these founders (initial members).
+    /// `is_refused` is set if a member of an existing group has objected to the creation.
     Founding { founders: Founders, is_refused: bool },
-    /// The host is a member. `founders` is empty if it joined later.
+    /// The responding host is a member of the group. `founders` lists the initial members, and is
+    /// empty if this host was added later.
     Started { identity: GroupIdentity, founders: Founders, membership_state: MembershipState },
 }
 
-/// The membership of the asking host, according to a group that has started.
+/// Whether the asking host is a member of the existing group, according to the responding member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum MembershipState {
-    /// The asking host is this member: it runs on the folder that the group has recorded.
+    /// The asking host is the member with this id. Its data folder matches the folder that the
+    /// group has recorded for the member.
     Member(MemberId),
-    /// The group has recorded a different folder for the host.
+    /// The group has recorded a different data folder for the asking host.
     AnotherFolder,
-    /// The host is not a member.
+    /// The asking host is not a member of the group.
     NoFounder,
-    /// The host is in the member table without a folder, or the responding member has no table yet.
+    /// The asking host is not a member yet, but may still get an invitation. This happens in two
+    /// cases. The host has been added, but the group has not recorded its data folder yet. Or the
+    /// responder does not know the group's members yet, and so cannot tell.
     MayBeInvited,
 }
 

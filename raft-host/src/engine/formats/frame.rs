@@ -1,7 +1,8 @@
 //! The frames that hosts send to each other.
 //!
-//! A frame consists of a length, its complement, a checksum, a kind and a body. Without the
-//! complement, a corrupt length would keep the receiver waiting for bytes that never arrive.
+//! A frame consists of a length, the bitwise complement of that length, a checksum, a kind and a
+//! body. The complement detects a corrupt length, which would otherwise keep the receiver waiting
+//! for bytes that never arrive.
 //!
 //! Adjacent protocol versions are compatible: a receiver skips frames of an unknown kind, and new
 //! fields are added at the end of a body. Fields that version 1 does not send are `Option`s.
@@ -19,7 +20,8 @@ use super::{put_text, take_text};
 use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupId, GroupTag, MemberId};
 
-/// The size of the frame header: the length, its complement and the checksum.
+/// The size of the frame header: the length, the bitwise complement of the length, and the
+/// checksum.
 const HEADER: usize = 12;
 /// Frame size limit: enough for a batch, or for a command of maximum size, plus a margin.
 pub(crate) const MAX_FRAME_BYTES: usize = 16 << 20;
@@ -32,7 +34,7 @@ pub(crate) const MAX_FIRST_FRAME_BYTES: usize = 4096;
 pub(crate) enum RefusalKind {
     /// The connection was meant for another host, or uses an incompatible version.
     WrongPeer = 1,
-    /// The receiver runs on an outdated copy of its folder.
+    /// The host that receives this refusal runs on an outdated copy of its data folder.
     OldCopy = 2,
     OtherCluster = 3,
 }
@@ -40,22 +42,23 @@ pub(crate) enum RefusalKind {
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Frame {
     Hello(Hello),
-    /// The sender has durably recorded the receiver's current run (incarnation), and now accepts
-    /// the receiver's frames.
+    /// The sender has durably recorded the receiver's incarnation (current process run), and from
+    /// now on accepts the receiver's frames.
     Welcome,
     Refused {
         kind: RefusalKind,
         reason: String,
     },
-    /// Keeps a connection alive, and acts as the heartbeat of all resting groups. `time` is the
-    /// sender's Unix time in microseconds. With leader balancing, `leads` is the number of groups
-    /// that the sender leads.
+    /// Keeps a connection alive, and replaces the heartbeats of all resting (idle, not ticked)
+    /// groups. `time` is the sender's Unix time in microseconds. With leader balancing, `leads` is
+    /// the number of groups that the sender leads.
     Ping {
         time: Option<u64>,
         leads: Option<u64>,
     },
-    /// The sender's folder has reached a new epoch. The receiver remembers this sync count, to
-    /// detect an older copy of the folder.
+    /// Announces that the epoch of the sender's data folder has grown (see `Incarnation::epoch`).
+    /// The receiver remembers the epoch. If the sender later shows a lower one, it is running on an
+    /// old copy of the folder.
     Epoch(Incarnation),
     /// Asks for the state of a group on the receiver. The sender is not a member yet.
     FoundingQuery {
@@ -65,7 +68,8 @@ pub(crate) enum Frame {
         group: GroupId,
         answer: Answer,
     },
-    /// A frame about a group that has started.
+    /// A frame for the group that the tag identifies. A group has a tag only after its creation, so
+    /// the founding frames above use a plain id.
     Group(GroupTag, GroupFrame),
     /// The receiver of a snapshot asks for the chunk at this offset.
     SnapshotFrom {
@@ -75,7 +79,8 @@ pub(crate) enum Frame {
         offset: u64,
         bytes: Bytes,
     },
-    /// The receiver has received the whole snapshot, or cannot accept it.
+    /// Ends a snapshot transfer. The snapshot's receiver sends this frame when it has the whole
+    /// snapshot, or cannot accept it.
     SnapshotDone {
         is_stored: bool,
     },
@@ -87,19 +92,21 @@ pub(crate) enum Frame {
 pub(crate) enum GroupFrame {
     /// An encoded Raft message.
     Raft(Bytes),
-    /// Forwarded commands. Only the leader of this term may propose them.
+    /// Commands that a follower forwards to the leader. Only the leader of `term` may propose them.
     Forward {
         term: u64,
         part: Bytes,
     },
-    /// The leader has not proposed a forwarded batch of commands, and never will. With a reason,
-    /// the callers get an error; without one, their host forwards the commands again.
+    /// Tells a follower that the leader has not proposed a batch of commands that the follower
+    /// forwarded, and never will. If `reason` is set, the commands' callers get an error. Otherwise
+    /// the follower forwards the commands again.
     NotProposed {
         first: u64,
         reason: Option<String>,
         origin: Option<Origin>,
     },
-    /// A leader asks whether the receiver agrees to join the group with its current folder.
+    /// A leader invites the receiver to join the group as `member`. The invitation applies to the
+    /// receiver's current data folder.
     Invite {
         member: MemberId,
     },
@@ -111,11 +118,12 @@ pub(crate) enum GroupFrame {
     MemberQuery {
         member: MemberId,
     },
-    /// The sender's folder once held this member, but no longer has the member's data.
+    /// Reports that the sender's data folder does not hold the data of `member`, for example
+    /// because the sender has left the group.
     Left {
         member: MemberId,
     },
-    /// This member was removed, and the removal is final.
+    /// Tells the receiver that it was removed from the group, and that the removal is final.
     Removed {
         member: Option<MemberId>,
     },
@@ -128,16 +136,18 @@ pub(crate) enum GroupFrame {
     DialForSnapshot,
     /// The first frame on a connection that was dialed in response to `DialForSnapshot`.
     SnapshotWanted,
-    /// The leader of this term stops sending heartbeats, because the group is idle. The leader's
-    /// whole log is committed, up to this entry.
+    /// The leader of `term` stops sending heartbeats, because the group is idle. The frame names
+    /// the leader's last log entry, and the whole log up to that entry is committed.
     Rest {
         term: u64,
         index: u64,
     },
-    /// Wakes an idle (resting) group: the sender needs the leader's heartbeats, or the sender's
-    /// role has changed.
+    /// Tells the receiver to resume ticking a group that was resting (idle). A follower sends this
+    /// to the leader when it misses heartbeats. A member also sends it to all others when it loses
+    /// leadership or stops running the group.
     Wake,
-    /// Asks for the receiver's applied index. The response echoes `asked`.
+    /// Asks for the receiver's applied index. `asked` is the time of sending on the sender's
+    /// monotonic clock, in nanoseconds. The response returns it unchanged.
     AppliedQuery {
         asked: u64,
     },
@@ -145,12 +155,14 @@ pub(crate) enum GroupFrame {
         asked: u64,
         index: u64,
     },
-    /// Asks for the receiver's `Report`, for an upgrade, verify or skip call.
+    /// Asks the receiver for a `Report` of its state. The sender needs the report to upgrade the
+    /// state machine, to verify the members' states, or to skip a failing command.
     Inquiry {
         nonce: u64,
     },
     Report(Box<Report>),
-    /// Lists the commands that the sender skips. The receiver responds with its own list.
+    /// Lists the failing commands that the sender skips instead of applying. The receiver responds
+    /// with its own list.
     Skips {
         history: History,
         is_answer: bool,
@@ -160,8 +172,8 @@ pub(crate) enum GroupFrame {
         member: MemberId,
         health_report: HealthReport,
     },
-    /// The leader's real commit index. It precedes a heartbeat whose commit index is capped at the
-    /// receiver's match index.
+    /// The leader's real commit index. This frame is sent before a heartbeat, whose own commit
+    /// index is capped at the receiver's match index.
     Committed {
         index: u64,
     },

@@ -13,11 +13,12 @@ pub(crate) struct HealthReport {
     /// The member's current disk sync latency; zero if a sync takes less than one tick.
     pub(crate) sync_time: Duration,
     pub(crate) is_disk_full: bool,
-    /// Whether the member's apply backlog is so long that it wants no more entries.
+    /// Whether the member has so many unapplied entries that the leader should stop sending more.
     pub(crate) has_backlog: bool,
-    /// Whether the member has stopped or its group was closed. This is then its last report.
+    /// Whether the member has stopped or its group was closed. If set, this is the member's last
+    /// report.
     pub(crate) has_ended: bool,
-    /// The number of voters that the member can reach, including itself.
+    /// The number of voters whose hosts the member currently hears from, including itself.
     pub(crate) live_voters: u32,
 }
 

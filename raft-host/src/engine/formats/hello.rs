@@ -6,8 +6,8 @@ use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupTag, HostId};
 
 const MAGIC: u64 = u64::from_le_bytes(*b"raftcore");
-/// The maximum number of groups in a hello, which keeps it below the size limit for the first
-/// frame.
+/// The maximum number of groups that a `Hello` frame lists. The limit keeps the frame below the
+/// maximum size for the first frame of a connection.
 pub(crate) const MAX_GROUPS: usize = 64;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -21,10 +21,10 @@ pub(crate) struct Hello {
     pub(crate) incarnation: Incarnation,
     /// Whether the connection carries a snapshot.
     pub(crate) is_for_snapshot: bool,
-    /// The sender's Unix time in microseconds. Protocol version 1 lacks this and the following
-    /// fields.
+    /// The sender's Unix time in microseconds. Protocol version 1 sends neither this field nor the
+    /// fields after it.
     pub(crate) time: Option<u64>,
-    /// The name of the sender's cluster, if the program gave one.
+    /// The name of the sender's cluster, if the application configured one.
     pub(crate) cluster: Option<String>,
     /// The groups that the sender is a member of, at most `MAX_GROUPS` of them.
     pub(crate) groups: Vec<GroupTag>,

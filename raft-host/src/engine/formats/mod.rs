@@ -17,22 +17,23 @@ use crate::codec::{Put, Take};
 
 /// A version of the wire protocol and of the replicated formats.
 ///
-/// A host announces the newest version that it supports. A group starts at [`ONE`](Self::ONE), and
-/// its leader raises the version with a log entry once every member supports a newer one. Earlier
-/// entries keep their meaning.
+/// Each host announces the newest version that it supports. A group starts at version
+/// [`ONE`](Self::ONE). Once every member supports a newer version, the leader raises the group's
+/// version with a log entry. Entries before that entry keep their meaning.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Version(pub(crate) u32);
 
 impl Version {
     pub(crate) const ONE: Self = Self(1);
-    /// Adds invitations to join, log entries with a leader's decisions, finalized (settled)
-    /// membership changes, and the exchange of clock readings.
+    /// Version 2 adds invitations to join a group, log entries that record a leader's decisions,
+    /// and an extra step that makes a membership change final. It also adds the exchange of clock
+    /// readings between hosts, and the commands for which `Kind::needs_version_two` is true.
     pub(crate) const TWO: Self = Self(2);
-    /// Adds health reports. This version only adds frames, so a group's replicated format need not
-    /// be raised to it.
+    /// Version 3 adds health reports, which are network frames only. The format of replicated data
+    /// is unchanged, so a leader never needs to raise its group's format version to 3.
     pub(crate) const THREE: Self = Self(3);
-    /// The protocol version that a host announces, and the format version that a leader raises its
-    /// group to.
+    /// `LATEST` is the protocol version that a host announces. `LATEST_REPLICATED` is the newest
+    /// format version of replicated data: a leader upgrades its group to this version.
     pub(crate) const LATEST: Self = Self::THREE;
     pub(crate) const LATEST_REPLICATED: Self = Self::TWO;
 }

@@ -1,6 +1,6 @@
 //! The small records that a host keeps in its log, beside the entries.
 //!
-//! A reader ignores unknown keys, and trailing bytes in a record.
+//! When records are read, unknown keys and extra bytes at the end of a record are ignored.
 
 use std::collections::BTreeMap;
 
@@ -11,25 +11,26 @@ use super::{put_folder, take_folder};
 use crate::codec::{Put, Take};
 use crate::engine::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId, mix};
 
-/// The log group that holds the host's own records.
+/// The reserved group id under which the log stores the host's own records.
 pub(crate) const HOST_GROUP: GroupId = GroupId(0);
 
-/// The record keys in [`HOST_GROUP`]. The record of another host's known runs has that host's id as
-/// its key.
+/// The fixed record keys in [`HOST_GROUP`]. In addition, each peer's host id is the key of a record
+/// that lists the known incarnations (process runs) of that peer.
 const OWN_INCARNATION: u64 = 0;
 const OWN_ID: u64 = 1 << 63;
 const REFUSAL: u64 = OWN_ID + 1;
 pub(super) const UNFINISHED_RECOVERY: u64 = OWN_ID + 20;
 pub(super) const LAST_RECOVERY: u64 = OWN_ID + 21;
 
-/// The record keys in every group other than `HOST_GROUP`.
+/// The keys of the records that ordinary groups store. `HOST_GROUP` has its own keys.
 const MEMBER_IDENTITY: u64 = 1;
 const IS_RESTORING: u64 = 16;
 pub(super) const RECOVERED: u64 = 20;
 const FOUNDERS: u64 = 2;
 const TOMBSTONES: u64 = 3;
-/// The key of a record that is set while the folder has never held a member of the group. Format
-/// version 1 has neither this record nor the tombstones of former members.
+/// The key of a marker record, which means that this data folder has never held a member of the
+/// group. Data folders in format version 1 have neither this marker nor tombstones (records of
+/// former members).
 const IS_NEW: u64 = 4;
 const OBJECTION: u64 = 5;
 pub(super) const SKIPPED: u64 = 6;
@@ -37,17 +38,21 @@ pub(super) const FAILED: u64 = 7;
 const CLAIMS: u64 = 24;
 const IS_GIVEN_UP: u64 = 25;
 
-/// One run of a process on a folder, and the folder's epoch.
+/// Identifies one run of a host process on a data folder, from start to exit. It also tells how far
+/// the folder's contents have advanced (`epoch`). Peers use it to detect a host that runs on an old
+/// copy of its folder.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Incarnation {
     pub(crate) folder: FolderId,
     /// The number of times that a host was started on this folder.
     pub(crate) start: u64,
-    /// A random id of this run. It differs for a run on a copy of the folder.
+    /// A random number chosen at each start of the host. It distinguishes this host from another
+    /// one that was started on a copy of the same data folder.
     pub(crate) nonce: u64,
-    /// Rises with every sync that stores a promise to another host, such as a vote or an entry.
-    /// Restarts and time do not raise it, so an old copy of the folder cannot reach the current
-    /// value by itself.
+    /// Lets peers detect an old copy of the data folder: the copy has a lower epoch than they
+    /// remember. The epoch counts the disk syncs of data that another host relies on, such as a
+    /// vote or an entry. Restarts and elapsed time do not raise it. So an old copy cannot catch up
+    /// just by restarting or waiting.
     pub(crate) epoch: u64,
 }
 
@@ -68,13 +73,14 @@ impl Incarnation {
 /// The host's own records, which belong to no group.
 #[derive(Debug, Default)]
 pub(crate) struct HostRecords {
-    /// The host that owns the folder. Format version 1 did not record it.
+    /// The host that owns the data folder. Data folders in format version 1 lack this record.
     pub(crate) owner: Option<HostId>,
-    /// The last run of a host on this folder.
+    /// The incarnation (run of the host process) that last used this data folder.
     pub(crate) own: Option<Incarnation>,
-    /// Why another host has refused this folder as an old copy.
+    /// The reason that another host gave when it refused this data folder as an outdated copy.
     pub(crate) refusal: Option<String>,
-    /// For each other host, the latest known run on each of its folders, most recently seen first.
+    /// For each other host: the latest known `Incarnation` (run of its process) on each data folder
+    /// that the host has used. The most recently seen incarnation comes first.
     pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
 }
 
@@ -121,8 +127,10 @@ impl HostRecords {
         storage.write_records(&[(REFUSAL, &record)])
     }
 
-    /// Makes a folder that was refused as an old copy usable again, after a recovery has accepted
-    /// the data loss. Its start count and epoch jump past any that other hosts can have seen.
+    /// Makes a data folder usable again after other hosts refused it as an outdated copy. Called
+    /// once a quorum recovery has accepted the data loss. Raises the folder's `start` and `epoch`
+    /// counters above any value that other hosts can have seen, so that the folder does not look
+    /// outdated to them.
     pub(crate) fn lift_refusal(storage: &GroupStorage) -> Result<(), Error> {
         const JUMP: u64 = 1 << 48;
         if let Some(own) = Self::read(storage)?.own {
@@ -133,8 +141,8 @@ impl HostRecords {
     }
 }
 
-/// A member number together with the identity of its group. Such a pair is assigned to only one
-/// folder, and only once.
+/// Identifies a member: its member id, and the unique identity of its group. Each `MemberIdentity`
+/// is given to exactly one data folder, and is never reused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct MemberIdentity {
     pub(crate) member: MemberId,
@@ -142,10 +150,11 @@ pub(crate) struct MemberIdentity {
 }
 
 impl MemberIdentity {
-    /// Stands for a former member identity of this folder that was not recorded.
+    /// A placeholder tombstone (record of a former membership). It means that the data folder may
+    /// have held a member of the group, but that member's identity is unknown.
     pub(crate) const UNKNOWN: Self = Self { member: MemberId(0), identity: GroupIdentity(0) };
 
-    /// Whether this is `other`, or a later member number in the same group.
+    /// Whether `self` belongs to the same group as `other`, and has the same or a higher member id.
     pub(crate) fn is_at_least(self, other: Self) -> bool {
         self.identity == other.identity && self.member >= other.member
     }
@@ -167,7 +176,8 @@ impl MemberIdentity {
     }
 }
 
-/// The first members of a group, sorted, each with its folder once that is known.
+/// The founders (initial members) of a group, sorted. Each has the id of its data folder, once that
+/// id is known.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Founders(pub(crate) Vec<(HostId, Option<FolderId>)>);
 
@@ -184,7 +194,7 @@ impl Founders {
         self.0.iter().find(|(founder, _)| *founder == host)?.1
     }
 
-    /// The founding host that ran on the folder with this id.
+    /// Returns the founder (initial member) whose data folder has this id.
     pub(crate) fn owner_of(&self, folder: FolderId) -> Option<HostId> {
         self.0.iter().find(|(_, known)| *known == Some(folder)).map(|(host, _)| *host)
     }
@@ -195,12 +205,13 @@ impl Founders {
         }
     }
 
-    /// Whether the folder of every founder is known.
+    /// Whether the data folder id of every founder (initial member) is known.
     pub(crate) fn is_complete(&self) -> bool {
         self.0.iter().all(|(_, folder)| folder.is_some())
     }
 
-    /// The group identity, which is derived from the founders' host ids and folder ids.
+    /// Derives the group's unique identity from the host ids and data folder ids of its founders
+    /// (initial members).
     pub(crate) fn identity(&self) -> GroupIdentity {
         let mut identity = 0u64;
         for (host, folder) in &self.0 {
@@ -228,30 +239,36 @@ impl Founders {
     }
 }
 
-/// An objection to founding the group, from a member of an existing group.
+/// Records that this host tried to create a group, and that another host objected because it is a
+/// member of that group already.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct StoredObjection {
-    /// A hash of the `members` option. The objection is dropped when the option changes.
+    /// A hash of the `members` option with which this host tried to create the group. The other
+    /// host objected to that attempt. If the option changes, this record is discarded.
     pub(crate) members_hash: u64,
     pub(crate) reason: String,
 }
 
-/// The records of one group. `membership::admission` has the rules that use them.
+/// The records that this host stores about one group. The rules that decide from them whether this
+/// host may act as a member are in `membership::admission`.
 #[derive(Debug, Default)]
 pub(crate) struct GroupRecords {
-    /// `None` while this host is not a member.
+    /// This host's identity as a member of the group. `None` while this host is not a member.
     pub(crate) member_identity: Option<MemberIdentity>,
-    /// Empty on a host that is not a founder.
+    /// The group's founders (initial members). Empty on a host that is not one of them.
     pub(crate) founders: Founders,
-    /// The member identities that this folder has agreed to take, by a founding or an invitation:
-    /// at most one per group identity.
+    /// The member identities that this host has accepted on this data folder, by creating the group
+    /// or by accepting an invitation to join it. Different clusters can use the same group id, so
+    /// the list has at most one element for each `GroupIdentity`.
     pub(crate) claims: Vec<MemberIdentity>,
-    /// The former member identities of this folder: at most one per group identity.
+    /// The identities of the members that used to run on this data folder. The list has at most one
+    /// element for each `GroupIdentity`.
     pub(crate) tombstones: Vec<MemberIdentity>,
-    /// Whether the restore of a backup has started and not finished. `write` does not change it.
+    /// Whether a restore from a backup has started but not finished. [`Self::write`] does not store
+    /// this flag.
     pub(crate) is_restoring: bool,
-    /// Whether a recovery has removed the group from this folder, so that the host must be added
-    /// again. `write` does not change it.
+    /// Whether a quorum recovery has removed the group from this data folder, so that the host must
+    /// be added to the group again. The `write` method does not store this flag.
     pub(crate) is_given_up: bool,
     pub(crate) objection: Option<StoredObjection>,
 }
@@ -283,15 +300,17 @@ impl GroupRecords {
                 _ => {}
             }
         }
-        // In format version 1, a host that was removed from the group has no stored founders. So
-        // assume that this folder was a member before.
+        // A data folder that has held a member must never create the group again. In format version
+        // 1, a removed host and a host waiting to join have the same records. Neither has a list of
+        // founders (initial members). So assume that such a host was removed, and add a tombstone.
         if !is_new && records.founders.0.is_empty() && records.may_found() {
             records.tombstones.push(MemberIdentity::UNKNOWN);
         }
         Ok(records)
     }
 
-    /// Replaces all of these records.
+    /// Writes these records to `storage`, replacing the stored ones. The flags `is_restoring` and
+    /// `is_given_up` are not written.
     pub(crate) fn write(&self, storage: &GroupStorage) -> Result<(), Error> {
         let (mut member_identity, mut tombstones, mut objection) =
             (Vec::new(), Vec::new(), Vec::new());
@@ -303,7 +322,7 @@ impl GroupRecords {
             objection.put_u64(stored.members_hash);
             objection.put_bytes(stored.reason.as_bytes());
         }
-        // Writing an empty record deletes its key.
+        // The flag is cleared by writing an empty value, which deletes the record.
         let is_new: &[u8] = if self.may_found() { &[1] } else { &[] };
         storage.write_records(&[
             (MEMBER_IDENTITY, &member_identity),
@@ -319,14 +338,15 @@ impl GroupRecords {
         storage.write_records(&[(IS_RESTORING, if is_restoring { &[1] } else { &[] })])
     }
 
-    /// Whether the folder has left or deleted the group, and is not rejoining it.
+    /// Whether this host has left or deleted the group, and is not rejoining it.
     pub(crate) const fn is_gone(&self) -> bool {
         let is_returning = !self.claims.is_empty() || self.is_restoring || self.is_given_up;
         self.member_identity.is_none() && !self.tombstones.is_empty() && !is_returning
     }
 
-    /// Records the member identity as a former one (a tombstone), and drops the identities that the
-    /// folder has agreed to take.
+    /// Gives up this host's membership in the group: moves the current member identity to
+    /// `tombstones`, the list of former identities. Also clears `claims`, the member identities
+    /// that this host had agreed to assume.
     pub(crate) fn vacate(&mut self) {
         if let Some(member_identity) = self.member_identity.take() {
             self.tombstones.retain(|old| old.identity != member_identity.identity);
@@ -335,7 +355,8 @@ impl GroupRecords {
         self.claims.clear();
     }
 
-    /// Records that this folder must not found the group, because the group has already started.
+    /// Records that this host must not create the group as a founder (initial member), because the
+    /// group already exists.
     pub(crate) fn forbid_founding(storage: &GroupStorage) -> Result<(), Error> {
         let mut records = Self::read(storage)?;
         if records.may_found() {
@@ -344,20 +365,22 @@ impl GroupRecords {
         records.write(storage)
     }
 
-    /// Deletes all data of a group except the record of the folder's former member identities. The
-    /// next sync makes the deletion durable.
+    /// Deletes all data of a group, except the record of the member identities that this data
+    /// folder has held. The next sync makes the deletion durable.
     pub(crate) fn leave(folder: &Folder, group: GroupId) -> Result<(), Error> {
         Self::delete(folder, group, Vec::new())
     }
 
-    /// As [`leave`](Self::leave), but accepted invitations (claims) stay: the group may have
-    /// invited this folder again before the notice of its removal arrived.
+    /// Like [`leave`](Self::leave), but keeps `claims`, the invitations to join that this host has
+    /// accepted. They may still be needed: a host can be removed and invited again before it learns
+    /// of the removal.
     pub(crate) fn leave_after_removal(folder: &Folder, group: GroupId) -> Result<(), Error> {
         Self::delete(folder, group, Self::read(&folder.group(group.0)?)?.claims)
     }
 
-    /// As [`leave`](Self::leave), for a quorum recovery. It also records that a backup of the whole
-    /// folder must still include the group.
+    /// Leaves the group during a quorum recovery, in the expectation of being added again. Unlike
+    /// [`leave`](Self::leave), this sets `is_given_up`, so the group does not count as deleted. A
+    /// backup of the whole data folder is then incomplete without the group.
     pub(crate) fn give_up(folder: &Folder, group: GroupId) -> Result<(), Error> {
         let was_gone = Self::read(&folder.group(group.0)?)?.is_gone();
         Self::leave(folder, group)?;
@@ -372,8 +395,9 @@ impl GroupRecords {
         records.vacate();
         folder.delete_group(group.0)?;
         if records.tombstones.is_empty() {
-            // Do not recreate the group: with empty records it would look like a group that this
-            // host waits to join.
+            // Recreating the group's storage would only serve to keep tombstones, and there are
+            // none. A storage with empty records would also look like a group that this host is
+            // waiting to join.
             return Ok(());
         }
         let storage = folder.create_group(group.0, ConfState::default())?;

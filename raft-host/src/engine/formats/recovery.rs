@@ -1,4 +1,5 @@
-//! The records that the recovery of a lost quorum leaves in a folder.
+//! The records that a quorum recovery (the repair of a group that has lost its quorum) writes to a
+//! data folder.
 
 use raftcore::Index;
 use raftcore_log::{Error, GroupStorage};
@@ -16,11 +17,13 @@ fn read<T>(
     Ok(record.and_then(|(_, record)| take(&mut Take(&record))))
 }
 
-/// A host record that marks an unfinished recovery. No host starts on a folder that has it.
+/// A host-level record that marks a quorum recovery as unfinished. No host starts on a data folder
+/// that contains this record.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Unfinished {
-    /// The subfolder into which the recovery copies the folder's data. It is recorded only until
-    /// the folder drops a group: until then the copying can be redone.
+    /// The subfolder that receives a backup of the data folder during the quorum recovery. A
+    /// retried recovery overwrites that backup. The field is cleared when the recovery deletes
+    /// groups from the data folder, so that a retry cannot overwrite the backup of those groups.
     pub(crate) copies_to: Option<String>,
 }
 
@@ -36,16 +39,19 @@ impl Unfinished {
     }
 }
 
-/// A host record of the last recovery that changed the folder. It detects a retry of that recovery.
+/// A host-level record of the last quorum recovery that changed the data folder. It is used to
+/// recognise a retry of that recovery.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct LastRecovery {
-    /// This folder's own survivor report in that recovery.
+    /// The report (a summary of the surviving data) that this data folder contributed to the last
+    /// quorum recovery.
     pub(crate) own_report: String,
-    /// A digest of the other survivors' reports.
+    /// A digest of the reports (data summaries) that the other surviving hosts supplied to the last
+    /// quorum recovery.
     pub(crate) others: u64,
-    /// The folder's start count when the recovery finished.
+    /// How many times a host had been started on the data folder when the quorum recovery finished.
     pub(crate) starts: u64,
-    /// The subfolder with a copy of the folder from before the recovery.
+    /// The subfolder that holds a copy of the data folder from before the quorum recovery.
     pub(crate) set_aside: Option<String>,
 }
 
@@ -67,15 +73,17 @@ impl LastRecovery {
     }
 }
 
-/// The record of a recovered group whose only member is in this folder.
+/// A quorum recovery continues a group with one surviving member as its only member. The recovery
+/// stores this record in that member's data folder.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Continued {
     /// The last log entry that was kept from before the recovery.
     pub(crate) kept: Index,
-    /// The last entry that the recovery has appended. Before that entry, the member table may lack
-    /// this member, or show it as removed.
+    /// The index of the last entry that the quorum recovery appended. Until that entry is applied,
+    /// the member table is out of date: it may omit the surviving member, or show it as removed.
     pub(crate) appended: Index,
-    /// As [`LastRecovery::starts`].
+    /// The data folder's start count (how many times a host had started on it) at the end of the
+    /// quorum recovery. See also [`LastRecovery::starts`].
     pub(crate) starts: u64,
 }
 

@@ -1,4 +1,5 @@
-//! A group's records about failing commands: the last failure, and the skipped commands.
+//! A group's stored records about commands on which the state machine fails: the last failure, and
+//! the commands that the operator chose to skip.
 
 use raftcore::{Index, Storage};
 use raftcore_log::GroupStorage;
@@ -8,9 +9,9 @@ use super::records::{FAILED, SKIPPED};
 use crate::codec::{Put, Take};
 use crate::error::Error;
 
-/// The maximum number of commands that a group can skip.
+/// The maximum number of commands that an operator can skip in one group.
 const MAX_SKIPPED: usize = 4096;
-/// Limit for the stored reason of a failure, in characters.
+/// The maximum length of the stored reason for a state machine failure, in characters.
 const MAX_REASON: usize = 2000;
 
 #[derive(Debug, Default)]
@@ -22,12 +23,13 @@ pub(crate) struct Repairs {
     pub(crate) failed: Option<Failed>,
 }
 
-/// A command at which this member has stopped.
+/// A command on which the state machine failed, which stopped this member.
 #[derive(Clone, Debug)]
 pub(crate) struct Failed {
     /// The command's [`At::index`](crate::At::index).
     pub(crate) command: u64,
-    /// The command's entry, and its position among all commands of that entry.
+    /// `entry` is the index of the log entry that holds the command. `place` is the command's
+    /// position among all commands of that entry.
     pub(crate) entry: Index,
     pub(crate) place: u32,
     pub(crate) reason: String,
@@ -57,7 +59,8 @@ impl Repairs {
         Ok(repairs)
     }
 
-    /// Adds `more` to the `skipped` commands, and syncs. Returns the combined list.
+    /// Stores the command indexes in `more` in addition to those in `skipped`, and syncs the log.
+    /// Returns the combined list of commands to skip.
     pub(crate) fn add_skipped(
         storage: &GroupStorage,
         skipped: &[u64],
@@ -72,8 +75,9 @@ impl Repairs {
             )));
         }
         Self::write_skipped(storage, &all)?;
-        // Roll back if the sync fails. On a full disk the write would stay queued for a later sync,
-        // although the member continues without the skip.
+        // If the sync fails, the member keeps using `skipped` as its list of commands to skip. The
+        // stored list must match, so write `skipped` back. On a full disk, the write of `all` would
+        // otherwise stay queued, and a later sync would store it.
         storage.folder().sync().inspect_err(|_| _ = Self::write_skipped(storage, skipped))?;
         Ok(all)
     }
@@ -107,7 +111,8 @@ impl Failed {
         Some(Self { command, entry, place, reason: from.text()? })
     }
 
-    /// Reads the failed command from the log. It is empty if `on_deadline` failed.
+    /// Reads the bytes of the failed command from the log. The result is empty if the failure was
+    /// in the timer callback `on_deadline`.
     pub(crate) fn read_command(&self, storage: &GroupStorage) -> Result<Vec<u8>, Error> {
         let log = storage.clone().with_blocking_reads(true);
         let unreadable =

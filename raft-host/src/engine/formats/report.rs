@@ -1,24 +1,28 @@
-//! The reports that members exchange for upgrade, verify and skip calls.
+//! The reports that members exchange to upgrade the state machine, to verify that their states
+//! match, or to skip a failing command.
 
 use super::repairs::{put_skipped, take_skipped};
 use crate::codec::{Put, Take};
 use crate::engine::ids::MemberId;
 
-/// The member number in the report of a host that is not a member. No member has this number.
+/// The member id that a host puts in its report when it is not a member. No real member has this
+/// id.
 const NO_MEMBER: MemberId = MemberId(0);
 
-/// A member's response to the query of an upgrade, verify or skip call.
+/// A member's response to an `Inquiry` frame. Members send inquiries in order to upgrade the state
+/// machine, compare their states, or carry out an operator's request to skip a failing command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Report {
     /// The nonce of the query that this report answers.
     pub(crate) nonce: u64,
     /// The newest version that the member's state machine supports.
     pub(crate) machine_version: u32,
-    /// The member's applied index. It is one lower while the member is still computing the
-    /// requested state digest.
+    /// The member's applied index, or that index minus one while the member is still computing the
+    /// requested state digest. The lower value makes the `verify` call keep waiting for the digest.
     pub(crate) applied: u64,
     pub(crate) is_stopped: bool,
-    /// The state digest that the member has computed for this query.
+    /// The digest of the member's state. `None` unless the member has computed a digest for the
+    /// query identified by `nonce`.
     pub(crate) digest: Option<Digest>,
     pub(crate) history: History,
 }
@@ -32,14 +36,16 @@ pub(crate) struct Digest {
     pub(crate) value: Option<u128>,
 }
 
-/// Which commands a member has applied: all up to `commands`, except the skipped ones.
+/// Describes which commands a member has applied: every command up to index `commands`, except
+/// those listed in `skipped`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct History {
     pub(crate) member: MemberId,
     pub(crate) commands: u64,
-    /// Whether the member will apply nothing more until it has contact with a leader.
+    /// Whether the member needs contact with a leader before it can apply any more entries.
     pub(crate) is_idle: bool,
-    /// The skipped commands, sorted. They may include commands after `commands`.
+    /// The sorted indexes of the commands that an operator has told the member to skip. An index
+    /// may be above `commands` if the member has not reached that command yet.
     pub(crate) skipped: Vec<u64>,
 }
 

@@ -1,5 +1,6 @@
-//! Closing a group: it hands over leadership, persists, drops its state machine, and syncs. Only
-//! then can it be reopened, because a new node assumes that the whole log is durable.
+//! Closing a group. The group transfers leadership, lets its state machine persist, drops the state
+//! machine, and syncs the log. The group can be reopened only after that sync, because a new Raft
+//! node assumes that the whole log is durable.
 
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ pub(super) struct Closing {
     waiters: Vec<(Caller, Duration, Answer)>,
     /// Whether closing still has to delete the group's data.
     deletes: bool,
-    /// Until when a leader waits for its successor.
+    /// The time until which a closing leader waits for another member to take over leadership.
     hand_over_until: Duration,
 }
 
@@ -89,7 +90,8 @@ impl Group {
         }
     }
 
-    /// Completes the close calls if the group is closed, and returns whether it is.
+    /// If the group has finished closing, completes the pending close calls. Returns whether the
+    /// group is closed.
     pub(crate) fn finish_closing(&mut self, is_host_stopped: bool, context: &mut Context) -> bool {
         let is_closed = matches!(&self.phase, Phase::Ended(ended) if ended.is_closed);
         let is_done = |closing: &mut Box<Closing>| {
@@ -110,8 +112,8 @@ impl Group {
         let Some(closing) = &mut self.closing else { return };
         let now = context.now();
         for (caller, ..) in closing.waiters.extract_if(.., |(_, deadline, _)| *deadline <= now) {
-            let reason = "the group is not closed yet: it waits for a successor, its state machine \
-                          or the disk";
+            let reason = "the group is not closed yet: it is waiting for another member to take \
+                          over leadership, for its state machine or for the disk";
             context.out.answer(caller, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
         }
     }

@@ -1,5 +1,6 @@
-//! A founder before the group has started: it queries the other hosts, stores their folders, and
-//! reports which hosts it waits for. The rules are in `membership::founding`.
+//! The role of a founder (initial member) while its group is being created. The founder queries the
+//! other hosts, stores the ids of their data folders, and reports which hosts it is still waiting
+//! for. The rules are in `membership::founding`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,9 +19,10 @@ use crate::event::Event;
 
 pub(super) struct Founder {
     founding: Founding,
-    /// The connected hosts that are not founders, each with its deadline for objecting to the
-    /// founding. Only a host of protocol version 1 may never respond, so newer hosts have no
-    /// deadline until they respond.
+    /// The connected hosts that are not founders (initial members), each with a deadline for its
+    /// response. This host waits for them because they may object to the group's creation. Only
+    /// hosts of protocol version 1, which may never respond, get a finite deadline. Newer hosts are
+    /// awaited until they respond.
     non_founders: BTreeMap<Endpoint, Duration>,
     /// A hash of the initial members and their addresses.
     members_hash: u64,
@@ -34,15 +36,18 @@ fn hash_of(members: &BTreeMap<u64, String>) -> u64 {
     numbers.fold(0, |hash, number| mix(hash ^ number))
 }
 
-/// Whether a frame comes from the folder that counts for the sender's host id during founding. A
-/// sender with a founder's id but another folder belongs to another cluster.
+/// Whether `sender` uses the same data folder as the currently connected peer with that host id.
+/// This check is needed while a group is being created. A sender may have the host id of an initial
+/// member but another data folder, and it then belongs to another cluster.
 fn is_current(sender: Endpoint, context: &Context) -> bool {
     let link = context.peers.directory.link(Route { host: sender.host, folder: None });
     link.is_some_and(|link| link.folder == sender.folder)
 }
 
 impl Founder {
-    /// Starts founding with the hosts in `members`. They may differ from those of an earlier start.
+    /// Starts founding (creating) the group with the hosts in `members` as its initial members. If
+    /// this host has restarted during an earlier attempt, `members` may differ from the list of
+    /// that attempt.
     pub(super) fn new(
         pending_member: &mut PendingMember,
         members: &BTreeMap<u64, String>,
@@ -69,14 +74,16 @@ impl Founder {
         self.founding.missing()
     }
 
-    /// Why this host cannot found the group, if another host has objected.
+    /// Returns the reason why this host cannot found (create) the group, if another host has
+    /// objected.
     pub(super) fn objection(&self, pending_member: &PendingMember) -> Option<String> {
         let stored = pending_member.records.objection.as_ref().map(|stored| stored.reason.clone());
         stored.or_else(|| self.founding.objection().map(ToString::to_string))
     }
 
-    /// Like `objection`, but ignores objections that may be the other host's fault: different
-    /// founder lists can be fixed by restarting either side.
+    /// Like `objection`, but returns `None` if the only objection is that another host has a
+    /// different list of initial members. That objection is not final: the other host's list may be
+    /// the wrong one, and a restart of either host can fix the mismatch.
     pub(super) fn final_objection(&self, pending_member: &PendingMember) -> Option<String> {
         let is_about_lists =
             matches!(self.founding.objection(), Some(Objection::OtherFounders { .. }));
@@ -98,9 +105,10 @@ impl Founder {
         self.reported_missing = missing;
         let objection = self.objection(pending_member);
         let reason = objection.as_deref().unwrap_or(if self.reported_missing.is_empty() {
-            "no leader: the first start waits for hosts of an earlier group to connect"
+            "no leader: on its first start, this host waits in case hosts of an earlier group \
+             with this id connect"
         } else {
-            "the group waits for its founders"
+            "the group waits for its founders (initial members)"
         });
         let Context { peers, out, clocks, .. } = context;
         let explain = |kind| peers.timeout_error(kind, reason, self.reported_missing.clone());
@@ -108,8 +116,9 @@ impl Founder {
         self.complete(pending_member, context)
     }
 
-    /// Sends the founding query to the founders that have not confirmed, and to every other
-    /// connected host until it responds.
+    /// Sends a `FoundingQuery` to each founder (initial member) that has not yet confirmed the
+    /// group's creation. Connected hosts that are not founders get the query too, until they
+    /// respond, because they may belong to an existing group.
     fn ask(&mut self, pending_member: &PendingMember, context: &mut Context) {
         let (now, timeout) = (context.now(), context.election_timeout());
         let query = Frame::FoundingQuery { group: pending_member.group() };
@@ -124,8 +133,11 @@ impl Founder {
             }
         }
         if now >= self.next_query {
-            // Resend less often once all founders are connected: with many groups the responses
-            // take a while, and resending would only add load.
+            // Choose when to ask the other founders (initial members) again whether they confirm
+            // the group's creation. `has_left` means that the query can leave for that host,
+            // because it is connected. If that holds for all unconfirmed founders, wait longer.
+            // With many groups the responses take a while, and frequent resending would only add
+            // load.
             let has_left =
                 |host| context.peers.directory.is_connected(Route { host, folder: None });
             let is_delivered = self.founding.unconfirmed().all(has_left);
@@ -136,7 +148,9 @@ impl Founder {
         }
     }
 
-    /// Completes the founding if all founders have confirmed and no host can still object.
+    /// Completes the group's creation once two conditions hold. All founders (initial members) have
+    /// confirmed the creation, and the wait for other hosts to report that the group already exists
+    /// is over.
     fn complete(&mut self, pending_member: &PendingMember, context: &Context) -> Option<Admission> {
         let member_identity = self
             .founding
@@ -155,8 +169,8 @@ impl Founder {
         Some(Admission { member_identity, founders: founders.clone(), is_first: true })
     }
 
-    /// Stores the founders' folder ids if one has changed. Responses to founding queries are sent
-    /// only after the sync.
+    /// Writes the data folder ids of the founders (initial members) to disk, if any of them has
+    /// changed. This host delays its responses to `FoundingQuery` frames until the write is synced.
     fn store(
         &mut self,
         pending_member: &mut PendingMember,
@@ -172,7 +186,8 @@ impl Founder {
         Ok(())
     }
 
-    /// Stores the first objection from a member of an existing group.
+    /// Persists the objection that a member of an existing group has raised against creating this
+    /// group. If an objection is already stored, does nothing.
     fn store_objection(
         &self,
         objection: &Objection,
@@ -199,8 +214,9 @@ impl Founder {
             self.non_founders.remove(&sender);
         } else if is_current(sender, context) {
             self.next_query = self.next_query.min(context.now() + context.tick());
-            // In later protocol versions, joining hosts send this query too. So only a response
-            // from such a host shows that it is a founder.
+            // In protocol version 1, only founders (initial members) send a `FoundingQuery`, so the
+            // sender can be recorded as a founder now. In later versions, joining hosts send the
+            // query too. This host must then query the sender to learn whether it is a founder.
             if version < Version::TWO {
                 self.founding.meet(sender);
                 self.store(pending_member, context)?;

@@ -1,5 +1,6 @@
-//! Calls that query all members before they complete or act: upgrade, verify and skip. The query is
-//! repeated on each tick, and the latest report of each member is used.
+//! Calls that query all members before they complete or act: upgrading the state machine, verifying
+//! the members' states, and skipping a failing command. The query is repeated on each tick, and the
+//! latest report of each member is used.
 
 use std::time::Duration;
 
@@ -16,7 +17,9 @@ use crate::engine::ids::{Caller, Endpoint, GroupTag, Route};
 use crate::error::{Error, ErrorKind};
 use crate::verification::Verification;
 
-/// The maximum number of concurrent upgrade, verify and skip calls in a group.
+/// The maximum number of pending inquiries per group. An inquiry is a call that queries all
+/// members, in order to upgrade the state machine, verify the members' states or skip a failing
+/// command.
 const MAX_INQUIRIES: usize = 16;
 /// A host that is not connected counts as unreachable after this many election timeouts.
 const UNREACHABLE_ELECTION_TIMEOUTS: u32 = 3;
@@ -38,11 +41,12 @@ pub(super) struct Inquiry {
     reports: Vec<(Endpoint, Report)>,
 }
 
-/// The next step of an upgrade, verify or skip call, given the members' reports so far.
+/// The next step of a call that queries all members (upgrade, verify or skip), given the members'
+/// reports so far.
 enum Next {
     Wait,
     Answer(Answer),
-    /// A command was proposed, and its result will complete the call.
+    /// The call has proposed a command. The result of that command will complete the call.
     Proposed,
 }
 
@@ -51,10 +55,12 @@ fn not_accepted(reason: impl Into<String>) -> Next {
 }
 
 impl Group {
-    /// Begins an inquiry: an upgrade, verify or skip call, which first queries all members.
+    /// Begins a call that first queries all members: upgrading the state machine, verifying the
+    /// members' states, or skipping a failing command.
     ///
     /// # Errors
-    /// Fails if the group accepts no such call in its current state.
+    /// Returns an error if `MAX_INQUIRIES` upgrade, verify or skip calls are already pending in the
+    /// group.
     pub(crate) fn inquire(
         &mut self,
         purpose: Purpose,
@@ -82,7 +88,7 @@ impl Group {
         }
     }
 
-    /// The bytes of the command at which this member has stopped.
+    /// Returns the bytes of the command on which the state machine failed, stopping this member.
     pub(crate) fn failed_command(&mut self) -> Answer {
         let none =
             || Error::new(ErrorKind::NotAccepted, "this member has not stopped at a command");
@@ -90,7 +96,7 @@ impl Group {
         Repairs::read(&stopped.storage)?.failed.ok_or_else(none)?.read_command(&stopped.storage)
     }
 
-    /// Handles another member's request for this member's report.
+    /// Handles an `Inquiry` frame, in which another member requests this member's `Report`.
     pub(super) fn on_inquiry(
         &mut self,
         sender: Endpoint,
@@ -100,8 +106,9 @@ impl Group {
         let version = self.machine_version;
         let report = match &self.phase {
             Phase::Running(running) => Some((running.tag(), running.report(nonce, version))),
-            // Respond as a non-member too: a leader may have assigned this folder to a member, and
-            // stopped before this host joined.
+            // Respond although this host has not joined yet. A leader may have added this host, and
+            // then stopped before the host could join. The sender then already counts this host as
+            // a member. It waits for a report from every member, including this host.
             Phase::Founding(..) | Phase::Joining(_) => {
                 Some((tag, Report::of_non_member(nonce, version)))
             }
@@ -119,7 +126,8 @@ impl Group {
         }
     }
 
-    /// Fails all upgrade, verify and skip calls, because the host has stopped and no longer ticks.
+    /// Fails all pending inquiries (`upgrade`, `verify` and skip-command calls). Called when the
+    /// host has stopped, because the inquiries cannot complete without ticks.
     pub(crate) fn fail_inquiries(&mut self, reason: &str, context: &mut Context) {
         for inquiry in self.inquiries.drain(..) {
             context.out.answer(inquiry.caller, Err(Error::stopped(reason)));
@@ -143,7 +151,7 @@ impl Group {
                 Some(stopped) => inquiry.skip(command, stopped, context),
                 None => not_accepted(
                     "this member has not stopped at a command: skip the command on a member that \
-                     has stopped at it. The skip then spreads to the other members",
+                     has stopped at it. The other members then skip it too",
                 ),
             };
         }
@@ -187,7 +195,8 @@ impl Inquiry {
         }
     }
 
-    /// Keeps waiting for the reports of these members, or fails the call at its deadline.
+    /// Keeps waiting for the reports of the members in `awaited`. Once the call's deadline has
+    /// passed, fails the call with `reason`.
     fn wait_for(&self, awaited: &[Route], reason: &str, context: &Context) -> Next {
         if !self.is_late(context) {
             return Next::Wait;
@@ -226,18 +235,22 @@ impl Inquiry {
             return Next::Proposed;
         }
         self.ask(running.tag(), &routes, context);
-        let reason = "not every member has confirmed that it supports the version: start or \
-                      remove the silent members";
+        let reason = "not every member has confirmed that it supports the new state machine \
+                      version: start or remove the members that do not respond";
         self.wait_for(&routes, reason, context)
     }
 
-    /// Appends an entry at which all members compute a digest, and collects the digests.
+    /// Appends a log entry at which all members compute a digest of their state, and collects the
+    /// digests.
     fn verify(&mut self, running: &mut Running, context: &mut Context) -> Next {
         if running.has_old_release() {
             return not_accepted(NEEDS_VERSION_TWO);
         }
         let Some(own) = running.digest(self.nonce) else {
-            // Propose a new verify entry if the earlier one was lost, or was covered by a snapshot.
+            // This member has no digest of its state yet. Propose a new `Verify` entry, unless one
+            // is pending or the digest is being computed. This also retries after a `Verify` entry
+            // that produced no digest, because the entry was lost or this member restored a
+            // snapshot instead of applying it.
             let is_under_way =
                 running.calls.proposals.has(Kind::Verify) || running.is_making_digest(self.nonce);
             if !is_under_way && !self.is_late(context) {
@@ -248,7 +261,8 @@ impl Inquiry {
             }
             return self.wait_for(
                 &[],
-                "no leader, or this member did not compute its digest in time",
+                "no leader, or this member did not compute the digest of its state before the \
+                 timeout",
                 context,
             );
         };
@@ -268,13 +282,17 @@ impl Inquiry {
         Next::Answer(Ok(Verification::compare(own.commands, &digests).encode()))
     }
 
-    /// Records that the command is skipped, unless a member has applied it, and then notifies the
-    /// members.
+    /// Durably records that the failing command must be skipped, and then notifies the other
+    /// members. Refuses if any member has already applied the command.
     fn skip(&mut self, command: u64, stopped: &mut Stopped, context: &mut Context) -> Next {
         let is_stored = stopped.skips.commands().contains(&command);
         if stopped.failed_command != Some(command) && !is_stored {
             return not_accepted(stopped.failed_command.map_or_else(
-                || "no single command has stopped this member: correct the program".to_owned(),
+                || {
+                    "this member's failure was not caused by a single command, so none can be \
+                     skipped: correct the program"
+                        .to_owned()
+                },
                 |failed| format!("this member has stopped at command {failed}, not at {command}"),
             ));
         }
@@ -284,15 +302,18 @@ impl Inquiry {
             |route: &&Route| history(**route).is_some_and(|it| it.has_applied(command));
         if let Some(Route { host, .. }) = routes.iter().find(has_applied) {
             let cure = if is_stored {
-                "it is skipped here, so replace the members in the minority"
+                "this member skips that command, so the members' states differ: replace the \
+                 members whose state is in the minority"
             } else {
-                "it is not skipped. Repair the cause on this host, and restart it"
+                "the command is therefore not skipped. Repair the cause of the failure on this \
+                 host, and restart the host"
             };
             let reason = format!("host {host} has applied command {command}: {cure}");
             return Next::Answer(Err(Error::rejected(reason.into_bytes())));
         }
-        // A member without a folder or member identity has applied nothing, and stores no skip
-        // list, so do not wait for it.
+        // Keep in `routes` only the members that this host must still wait for. There is no need to
+        // wait for a member that has no recorded data folder, or whose host reports that it has not
+        // joined. Such a member has applied nothing, and stores no list of skipped commands.
         routes.retain(|route| match history(*route) {
             Some(history) if !history.is_member() => false,
             Some(history) if !is_stored => !history.is_idle,

@@ -55,7 +55,8 @@ pub(crate) struct Group {
 
 enum Phase {
     Opening(Box<Opening>),
-    /// This host waits for the other founders. It can also be invited.
+    /// This host is a founder (initial member), and waits for the other founders to create the
+    /// group. Meanwhile, the leader of an existing group can also invite it to join.
     Founding(Box<PendingMember>, Box<Founder>),
     /// This host waits for a leader's invitation to join the group.
     Joining(Box<PendingMember>),
@@ -64,14 +65,14 @@ enum Phase {
     Ended(Box<Ended>),
 }
 
-/// The remaining state of a group that has stopped on this host.
+/// The state that this host keeps for a group after the group has stopped here.
 #[derive(Default)]
 struct Ended {
     reason: String,
-    /// Kept alive, because the application may rely on its state machine until it closes the group
-    /// or the host.
+    /// The stopped group's state machine. It is not dropped yet, because the application may assume
+    /// that the state machine exists until the application closes the group or the host.
     machine: Option<Machine>,
-    /// Whether closing the group is complete except for a final disk sync.
+    /// Whether the group has been closed. A final disk sync may still be outstanding.
     is_closed: bool,
     /// Set if the state machine failed while applying an entry.
     stopped: Option<Stopped>,
@@ -106,7 +107,8 @@ impl Group {
         }
     }
 
-    /// Calls the function if the group is running. An error stops the group on this host.
+    /// Calls the given closure if the group is running. If the closure returns an error, the group
+    /// stops on this host.
     pub(crate) fn with_running(
         &mut self,
         context: &mut Context,
@@ -122,7 +124,7 @@ impl Group {
     /// The pending calls of this group.
     ///
     /// # Errors
-    /// Fails with the reason if the group accepts no calls.
+    /// Returns an error with the reason if the group accepts no calls.
     pub(crate) fn calls(&mut self) -> Result<&mut Calls, Error> {
         match self.closing {
             Some(_) => Err(Error::misuse(format!("group {} is being closed", self.id))),
@@ -130,7 +132,8 @@ impl Group {
         }
     }
 
-    /// Makes all possible progress on opening, on upgrade, verify and skip calls, and on closing.
+    /// Advances each of these as far as possible: opening the group, the calls that query all
+    /// members (upgrade, verify and skip a command), and closing the group.
     pub(crate) fn advance(&mut self, context: &mut Context) {
         if let Err(failure) = self.continue_opening(context) {
             self.end(&failure, context);
@@ -139,7 +142,8 @@ impl Group {
         self.continue_closing(context);
     }
 
-    /// Called when a job returns the state machine. Returns whether the group waits to be opened.
+    /// Takes back the state machine from a background job that has finished, and handles the job's
+    /// output. Returns whether the group is still in the `Opening` phase.
     pub(crate) fn on_called(
         &mut self,
         machine: Machine,
@@ -175,7 +179,8 @@ impl Group {
             }
     }
 
-    /// When the engine must next run this group, independently of ticks.
+    /// The next time at which the engine must run this group, apart from its regular ticks.
+    /// `is_ticked` is whether the group gets ticks.
     pub(crate) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
         self.running()?.alarm(is_ticked)
     }
@@ -218,7 +223,7 @@ impl Group {
     /// Handles a frame that another host has sent to this group.
     ///
     /// # Errors
-    /// Fails with the reason if the connection must be closed.
+    /// Returns an error with the reason if the connection to the sender must be closed.
     pub(crate) fn on_frame(
         &mut self,
         sender: Sender,
@@ -273,8 +278,10 @@ impl Group {
         Ok(())
     }
 
-    /// Becomes the member that a leader's message is addressed to, if this folder has earlier
-    /// agreed to take that member identity.
+    /// Lets a leader's message admit this host to the group. The message is addressed to a member
+    /// id. Normally this host must hold a claim to that id, which it stores when it accepts an
+    /// invitation. A leader with protocol version 1 sends no invitations. So it can admit a host
+    /// without a claim, if that host is not a member yet.
     fn become_member_if_claimed(
         &mut self,
         sender: Sender,
@@ -294,7 +301,8 @@ impl Group {
         }
     }
 
-    /// Responds to a non-member that asks for this host's view of the group.
+    /// Responds to a `FoundingQuery`, in which a host that is not a member yet asks for this host's
+    /// state in the group (for example founding, joining or started).
     pub(crate) fn on_founding_query(&mut self, sender: Sender, context: &mut Context) {
         let answer = match &mut self.phase {
             Phase::Founding(pending_member, founder) => {
@@ -339,7 +347,8 @@ impl Group {
         self.admit(admission, context);
     }
 
-    /// Starts this host as a member, if `admission` says that it was admitted to the group.
+    /// If `admission` holds an `Admission`, makes this host a running member of the group. If it
+    /// holds an error, stops the group on this host.
     fn admit(&mut self, admission: Result<Option<Admission>, Failure>, context: &mut Context) {
         let (Phase::Founding(pending_member, _) | Phase::Joining(pending_member)) = &mut self.phase
         else {
@@ -355,7 +364,8 @@ impl Group {
         }
     }
 
-    /// Stops the group on this host. After a removal it also deletes the group's data.
+    /// Stops the group on this host. If the cause is that this host was removed from the group,
+    /// also deletes the group's data.
     pub(crate) fn end(&mut self, failure: &Failure, context: &mut Context) {
         let Some(mut status) = self.status(context) else { return };
         let mut reason = failure.to_string();
@@ -402,10 +412,13 @@ impl Group {
         let ended = Ended { reason: reason.clone(), machine, is_closed: false, stopped };
         self.phase = Phase::Ended(Box::new(ended));
         match opener {
-            // The call that opens the group succeeds, whether the notice of this member's removal
-            // arrives before or after the state is restored.
+            // The member was removed while its group was being opened. Report success to the caller
+            // that is opening the group. Opening also succeeds if the removal notice arrives
+            // slightly later, after the state is restored. An error here would therefore make the
+            // outcome depend on timing.
             Some(opener) if is_removed => context.out.answer(opener, Ok(Vec::new())),
-            // Close a group that has failed to open, so that it can be opened again.
+            // The group has failed while it was being opened. Close it, so that the application can
+            // retry opening it.
             Some(opener) => return self.close((opener, Duration::MAX, Err(error)), false, context),
             None => {}
         }
@@ -415,7 +428,8 @@ impl Group {
     }
 }
 
-/// The response to a founding query, for a group that has started.
+/// Builds the response to a `FoundingQuery` for a group that already exists. A host sends a
+/// `FoundingQuery` to learn the state of a group that it has not joined yet.
 fn started_answer(
     group: GroupId,
     member_identity: MemberIdentity,
@@ -429,8 +443,9 @@ fn started_answer(
         founders: founders.clone(),
         membership_state,
     };
-    // Do not report a member that joined later as a member: in protocol version 1, that response
-    // would confirm the asking host as a founder.
+    // In protocol version 1, the response `Member` tells the asker that it is a founder (initial
+    // member). That would be wrong for an asker that joined later. So base the version 1 response
+    // for such an asker on `NoFounder`.
     let as_founder = match membership_state {
         MembershipState::Member(_) if founders.folder_of(asker.host).is_none() => {
             MembershipState::NoFounder
@@ -443,7 +458,8 @@ fn started_answer(
     }
 }
 
-/// Responds to a founding query about a group that is not running, from the stored records.
+/// Responds to a `FoundingQuery` for a group that is not running on this host. With that query, a
+/// non-member requests the group's state. The response is built from the group's stored records.
 pub(crate) fn answer_from_records(group: GroupId, sender: Sender, context: &mut Context) {
     let read = |storage: GroupStorage| GroupRecords::read(&storage);
     let records = context.disk.folder.group(group.0).and_then(read).unwrap_or_default();
@@ -455,7 +471,8 @@ pub(crate) fn answer_from_records(group: GroupId, sender: Sender, context: &mut 
             &Members::default(),
             &records.founders,
         ),
-        // Protocol version 1 would interpret any response as a confirmation or a refusal.
+        // Do not respond to a host of protocol version 1. It does not know `View::NotOpen`, and
+        // would interpret the response as a confirmation or a refusal.
         None if sender.version < super::formats::Version::TWO => return,
         None => Answer { refusal: None, view: Some(View::NotOpen) },
     };

@@ -1,5 +1,6 @@
-//! Opening a group: a job asks the state machine for its persisted state. The records in the folder
-//! then decide whether the group runs, is founded, or waits to be added.
+//! Opening a group. First, a job asks the state machine for its persisted state. The records in the
+//! data folder then decide whether this host resumes as a member, creates the group, or waits to be
+//! added to it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,10 +27,10 @@ pub(super) struct Opening {
     pub(super) calls: Calls,
     /// `None` while a job owns the state machine.
     pub(super) machine: Option<Machine>,
-    /// The initial members, if they override those of the options.
+    /// The group's initial members, if the open call overrides those in the host's options.
     members: Option<BTreeMap<u64, String>>,
-    /// Whether the group may open now. The engine opens only a limited number of groups per turn of
-    /// its event loop.
+    /// Whether the group may open now. The engine opens only a limited number of groups per
+    /// iteration of its event loop.
     is_admitted: bool,
 }
 
@@ -79,8 +80,9 @@ impl Group {
         }
         context.out.shared_status.set_stored(self.id.0, !records.is_gone());
         if records.member_identity.is_none() {
-            // Earlier releases stored only the founders, and not this folder's claim to a founder's
-            // member identity.
+            // A claim is a stored record that this host has agreed to become a certain member.
+            // Earlier releases wrote no claim for a founder (initial member), only the list of
+            // founders. If this host is a founder, add the missing claim.
             records.claim_as_founder(context.endpoint());
         }
         let calls = std::mem::replace(&mut opening.calls, Calls::new(Origin(0)));
@@ -104,8 +106,8 @@ impl Group {
         context: &mut Context,
     ) -> Result<(), Failure> {
         let Phase::Joining(pending_member) = &mut self.phase else { return Ok(()) };
-        // A member needs the initial members too, if it stopped before the addresses were
-        // replicated.
+        // Register the initial members' addresses, even if this host is already a member. This host
+        // may have been stopped before the leader replicated those addresses to it.
         members.iter().for_each(|members| pending_member.list(members, context));
         if let Some(member_identity) = pending_member.records.member_identity {
             self.phase = Phase::Running(pending_member.start(member_identity, context)?);
@@ -125,7 +127,7 @@ impl Group {
         Ok(())
     }
 
-    /// Takes the call that opens the group, if it is still pending.
+    /// Removes and returns the caller that is waiting for the group to open, if there is one.
     pub(super) fn take_opener(&mut self) -> Option<Caller> {
         let waits = &mut self.phase.calls().ok()?.waits;
         let place = waits.iter().position(|wait| wait.until == Until::Restored)?;

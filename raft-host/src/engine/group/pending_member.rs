@@ -1,5 +1,5 @@
-//! A group that this host is not a member of yet: the pending calls, and the handling of
-//! invitations.
+//! The state of a group on a host that is not a member yet. It holds the application's pending
+//! calls, and handles invitations to join.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,20 +22,23 @@ use crate::engine::peers::Sender;
 use crate::engine::peers::directory::Listing;
 use crate::options::FirstStart;
 
-/// How long this host waits for responses from the hosts in `members` before it decides on an
-/// invitation, in election timeouts.
+/// Before this host accepts or refuses an invitation to join a group, it waits for responses from
+/// the hosts in its `members` option. This is the time limit for that wait, in election timeouts.
 const REFERENCE_ELECTION_TIMEOUTS: u32 = 2;
 
 /// The data with which this host starts as a member, once a group has admitted it.
 pub(super) struct Admission {
     pub(super) member_identity: MemberIdentity,
-    /// The founders with which the log starts. If empty, the log comes from the leader.
+    /// The founders (initial members) that this member writes into the first entries of its log.
+    /// Empty if the member instead receives its log from the leader.
     pub(super) founders: Founders,
-    /// Whether this host has completed the founding, and so must notify the other founders.
+    /// Whether this host is the one that completed the group's creation, and so must notify the
+    /// other founders (initial members).
     pub(super) is_first: bool,
 }
 
-/// The member identity that a message is addressed to, if a leader has sent the message.
+/// Returns the identity of the recipient of an append, heartbeat or snapshot message, which only a
+/// leader sends. Returns `None` for other messages.
 pub(super) fn addressed_member(tag: GroupTag, message: &Message) -> Option<MemberIdentity> {
     matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_))
         .then(|| MemberIdentity { member: message.to.into(), identity: tag.identity })
@@ -47,12 +50,16 @@ pub(super) struct PendingMember {
     pub(super) calls: Calls,
     /// `None` once the running group owns the state machine.
     machine: Option<Machine>,
-    /// The other initial members, if the group was opened with its own member list.
+    /// The addresses of the other initial members. Set only if the application passed a member list
+    /// for this particular group when it opened the group.
     first_members: Option<Vec<Listing>>,
-    /// What the hosts in the `members` option have reported about the group.
+    /// What each host in the `members` option has reported about this group. Different clusters can
+    /// use the same group id. These answers show whether an invitation comes from the intended
+    /// cluster.
     references: BTreeMap<Endpoint, Reference>,
-    /// Keeps this host dialing the hosts in the `members` option after an invitation. Only dialing
-    /// shows which host is at an address.
+    /// Keeps this host dialling the hosts in the `members` option, from the first invitation
+    /// onwards. This host asks them whether the invitation comes from their cluster. It must dial
+    /// them itself, because only an outgoing connection shows which host is at an address.
     named: Vec<Listing>,
     first_invited: Option<Duration>,
 }
@@ -76,7 +83,8 @@ impl PendingMember {
         }
     }
 
-    /// Registers the group's own initial members, so that they are dialed.
+    /// Registers the addresses of the initial members that were given for this group, so that this
+    /// host connects to them.
     pub(super) fn list(&mut self, members: &BTreeMap<u64, String>, context: &mut Context) {
         let own = context.host();
         let others = members.iter().filter(|(host, _)| **host != own.0);
@@ -96,7 +104,9 @@ impl PendingMember {
         (self.calls, self.machine)
     }
 
-    /// Stores that this host waits to be added. An earlier start may have listed it as a founder.
+    /// Records that this host waits to be added to the group, by clearing the stored list of
+    /// founders (initial members). The list may be left over from an earlier start, when this host
+    /// was configured as a founder.
     pub(super) fn forget_founders(&mut self) -> Result<(), Failure> {
         (self.records.founders, self.records.objection) = (Founders::default(), None);
         Ok(self.records.write(&self.storage)?)
@@ -109,7 +119,7 @@ impl PendingMember {
             context.named_hosts().filter(has_failed).map(|host| host.0).collect();
         let reason = match context.settings.options.first_start {
             _ if !self.records.may_found() => {
-                "no leader: this host has left or deleted the group, and never founds it again. \
+                "no leader: this host has left or deleted the group, and never creates it again. \
                  Add it with add_member on a member, or give a new group a new id"
             }
             FirstStart::Join => {
@@ -133,7 +143,10 @@ impl PendingMember {
         self.references.insert(sender, reference);
     }
 
-    /// Handles a member's response that the group has started and includes this folder.
+    /// Handles a peer's response that the group has already started. The response may name this
+    /// host, with its current data folder, as a member. This host accepts that only if it has
+    /// stored a claim: its earlier agreement to be that member. It then returns an `Admission`,
+    /// which holds the details needed to start as the member.
     pub(super) fn on_started(&self, answer: &Answer, own: HostId) -> Option<Admission> {
         let Some(View::Started {
             identity,
@@ -149,7 +162,7 @@ impl PendingMember {
         self.records.may_take(member_identity).then_some(admission)
     }
 
-    /// Handles a leader's invitation to join its group with this folder.
+    /// Handles a leader's invitation for this host to join the group with its current data folder.
     pub(super) fn on_invite(
         &mut self,
         sender: Sender,
@@ -184,9 +197,9 @@ impl PendingMember {
             Reply::OtherCluster(named) => {
                 let (own, inviter) = (context.host(), sender.endpoint.host);
                 let reason = format!(
-                    "host {inviter} has added host {own}, but host {named} in the `members` of \
-                     host {own} belongs to another cluster, or is founding one. Correct `members`, \
-                     or the address in add_member"
+                    "host {inviter} has added host {own}, but the `members` option of host {own} \
+                     lists host {named}, which belongs to another cluster or is creating one. \
+                     Correct `members`, or the address in add_member"
                 );
                 context.warn(tag.group, reason.clone());
                 Some(reason)
@@ -197,7 +210,9 @@ impl PendingMember {
         Ok(())
     }
 
-    /// Returns the last response of a host in `members`, and queries that host again.
+    /// Asks `host`, which is listed in the `members` option, what it knows about this group. Does
+    /// not wait for the response. Returns that host's response to an earlier query, if there is
+    /// one.
     fn ask_reference(&self, host: HostId, context: &mut Context) -> Reference {
         let directory = &context.peers.directory;
         match directory.named(host).copied() {
@@ -211,9 +226,10 @@ impl PendingMember {
         }
     }
 
-    /// The leader's first message admits this host under the member identity that this folder has
-    /// agreed to take. If it has agreed to none, the leader is told that the member's data is lost,
-    /// although the folder exists.
+    /// Handles a Raft message while this host is not a member. Only messages from a leader matter.
+    /// For example, suppose that the leader writes to member 5. If this host has agreed to be
+    /// member 5, it now joins the group. Otherwise it replies with `Left`, which means "member 5 is
+    /// not here".
     pub(super) fn on_message(
         &self,
         sender: Sender,
@@ -222,9 +238,10 @@ impl PendingMember {
         context: &mut Context,
     ) -> Option<Admission> {
         let member_identity = addressed_member(tag, message)?;
-        // A leader of protocol version 1 sends no invitations, so its Raft message counts as one.
-        // The exception is a message for the founding member that this host ran on a folder that is
-        // now lost.
+        // A leader with protocol version 1 sends no invitations, so its Raft message counts as one.
+        // But this host must not resume the role of a member after losing that member's data. That
+        // excludes a member id that this host has given up. It also excludes this host's id as a
+        // founder, if the original data folder was lost.
         let is_invitation = sender.version < Version::TWO
             && !self.records.has_left(member_identity)
             && (self.records.founders.0.is_empty()
@@ -243,9 +260,11 @@ impl PendingMember {
         None
     }
 
-    /// Handles a leader's list of skipped commands. Such a leader sends no Raft message until its
-    /// `Skips` frame is answered, so it must learn here that this host no longer has the member's
-    /// data.
+    /// Handles a leader's `Skips` frame (the commands that an operator has skipped) while this host
+    /// is not a member. The leader may believe that a member still runs here, although that
+    /// member's data is gone. This host then replies with `Left`, which means "that member is not
+    /// here". The reply cannot wait, because the leader sends no Raft messages until `Skips` is
+    /// answered.
     pub(super) fn on_skips(&self, sender: Endpoint, tag: GroupTag, context: &mut Context) {
         let of_group = |member_identity: &&MemberIdentity| member_identity.identity == tag.identity;
         let mut left: Vec<_> = self.records.tombstones.iter().filter(of_group).collect();
@@ -274,7 +293,9 @@ impl PendingMember {
         (records.member_identity, records.founders, records.objection) =
             (Some(member_identity), founders, None);
         records.write(&self.storage)?;
-        // No other host relies on the writes of a sole founder.
+        // If there are other founders (initial members), they will rely on this write. Its sync
+        // must then also raise the data folder's epoch, which lets them detect an outdated copy of
+        // the folder.
         if records.founders.0.len() == 1 {
             context.disk.request_sync();
         } else {
@@ -290,8 +311,8 @@ impl PendingMember {
         Ok(running)
     }
 
-    /// Starts the node for this member identity from the stored state. The node takes over the
-    /// pending calls.
+    /// Starts the Raft node for `member_identity` from the stored state. The calls that are pending
+    /// on `self` move to the returned `Running` member.
     pub(super) fn start(
         &mut self,
         member_identity: MemberIdentity,

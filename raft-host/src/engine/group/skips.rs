@@ -1,12 +1,14 @@
 //! Commands that an operator has skipped, because they fail on every member.
 //!
-//! The log cannot carry a skip, because no member is running when it is needed. So each member
-//! stores the list in its folder. A member with a non-empty list exchanges Raft messages only with
-//! members that have sent it the same list. So no member learns of a commit before it knows which
-//! commands to skip.
+//! The decision to skip a failing command cannot be replicated through the log, because that
+//! command has stopped every member. So each member stores the list of skipped commands in its data
+//! folder. A member with a non-empty list exchanges Raft messages only with members that have sent
+//! it the same list. As a result, no member learns of a commit before it knows which commands to
+//! skip.
 //!
-//! A member adopts the skips of other members, unless it has applied one of those commands. In that
-//! case the two states differ permanently, and the members ignore each other.
+//! When a member receives another member's list of skipped commands, it skips those commands too.
+//! If it has already applied one of those commands, the two members' states differ permanently. The
+//! two members then ignore each other's Raft messages.
 
 use raftcore_log::GroupStorage;
 
@@ -18,10 +20,11 @@ use crate::error::Error;
 
 #[derive(Default)]
 pub(super) struct Skips {
-    /// The skipped commands, sorted. The list is durable before it is sent, and only a recovery
-    /// shortens it.
+    /// The numbers of the commands that an operator has skipped, sorted. The list is made durable
+    /// before it is sent to other members. Numbers are removed from it only by a quorum recovery.
     commands: Vec<u64>,
-    /// The members that have sent their lists, and whether each list matches ours.
+    /// The members that have sent their lists of skipped commands, and whether each list matches
+    /// this member's list.
     compared: Vec<(MemberId, bool)>,
 }
 
@@ -42,7 +45,7 @@ impl Skips {
         self.compared.contains(&(member, false))
     }
 
-    /// Adds commands to the skip list, durably.
+    /// Adds commands to the list of skipped commands, durably.
     pub(super) fn add(
         &mut self,
         more: &[u64],
@@ -55,8 +58,8 @@ impl Skips {
         Ok(())
     }
 
-    /// Removes the commands after the given one from the skip list. The next sync makes that
-    /// durable.
+    /// Removes every command index above `last` from the list of commands that an operator has
+    /// skipped. The next sync makes the change durable.
     pub(super) fn drop_after(
         &mut self,
         last: u64,
@@ -67,8 +70,9 @@ impl Skips {
         Repairs::write_skipped(storage, &self.commands)
     }
 
-    /// Compares the commands that this member has applied and skipped with another member's, and
-    /// adopts the other's additional skips.
+    /// Adopts another member's list of the commands that an operator has skipped, so that this
+    /// member skips them too. There is a conflict if one of the two members has already applied a
+    /// command that the other has skipped. In that case, emits a warning and adopts nothing.
     pub(super) fn merge(
         &mut self,
         own: &History,
@@ -83,8 +87,8 @@ impl Skips {
                 skipping.skipped.iter().find(|command| applying.has_applied(**command))?;
             Some(format!(
                 "host {skipper} has skipped command {command}, which host {applier} has applied, \
-                 so their states differ and they ignore each other. Replace the members in the \
-                 minority: empty their folders, and add them again"
+                 so their states differ and the two hosts ignore each other. Replace the members \
+                 whose state is in the minority: empty their data folders, and add them again"
             ))
         };
         let (ours, theirs) = ((here, own), (host, other));
@@ -92,16 +96,25 @@ impl Skips {
             self.note(other.member, false);
             return context.warn(group, reason);
         }
-        // Adopt new skips only while this member is idle. A busy member may be replaying its log
-        // after a restart, and the replay will show whether it has applied the command before.
+        // An operator can order that a command is skipped instead of applied. Members copy such
+        // orders from each other. But a member must not skip a command that it has applied before:
+        // its state may contain the effect. While it replays its log after a restart, it cannot
+        // tell whether it did. So copy the orders only once this member has applied all committed
+        // entries.
         let is_new = |command: &u64| !self.commands.contains(command);
         let new: Vec<u64> = other.skipped.iter().copied().filter(is_new).collect();
         if !new.is_empty() && own.is_idle {
             if let Err(error) = self.add(&new, storage, context) {
-                let reason = format!("the skips of host {host} were not stored: {}", error.reason);
+                let reason = format!(
+                    "the list of skipped commands from host {host} could not be stored: {}",
+                    error.reason
+                );
                 return context.warn(group, reason);
             }
-            context.warn(group, format!("commands {new:?} are skipped, as on host {host}"));
+            context.warn(
+                group,
+                format!("this member also skips commands {new:?}, because host {host} skips them"),
+            );
         }
         if self.commands == other.skipped {
             self.note(other.member, true);

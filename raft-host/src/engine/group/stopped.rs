@@ -1,6 +1,7 @@
-//! A member whose state machine has failed on an entry. Its Raft node is gone, but it still
-//! responds to queries and adopts other members' skipped commands, so that one skip call repairs
-//! the whole group.
+//! A member that has stopped because its state machine failed on an entry. Its Raft node is shut
+//! down, but the member still responds to queries and adopts other members' lists of skipped
+//! commands. An operator therefore has to skip the failing command on only one member to repair the
+//! whole group.
 
 use raftcore_log::GroupStorage;
 
@@ -16,12 +17,15 @@ pub(super) struct Stopped {
     pub(super) tag: GroupTag,
     pub(super) own: MemberId,
     pub(super) storage: GroupStorage,
-    /// The other members. The host keeps dialing them.
+    /// The other members of the group. The host keeps dialing them although this member has
+    /// stopped.
     pub(super) others: Vec<Listing>,
-    /// The last entry and the last command that were applied.
+    /// `applied` is the log index of the last applied entry. `commands` is the number of the last
+    /// applied command.
     pub(super) applied: u64,
     pub(super) commands: u64,
-    /// `None` if no single command has caused the failure.
+    /// The command on which the state machine failed. `None` if no single command caused the
+    /// failure.
     pub(super) failed_command: Option<u64>,
     pub(super) skips: Skips,
 }
@@ -64,7 +68,10 @@ impl Stopped {
 
     pub(super) fn skip(&mut self, command: u64, context: &mut Context) -> Result<(), Error> {
         self.skips.add(&[command], &self.storage, context)?;
-        context.warn(self.tag.group, format!("command {command} is skipped on request"));
+        context.warn(
+            self.tag.group,
+            format!("command {command} is skipped, as requested by the operator"),
+        );
         self.publish_skips(context);
         Ok(())
     }

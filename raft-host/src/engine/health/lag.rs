@@ -1,5 +1,6 @@
-//! Decides whether a member keeps up with a growing log. Progress is measured in rounds: each round
-//! must apply the entries that were committed at its start (Raft thesis, section 4.2.1).
+//! Decides whether a member keeps up with a growing log. The method is to note the commit index,
+//! and time how long the member takes to apply that far. This is called a round (Raft thesis,
+//! section 4.2.1). The member keeps up if its rounds stay within a time limit.
 
 use std::time::Duration;
 
@@ -7,7 +8,8 @@ use raftcore::Index;
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Lag {
-    /// The current catch-up round. `None` while everything is applied.
+    /// The range of committed entries that the member is catching up on. `None` while all committed
+    /// entries are applied.
     round: Option<Round>,
     delay: Duration,
     keeps_up: bool,
@@ -21,7 +23,9 @@ struct Round {
 }
 
 impl Lag {
-    /// Records the applied and the committed index. A catch-up round may take up to `limit`.
+    /// Updates the lag from the member's applied index and the commit index (`latest`). Lag is
+    /// measured in rounds. A round ends when the member has applied all entries that were committed
+    /// at the round's start. The member keeps up if a round takes at most `limit`.
     pub(crate) fn update(&mut self, applied: Index, latest: Index, now: Duration, limit: Duration) {
         if applied >= latest {
             *self = Self { round: None, delay: Duration::ZERO, keeps_up: true };
@@ -34,16 +38,19 @@ impl Lag {
                 return;
             }
             (self.delay, self.keeps_up) = (took, self.keeps_up && took <= limit);
-            // A short catch-up round does not show that the member keeps up, if many more entries
-            // were committed meanwhile.
+            // The member has finished this round of measurement, but many more entries may have
+            // been committed meanwhile. So a fast round does not prove that the member has caught
+            // up. Set `keeps_up` only if, at this round's pace, the member would also apply the
+            // remaining entries within `limit`.
             let (done, left) = (applied.since(from) as f64, latest.since(applied) as f64);
             self.keeps_up |= took.as_secs_f64() * left.max(done) <= limit.as_secs_f64() * done;
         }
         self.round = Some(Round { from: applied, to: latest, began: now });
     }
 
-    /// Like `update`, while the real commit index may be higher than the known one. The member can
-    /// then fall behind, but not catch up.
+    /// Like `update`, for when the commit index is uncertain and `known` is only a lower bound of
+    /// it. A member that has applied up to `known` may still be behind. So this call can mark the
+    /// member as behind, but never as caught up.
     pub(crate) fn update_in_doubt(
         &mut self,
         applied: Index,
@@ -70,8 +77,8 @@ impl Lag {
 mod tests {
     use super::*;
 
-    /// Whether a member counts as keeping up, after each tick. A catch-up round may take three
-    /// ticks.
+    /// Simulates one tick for each pair of applied index and commit index. Returns, for each tick,
+    /// whether the member counts as keeping up. The time limit for catching up is three ticks.
     fn verdicts<const N: usize>(applied_and_latest: [(u64, u64); N]) -> [bool; N] {
         let (mut lag, mut now, tick) = (Lag::default(), Duration::ZERO, Duration::from_secs(1));
         applied_and_latest.map(|(applied, latest)| {
@@ -104,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_learns_late_how_far_it_is_behind_does_not_keep_up() {
+    fn a_member_counts_as_behind_when_the_commit_index_jumps_far_ahead_of_it() {
         assert_eq!(verdicts([(1, 3), (3, 150), (6, 150)]), [false; 3]);
     }
 }

@@ -1,4 +1,4 @@
-//! Classifies a member's health. The member and its leader use the same pure functions.
+//! Classifies a member's health. The member and its leader both use these pure functions to do so.
 
 mod lag;
 
@@ -14,16 +14,17 @@ const SYNCS_PER_ELECTION: u32 = 3;
 /// The facts from which a member's health is derived.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Observation {
-    /// Whether the member's host runs without the member's data.
+    /// Whether the member's host is running but has lost the member's data, for example because its
+    /// data folder was replaced.
     pub(crate) is_lost: bool,
     /// Whether the member's host is connected, and has sent something within an election timeout.
     pub(crate) is_host_live: bool,
     /// Whether the member itself has responded within an election timeout.
     pub(crate) is_running: bool,
-    /// How far applying lags behind the commit index.
+    /// How far the member's applied index lags behind the commit index.
     pub(crate) lag: Lag,
-    /// The member's last health report. A host older than protocol version 3 sends none, so its
-    /// last log index substitutes for its applied index.
+    /// The member's last health report. A host with a protocol version below 3 sends no reports, so
+    /// the index of its last log entry is used as its applied index.
     pub(crate) health_report: HealthReport,
 }
 
@@ -50,12 +51,13 @@ impl Observation {
         self.health_report.sync_time * SYNCS_PER_ELECTION > election_timeout
     }
 
-    /// Whether this member is clearly healthier than the leader. Without a margin, leadership would
-    /// flap between two similar members on either side of a threshold.
+    /// Whether this member is healthier than the leader by a clear margin. Without the margin,
+    /// leadership would flap between two similar members whose health hovers around a threshold.
     pub(crate) fn is_better_than(&self, leader: &Self, election_timeout: Duration) -> bool {
         let health = self.health(election_timeout);
-        // A leader with a slow disk is also behind at times. So compare the disks whether its
-        // health is `SlowDisk` or `Behind`.
+        // If the leader's disk is slow, a healthy member with a much faster disk would be a better
+        // leader. A leader with a slow disk may also lag. Its health is then `Behind`, which hides
+        // `SlowDisk`. So the match below uses this result in both cases.
         let has_quicker_disk = leader.is_disk_slow(election_timeout)
             && health == Health::Healthy
             && self.health_report.sync_time * 2 <= leader.health_report.sync_time;
@@ -108,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn the_worst_fault_decides_the_health() {
+    fn the_worst_fault_of_a_member_determines_its_health() {
         type Fault = fn(&mut Observation);
         let mut seen = member(0, 0);
         let faults: [(Fault, Health); 7] = [
@@ -135,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_with_a_faster_disk_is_preferred_even_while_the_leader_is_behind() {
+    fn a_member_with_a_faster_disk_beats_a_lagging_leader() {
         let (mut follower, leader) = (member(0, 0), member(400, 1100));
         follower.health_report.applied = leader.health_report.applied;
         assert!(follower.is_better_than(&leader, TIMEOUT));

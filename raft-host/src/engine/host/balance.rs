@@ -11,14 +11,15 @@ use crate::engine::ids::{GroupId, HostId};
 /// The interval between leader balancing rounds, in election timeouts. It must be long enough for
 /// the hosts' reported leader counts to reflect the previous round.
 const ROUND_ELECTION_TIMEOUTS: u32 = 2;
-/// Limits per round: the groups that are examined, and the groups handed over to one host.
+/// One round of leader balancing examines at most `MAX_VISITED` groups, and transfers the
+/// leadership of at most `MAX_GIVEN` groups to any one host.
 const MAX_VISITED: usize = 8192;
 const MAX_GIVEN: u64 = 1024;
 
 #[derive(Default)]
 pub(super) struct Balance {
     next_round: Duration,
-    /// The group with which the next balancing round continues.
+    /// The id of the group at which the next round of leader balancing starts.
     next_group: u64,
 }
 
@@ -29,7 +30,7 @@ struct Recipient {
 }
 
 impl Engine {
-    /// How many groups this host leads; `None` if leader balancing is off.
+    /// How many groups this host leads; `None` if leader balancing is off or the host is closing.
     pub(super) fn leads(&self) -> Option<u64> {
         let context = &self.context;
         let takes_part = context.settings.options.balance_leaders && !context.is_closing;
@@ -66,8 +67,10 @@ impl Engine {
         }
     }
 
-    /// The hosts that should take over leadership of groups. Other hosts hand over concurrently, so
-    /// this host corrects only its share of an imbalance.
+    /// Returns the hosts that should take over leadership of some groups from this host. This host
+    /// leads `own` groups, and each returned host leads at most `own - 2`. A host's quota of groups
+    /// to take over is only a fraction of that gap, because other hosts may hand it groups at the
+    /// same time.
     fn recipients(&self, own: u64) -> BTreeMap<HostId, Recipient> {
         let links = self.context.peers.directory.links().filter(|(_, link)| !link.is_silent);
         let counts: Vec<_> = links.filter_map(|(it, link)| Some((it.host, link.leads?))).collect();

@@ -1,4 +1,5 @@
-//! Closing the host: other hosts take over its groups, then its state machines persist.
+//! Closes the host in two phases: other hosts take over leadership of its groups, then its state
+//! machines persist their state.
 
 use std::time::Duration;
 
@@ -7,15 +8,17 @@ use crate::engine::environment::Environment;
 use crate::engine::group::{Group, Running};
 use crate::engine::ids::{Caller, GroupId};
 
-/// How long state machines have to persist after the deadline for handing over leadership.
+/// A closing host first hands over leadership, until a deadline. Its state machines then get this
+/// much extra time, beyond that deadline, to persist their state.
 const PERSIST_GRACE: Duration = Duration::from_millis(500);
 
 /// A call that waits until the host can be closed.
 pub(super) struct Closing {
     caller: Caller,
     deadline: Duration,
-    /// The groups that have no new leader yet; in the second phase, the groups that have not
-    /// persisted.
+    /// The groups that the host waits for before it closes. In the first phase, it waits for each
+    /// group that it led to get a new leader. In the second phase (`is_persisting`), it waits for
+    /// the groups to persist their state.
     awaited: Vec<GroupId>,
     is_persisting: bool,
 }
@@ -29,10 +32,12 @@ impl Engine {
         self.deadlines.tick = self.context.now();
     }
 
-    /// Runs the next step of closing, and completes the call after the last step.
+    /// Runs the next step of closing the host, and completes the pending close call after the last
+    /// step.
     pub(super) fn continue_closing(&mut self, env: &mut dyn Environment) {
         let Some(mut closing) = self.closing.take() else { return };
-        // Wait until the successor is known, because its election may need this host's vote.
+        // Keep the host open until each group's new leader is known, because the election may need
+        // this host's vote.
         let is_done =
             if closing.is_persisting { Running::has_persisted } else { Running::has_successor };
         let running = |id: &GroupId| self.groups.get(*id).and_then(Group::running);
@@ -57,7 +62,8 @@ impl Engine {
     }
 
     fn finish_closing(&mut self, caller: Caller, env: &mut dyn Environment) {
-        // Sync now: the log record of the last snapshot may not be durable yet.
+        // Write what this host knows about the other hosts' data folders, then sync the log. The
+        // sync also covers the log's record of the last snapshot, which may not be durable yet.
         self.store_known();
         self.context.disk.request_sync();
         self.sync(env);

@@ -9,13 +9,14 @@ use crate::engine::group::Group;
 use crate::engine::id_map::IdMap;
 use crate::engine::ids::GroupId;
 
-/// How many groups are ticked, or opened, in one turn of the event loop. Calls are served between
-/// turns.
+/// The maximum number of groups that are ticked, or opened, in one turn (iteration) of the event
+/// loop. The limit lets the application's calls be served in between.
 pub(super) const GROUPS_PER_TURN: usize = 256;
 
 struct Slot {
     group: Group,
-    /// Whether the group is in `active`, and whether it is in `ticked`.
+    /// `is_active` is whether the group is in `Groups::active`. `is_ticked` is whether the group is
+    /// in `Groups::ticked`.
     is_active: bool,
     is_ticked: bool,
     /// Whether the group has had input since its last tick. If so, it gets at least one more tick.
@@ -25,12 +26,13 @@ struct Slot {
 
 #[derive(Default)]
 pub(super) struct Groups {
-    /// The slots are boxed, because a hash map has much unused capacity. Its iteration order is
-    /// arbitrary, so no decision may depend on it.
+    /// The slots of all groups. They are boxed, because a hash map has much unused capacity. The
+    /// map's iteration order is arbitrary, so no decision may depend on that order.
     all: IdMap<GroupId, Box<Slot>>,
     /// The groups that the engine processes in the current turn of its event loop.
     active: Vec<GroupId>,
-    /// The groups that get ticks, and those among them that still await the current tick.
+    /// `ticked` holds the groups that receive ticks. `to_tick` is the subset that has not received
+    /// the current tick yet.
     ticked: BTreeSet<GroupId>,
     to_tick: Vec<GroupId>,
     alarms: BTreeSet<(Duration, GroupId)>,
@@ -49,7 +51,7 @@ impl Groups {
         ids
     }
 
-    /// The groups that get ticks. All other groups have nothing in flight.
+    /// The ids of the groups that get ticks. A group that gets no ticks has no work in progress.
     pub(super) fn ticked_ids(&self) -> Vec<GroupId> {
         self.ticked.iter().copied().collect()
     }
@@ -61,7 +63,8 @@ impl Groups {
         self.touch(id);
     }
 
-    /// Returns a group for modification, and schedules it for this turn and the next tick.
+    /// Returns a group for modification. Also schedules the group for the current iteration of the
+    /// event loop and for the next tick.
     pub(super) fn touch(&mut self, id: GroupId) -> Option<&mut Group> {
         let slot = self.all.get_mut(&id)?;
         if !std::mem::replace(&mut slot.is_active, true) {
@@ -90,15 +93,16 @@ impl Groups {
         }
     }
 
-    /// Starts a tick, unless the previous tick is still in progress.
+    /// Starts a new round of ticks, by queueing every group that needs ticks (`ticked`). Does
+    /// nothing while groups from the previous round are still queued.
     pub(super) fn begin_tick(&mut self) {
         if self.to_tick.is_empty() {
             self.to_tick.extend(self.ticked.iter().rev());
         }
     }
 
-    /// Ticks a limited number of groups, and wakes a limited number of groups whose timer has
-    /// expired.
+    /// Wakes the groups whose timer has expired, and ticks the groups that are due for a tick. Each
+    /// of the two steps handles at most `GROUPS_PER_TURN` groups; the rest wait for the next call.
     pub(super) fn continue_tick(&mut self, context: &mut Context) {
         for _ in 0..GROUPS_PER_TURN {
             let Some(&(_, id)) = self.alarms.first().filter(|(at, _)| *at <= context.now()) else {
@@ -118,7 +122,8 @@ impl Groups {
         }
     }
 
-    /// Records what each active group waits for, and removes the closed groups.
+    /// For each active group, records whether it needs ticks and when its next alarm is due.
+    /// Removes the groups that have finished closing.
     pub(super) fn end_turn(&mut self, context: &mut Context) {
         self.has_work = false;
         self.active.retain(|&id| {
@@ -145,13 +150,14 @@ impl Groups {
             }
             let has_work = slot.group.has_work(context);
             self.has_work |= has_work;
-            // After a failed sync, the groups stay active until the next sync.
+            // `needs_sync` is still set at this point if the disk sync has failed. Keep the group
+            // active until a sync succeeds.
             slot.is_active = has_work || context.disk.needs_sync();
             slot.is_active
         });
     }
 
-    /// Whether a group has work that needs another turn immediately.
+    /// Whether any group has work that needs another iteration of the event loop immediately.
     pub(super) const fn has_work(&self) -> bool {
         self.has_work
     }

@@ -1,5 +1,5 @@
-//! Dispatches the inputs since the last turn (frames, closed connections and finished jobs) to
-//! their group or snapshot transfer.
+//! Dispatches the event loop's new inputs (frames, closed connections and finished jobs) to their
+//! group or snapshot transfer.
 
 use std::time::Duration;
 
@@ -109,8 +109,9 @@ impl Engine {
                     group.on_disconnected(endpoint)
                 });
             }
-            // Store the peer's last known epoch (sync count) now, to detect if the peer comes back
-            // on an old copy of its folder.
+            // Persist the peer's last known epoch, a counter that rises when the peer syncs data
+            // that others rely on, such as a vote. If the peer restarts on an old copy of its data
+            // folder, this host can then detect that the epoch went backwards.
             self.store_known();
         }
     }
@@ -131,8 +132,9 @@ impl Engine {
                 Received::Opened(sender) => self.on_opened(sender)?,
                 Received::Frame(sender, frame) => self.on_frame(sender, frame, env)?,
                 Received::OldCopy(reason) => {
-                    // Ignore a failure to record the refusal: the other host will refuse this
-                    // folder at the next start too.
+                    // Another host has refused this host's data folder because the folder is an
+                    // outdated copy. Store the refusal and stop. A failure to store it is harmless,
+                    // because the other host will refuse the folder again at the next start.
                     let _ = self.context.disk.record_refusal(&reason);
                     self.stop(&Failure::OldCopy(reason));
                 }
@@ -141,8 +143,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Durably records another host's current run (incarnation), and then sends that host
-    /// `Welcome`.
+    /// Durably records the peer's `Incarnation` (which start of its process this is), and then
+    /// sends the peer `Welcome`.
     fn welcome(
         &mut self,
         connection: ConnectionId,
@@ -201,7 +203,7 @@ impl Engine {
                 context.snapshots.on_done(connection, is_stored, &mut context.out);
                 self.close(connection, "the snapshot was sent", env);
             }
-            // The connection layer has already handled these frames.
+            // Ignore these frames: the `peers` module has already handled them.
             Frame::Hello(_)
             | Frame::Welcome
             | Frame::Refused { .. }
@@ -240,8 +242,9 @@ impl Engine {
                     }
                     return Ok(());
                 }
-                // Close the replaced transfer's connection. Its sender may be the leader, and would
-                // otherwise wait forever.
+                // The new snapshot may replace an earlier transfer that is still in progress. If
+                // so, close the earlier transfer's connection. The earlier sender may be the
+                // current leader, and would otherwise wait forever for its transfer to finish.
                 if let Some(replaced) =
                     self.incoming.on_announced(sender, tag, (bytes, message), storage, peers)?
                 {
@@ -305,8 +308,9 @@ impl Engine {
                     _ => None,
                 };
                 self.on_chunk_written(stream, result, env);
-                // Delete the file unless the log adopted it. The transfer may have been cancelled,
-                // and the node ignores a snapshot that is outdated or whose entries it already has.
+                // Delete the received snapshot file unless the log has adopted it. The file is
+                // unused if the transfer was cancelled, or if the Raft node ignored the snapshot
+                // because it is outdated or the node already has its entries.
                 written.iter().for_each(|it| self.context.disk.discard_snapshot(group, it));
             }
         }

@@ -1,4 +1,5 @@
-//! The engine itself: all groups of a host, and the inputs that wait for the next turn.
+//! Defines `Engine`: all groups of a host, and the inputs that wait for the next iteration of the
+//! event loop.
 
 mod balance;
 mod closing;
@@ -44,32 +45,33 @@ const MAX_CLUSTER_BYTES: usize = 255;
 /// The upper limit for the size of the request id table, which is stored in the snapshot header.
 const MAX_REQUEST_BYTES: u64 = 1 << 30;
 
-/// The host without sockets, threads and clock.
+/// The logic of a host, without sockets, threads or a clock.
 pub struct Engine {
     context: Context,
     groups: Groups,
-    /// The groups that wait for their turn to be opened.
+    /// The groups that are queued to be opened.
     to_open: VecDeque<GroupId>,
     balance: Balance,
     incoming: Incoming,
     inputs: Inputs,
     deadlines: Deadlines,
-    /// The hosts whose clock differs from this host's, and since when.
+    /// The hosts whose wall clock differs from this host's, each with the time when the difference
+    /// was first seen.
     skewed: BTreeMap<HostId, Duration>,
     closing: Option<Closing>,
     /// Why the whole host has stopped, if it has.
     stopped: Option<String>,
 }
 
-/// The inputs since the last turn.
+/// The inputs that have arrived since the last iteration of the event loop.
 #[derive(Default)]
 struct Inputs {
     /// Connections that have received bytes.
     received: Vec<ConnectionId>,
     closed: Vec<(ConnectionId, String)>,
     done: Vec<Done>,
-    /// Whether a job finished after the last stage of the event loop's turn. Its result needs
-    /// another turn.
+    /// Whether a job's result has been handled since the last event loop iteration ended. The
+    /// result may have created more work, so another iteration is needed.
     has_late_results: bool,
     requests: Vec<Request>,
     operations: Vec<Operation>,
@@ -78,19 +80,22 @@ struct Inputs {
 #[derive(Default)]
 struct Deadlines {
     tick: Duration,
-    /// When the other hosts' epochs (sync counts, which expose old copies of folders) are stored
-    /// next.
+    /// The next time to write the other hosts' epochs to disk. An epoch counts the disk syncs of a
+    /// data folder. A host that restarts with a lower epoch than the stored one runs on an old
+    /// copy.
     store_epochs: Duration,
     next_chunk: Option<Duration>,
     /// The earliest time to retry a sync that failed for lack of space.
     retry_sync: Duration,
     /// The disk counts as full until this time.
     space_is_back: Duration,
-    /// When the log deletes the files that it keeps for reuse, unless it has grown enough by then
-    /// for another measurement of disk usage.
+    /// When to delete the old log files that are kept for reuse. Every measurement of disk usage
+    /// postpones this deadline. A growing log keeps triggering measurements, so the deadline passes
+    /// only once the log is idle.
     free_spare_files: Option<Duration>,
-    /// How long a founder waits for members of an existing group to connect. It is kept here until
-    /// the first turn reads the clock.
+    /// How long an initial member waits before it creates a group. If the group already exists, its
+    /// members can connect during the wait. The event loop converts this duration to the deadline
+    /// `founding_wait_ends` when it first reads the clock.
     founding_wait: Option<Duration>,
 }
 
@@ -125,8 +130,8 @@ fn check_options(options: &Options) -> Result<(), Error> {
     if options.first_start == FirstStart::Found && !options.members.contains_key(&options.id) {
         let id = options.id;
         return Err(Error::misuse(format!(
-            "`first_start` is found, but `members` does not list this host, {id}: add it to \
-             `members`, or change `first_start`"
+            "`first_start` is set to found (bootstrap the groups), but `members` does not list \
+             this host, {id}: add it to `members`, or change `first_start`"
         )));
     }
     if options
@@ -141,11 +146,14 @@ fn check_options(options: &Options) -> Result<(), Error> {
     Ok(())
 }
 
-/// How long a founder waits for members of an existing group to connect. `None` if the options rule
-/// out such a group.
+/// How long an initial member waits before it creates a new group. The group may already exist, and
+/// the wait gives its members time to connect. Returns `None` if the options show that the group
+/// cannot exist yet.
 ///
-/// A founder cannot distinguish a lost disk from a first start. The wait exceeds the other members'
-/// redial interval plus a handshake. It runs from the start of the host, for all groups.
+/// An initial member with an empty disk cannot tell whether this is its first start or it has lost
+/// its disk. So it waits in case an existing group contacts it. The wait is long enough for the
+/// other members to redial and complete a handshake. All groups share one wait, which begins when
+/// the host starts.
 fn founding_wait(options: &Options) -> Option<Duration> {
     let listen = options.listen.as_ref().or(options.members.get(&options.id));
     let is_port_random =
@@ -157,12 +165,13 @@ fn founding_wait(options: &Options) -> Option<Duration> {
 }
 
 impl Engine {
-    /// Starts a host on a folder. `address` is the advertised address, or empty to keep the one
-    /// that the groups have stored. `seed` is a random number that is unique to this start.
+    /// Starts a host on a data folder. `address` is the address that this host advertises to its
+    /// peers. If it is empty, each group keeps the address that it has stored for this host. `seed`
+    /// is a random number that must differ for each start.
     ///
     /// # Errors
-    /// Fails on errors of the log, on invalid options, and on a folder that belongs to another host
-    /// or was refused as an old copy.
+    /// Fails if the log returns an error or the options are invalid. Also fails if the data folder
+    /// belongs to another host, or another host has refused it as an old copy.
     pub fn new(options: &Options, folder: Folder, address: &str, seed: u64) -> Result<Self, Error> {
         check_options(options)?;
         let host = HostId(options.id);
@@ -217,15 +226,16 @@ impl Engine {
         })
     }
 
-    /// Enables the replay file, which identifies a command that crashes the process, in the folder
-    /// at this path. Call it before any group is opened.
+    /// Keeps a replay file in `folder`. After a crash, that file identifies the command that
+    /// crashed the process. Call this method before any group is opened.
     #[doc(hidden)]
     pub fn keep_replay_file(&mut self, folder: &Path) {
         let start = self.context.disk.incarnation().start;
         self.context.replay = ReplayFile::open(folder, start).map(Arc::new);
     }
 
-    /// Reports an accepted connection. Returns its number.
+    /// Reports an accepted connection to the engine. Returns the id that the engine assigns to the
+    /// connection.
     pub fn on_accepted(&mut self) -> u64 {
         self.context.peers.on_accepted(self.context.now()).0
     }
@@ -254,23 +264,25 @@ impl Engine {
         self.inputs.done.push(done);
     }
 
-    /// Why this host has stopped in all its groups, if it has.
+    /// The reason why the whole host has stopped, or `None` if it has not.
     #[must_use]
     pub fn stopped(&self) -> Option<&str> {
         self.stopped.as_deref()
     }
 
-    /// The shared statuses and counters, for an environment that reads them without a copy.
+    /// A shared handle to the group statuses and counters, for an `Environment` that reads them
+    /// directly instead of receiving copies.
     pub(crate) fn shared_status(&self) -> SharedStatus {
         self.context.out.shared_status.clone()
     }
 
-    /// Calls the function for each running group that is active in this turn.
+    /// Calls `act` for each running group that is active in this iteration of the event loop.
     fn each_active(&mut self, act: impl Fn(&mut Running, &mut Context) -> Result<(), Failure>) {
         self.groups.each_active(|group| group.with_running(&mut self.context, &act));
     }
 
-    /// Calls the function for a group if it is running. An error stops the group on this host.
+    /// Calls the given closure for a group if the group is running. If the closure fails, the group
+    /// stops on this host.
     fn with_running(
         &mut self,
         id: GroupId,
@@ -281,7 +293,7 @@ impl Engine {
         }
     }
 
-    /// Stops this host in all groups.
+    /// Stops the whole host, with all its groups.
     fn stop(&mut self, failure: &Failure) {
         if self.stopped.is_none() {
             let reason = self.stopped.insert(failure.to_string()).clone();

@@ -1,5 +1,5 @@
-//! Dispatches the application's calls: to a group, or to open or close a group, or to close the
-//! host.
+//! Dispatches the application's calls: calls on a group, opening or closing a group, and closing
+//! the host.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,7 +17,8 @@ use crate::engine::machine::read::{Query, Reader};
 use crate::error::{Error, ErrorKind};
 use crate::state_machine::StateMachine;
 
-/// The limit for a group's watches, and separately for its other calls that wait for a condition.
+/// The maximum number of pending watches in a group. The same limit applies separately to the
+/// group's other calls that wait for a condition.
 const MAX_WAITS: usize = 65_536;
 
 /// The fields that all calls share.
@@ -69,7 +70,8 @@ impl Engine {
         self.stopped.as_ref().map_or(Ok(()), |reason| Err(Error::stopped(reason.clone())))
     }
 
-    // This function and its callees for writes and reads are inlined, to avoid copying the request.
+    // This function is inlined to avoid copying the request. So are the functions that it calls for
+    // writes and reads.
     #[inline(always)]
     fn on_request(&mut self, call: Call, what: Ask) -> Result<(), Error> {
         match what {
@@ -189,7 +191,9 @@ impl Engine {
         group.inquire(purpose, (call.caller, call.deadline), &mut self.context)
     }
 
-    /// The pending calls of a group, if fewer than [`MAX_WAITS`] of this kind are pending.
+    /// Returns a group's pending calls, so that the caller can add a new call. `count` must return
+    /// how many calls of the same kind as the new call are pending. Fails if that number has
+    /// reached [`MAX_WAITS`].
     fn calls_with_place(
         &mut self,
         id: GroupId,
@@ -198,8 +202,8 @@ impl Engine {
         let calls = self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()?;
         if calls.is_full(&mut self.context.out, |calls| count(calls) >= MAX_WAITS) {
             let reason = format!(
-                "{MAX_WAITS} watches or waits are already pending in this group: share them \
-                     between clients"
+                "{MAX_WAITS} watches or other waiting calls are already pending in this group: \
+                 let several clients share one call"
             );
             return Err(Error::new(ErrorKind::NotAccepted, reason));
         }

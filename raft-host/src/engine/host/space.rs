@@ -10,7 +10,8 @@ use crate::engine::ids::GroupId;
 use crate::engine::snapshots::budget::{self, Pressure};
 use crate::event::Event;
 
-/// A log that has hardly grown for this many election timeouts need not keep old files for reuse.
+/// The log keeps old log files for reuse. It deletes these spare files if it has hardly grown for
+/// this many election timeouts.
 const IDLE_ELECTION_TIMEOUTS: u32 = 10;
 
 impl Engine {
@@ -30,8 +31,8 @@ impl Engine {
         }
     }
 
-    /// Frees space after the sync of a turn. The compacted log is deleted before the next snapshot
-    /// starts.
+    /// Frees disk space. The event loop calls this after it has synced the log, so that compacted
+    /// log files are deleted before the next snapshot starts.
     pub(super) fn free_space(&mut self, env: &mut dyn Environment) {
         let (now, tick) = (self.context.now(), self.context.tick());
         let is_idle = self.deadlines.free_spare_files.take_if(|at| now >= *at).is_some();
@@ -52,7 +53,8 @@ impl Engine {
         let (disk, options) = (&mut self.context.disk, &self.context.settings.options);
         let is_exhausted = disk.space.is_short || disk.space.has_snapshot_failed;
         let mut usage = disk.folder.usage();
-        // The old files that the log keeps for reuse are the first space to be freed.
+        // The log keeps some old files for reuse. Delete the excess ones before taking snapshots or
+        // compacting, and delete all of them if the disk is full.
         let spare_files = if is_exhausted { 0 } else { budget::spare_files(&usage, options) };
         if disk.limit_spare_files(spare_files) {
             usage = disk.folder.usage();
@@ -66,8 +68,9 @@ impl Engine {
         let pressure = pressure_after(0);
         let running = |id| self.groups.get(GroupId(id)).and_then(Group::running);
         let candidates = usage.groups.iter().filter_map(|it| running(it.id)?.as_candidate());
-        // Compacting entries that a snapshot covers is free, so take new snapshots only if that
-        // frees too little.
+        // Entries that an existing snapshot covers can be compacted without a new snapshot. So
+        // count their bytes as already freed, and take new snapshots only if disk space would still
+        // be low.
         let covered = usage.groups.iter().map(|group| group.covered).sum();
         let to_save =
             budget::to_save(&candidates.collect::<Vec<_>>(), pressure_after(covered), options);
@@ -93,14 +96,14 @@ impl Engine {
         saving.map(|it| it.snapshot + it.uncovered).fold(self.incoming.bytes(), u64::saturating_add)
     }
 
-    /// Compacts a group's log up to its snapshot, also if the group does not run.
+    /// Compacts a group's log up to its snapshot, even if the group is not running.
     fn drop_covered_log(&mut self, id: GroupId, pressure: Pressure) {
         let Ok(storage) = self.context.disk.folder.group(id.0) else { return };
         let Ok(snapshot) = storage.snapshot() else { return };
         let running = self.groups.get(id).and_then(Group::running);
         let needed = running.filter(|_| pressure < Pressure::Full).and_then(|it| it.needed_after());
         let last = needed.map_or(snapshot.index(), |needed| needed.min(snapshot.index()));
-        // An error means that there is nothing to compact.
+        // Ignore an error: there may be nothing to compact.
         if storage.compact(last).is_err() {
             return;
         }
@@ -114,9 +117,10 @@ impl Engine {
         }
     }
 
-    /// Cancels incoming transfers whose sender is gone, and outgoing transfers of replaced
-    /// snapshots, to free their files. The log after a replaced snapshot is compacted, so its
-    /// receiver needs a newer one anyway.
+    /// Cancels two kinds of snapshot transfer, to free their files. The first is an incoming
+    /// transfer whose sender has disconnected. The second is an outgoing transfer of a snapshot
+    /// that is not the group's newest. Its receiver would need the newest snapshot anyway, because
+    /// the log entries between the two snapshots are compacted.
     fn end_useless_transfers(&mut self, env: &mut dyn Environment) {
         self.incoming.drop_abandoned(self.context.now(), std::time::Duration::ZERO);
         let folder = &self.context.disk.folder;

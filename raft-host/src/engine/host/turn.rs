@@ -1,5 +1,5 @@
-//! One turn of the engine's event loop. It processes all inputs, in an order that lets all members
-//! sync in parallel.
+//! One turn (iteration) of the engine's event loop. A turn processes all inputs, in an order that
+//! lets all members sync their logs in parallel.
 
 use std::time::Duration;
 
@@ -17,16 +17,18 @@ use crate::engine::shared_status::Contacts;
 /// A partly received snapshot is deleted if its sender does not reconnect within this many election
 /// timeouts.
 const ABANDONED_ELECTION_TIMEOUTS: u32 = 10;
-/// Clock skew is reported after this many election timeouts, because one reading may be delayed.
+/// Clock skew is reported only once it has lasted for this many election timeouts, because a single
+/// clock reading may be delayed.
 const SKEW_ELECTION_TIMEOUTS: u32 = 2;
 
 impl Engine {
-    /// The stages of a turn. After each stage, [`exchange`](Self::exchange) runs the application's
-    /// code. A turn may be abandoned between stages: the next turn does the remaining work.
+    /// The stages of one turn (iteration) of the event loop. After each stage,
+    /// [`exchange`](Self::exchange) runs the application's code. A turn may be abandoned between
+    /// stages: the next turn does the remaining work.
     pub(crate) const STAGES: [fn(&mut Self, &mut dyn Environment); 3] =
         [Self::receive, Self::replicate, Self::finish];
 
-    /// The index in `STAGES` of the stage that puts new commands into entries.
+    /// The index in `STAGES` of the stage that proposes new commands as log entries.
     pub(crate) const PROPOSING_STAGE: usize = 1;
 
     /// How long the last sync took.
@@ -34,7 +36,7 @@ impl Engine {
         self.context.disk.sync_times.last
     }
 
-    /// Processes all inputs since the last turn.
+    /// Runs one turn (iteration) of the event loop, which processes all inputs since the last turn.
     pub fn turn(&mut self, env: &mut dyn Environment) {
         for stage in Self::STAGES {
             stage(self, env);
@@ -54,11 +56,11 @@ impl Engine {
         self.context.out.deliver_answers(env);
     }
 
-    /// The first stage of a turn: handles inputs and ticks, and applies the commands that a leader
-    /// can apply.
+    /// The first stage of an event loop iteration: handles inputs and ticks, and applies committed
+    /// commands in the groups that this host leads.
     fn receive(&mut self, env: &mut dyn Environment) {
-        // Read the wall clock before the monotonic clock, so that a pause between the two readings
-        // cannot make the wall clock seem ahead.
+        // The thread may be paused between the two clock readings. Read the wall clock first, so
+        // that such a pause cannot make it seem ahead of the monotonic clock.
         let time = env.time().as_micros() as u64;
         self.context.clocks = Clocks { time, now: env.now() };
         self.context.out.stopwatch = self.context.now();
@@ -87,9 +89,12 @@ impl Engine {
         });
     }
 
-    /// The second stage: proposes new commands, syncs, and applies the entries that this commits.
+    /// The second stage of an event loop iteration: proposes new commands, syncs the log, and
+    /// applies the entries that are committed as a result.
     fn replicate(&mut self, env: &mut dyn Environment) {
-        // A caller that has just received a result can propose its next command in the same turn.
+        // Fetch new calls a second time. Callers that got a result in the first stage may already
+        // have proposed their next commands, which can then be handled in this event loop
+        // iteration.
         self.take_requests(env);
         for id in self.to_open.drain(..self.to_open.len().min(GROUPS_PER_TURN)) {
             self.groups.touch(id).into_iter().for_each(|group| group.admit_opening());
@@ -109,7 +114,7 @@ impl Engine {
         self.each_active(Running::use_machine);
     }
 
-    /// When the next turn is due if no input arrives earlier.
+    /// When [`turn`](Self::turn) must next be called if no input arrives earlier.
     #[must_use]
     pub fn next_turn(&self) -> Duration {
         let Self { context, deadlines, groups, .. } = self;
@@ -132,7 +137,8 @@ impl Engine {
             .fold(deadlines.tick, Ord::min)
     }
 
-    /// The turn of a stopped host: it fails all calls with the reason, and closes all connections.
+    /// One event loop iteration of a stopped host: fails all calls with the reason for the stop,
+    /// and closes all connections.
     fn refuse_everything(&mut self, env: &mut dyn Environment) {
         self.context.peers.close_all(env);
         self.inputs.received.clear();
@@ -160,8 +166,8 @@ impl Engine {
             self.context.out.metrics.sync_times.observe(self.last_sync());
             let Context { peers, disk, after_sync, .. } = &mut self.context;
             peers.on_synced(disk.incarnation());
-            // The list of frames that waited for the sync is long only while many groups are
-            // founded, so its memory is not kept.
+            // Send the frames that waited for the sync. Free the memory of `after_sync` rather than
+            // reuse it, because the list is long only while many groups are being created.
             std::mem::take(after_sync).into_iter().for_each(|(to, frame)| peers.send(to, &frame));
             self.each_active(|group, context| {
                 group.on_synced(context)?;
@@ -182,8 +188,9 @@ impl Engine {
         }
     }
 
-    /// Writes what has changed in the known runs and epochs of other hosts. The next sync makes
-    /// that durable.
+    /// Writes each changed `Incarnation` of another host to the log. An `Incarnation` identifies
+    /// one run of a host's process, and holds that host's sync counter. The records become durable
+    /// at this host's next sync.
     pub(super) fn store_known(&mut self) {
         let Context { peers, disk, .. } = &mut self.context;
         if let Err(error) = peers.known.write_changed(|host, known| disk.record_other(host, known))
@@ -192,7 +199,8 @@ impl Engine {
         }
     }
 
-    /// The last stage: snapshot transfers, dials, and scheduling each group's next turn.
+    /// The last stage of an event loop iteration: continues snapshot transfers, dials other hosts,
+    /// and schedules when each group next runs.
     fn finish(&mut self, env: &mut dyn Environment) {
         self.continue_transfers(env);
         if std::mem::take(&mut self.context.have_members_changed) && self.stopped.is_none() {
@@ -227,7 +235,8 @@ impl Engine {
             self.deadlines.store_epochs = now + self.context.election_timeout();
             self.store_known();
             self.compare_clocks();
-            // Only a sync detects that the disk has space again.
+            // The log notices that the disk has free space again only during a sync, so request
+            // one.
             if self.context.disk.is_space_short {
                 self.context.disk.request_sync();
             }
@@ -257,7 +266,8 @@ impl Engine {
             let host = endpoint.host;
             let since = before.get(&host).copied().unwrap_or(now);
             let is_due = now.saturating_sub(since) >= timeout * SKEW_ELECTION_TIMEOUTS;
-            // Warn only once, until the clocks have agreed again.
+            // Warn only once about each host's clock skew: `Duration::MAX` keeps the warning from
+            // becoming due again. The entry is reset when that host's clock agrees with ours again.
             self.skewed.insert(host, if is_due { Duration::MAX } else { since });
             if is_due {
                 let (seconds, side) =

@@ -1,5 +1,6 @@
-//! Applies entries to the state machine: commands, sessions, request ids and timers.
-//! `group::running::apply` does the rest when the job has finished.
+//! Applies entries to the state machine: commands, sessions, request ids and timers. This code runs
+//! in a job. When the job has finished, the module `group::running::apply` updates the member with
+//! the job's results.
 
 use std::time::Duration;
 
@@ -17,19 +18,21 @@ use crate::engine::state::sessions::{Known, Outcome, Sessions};
 use crate::error::{Error, ErrorKind};
 use crate::state_machine::{ApplyError, At, StateMachine};
 
-/// The input and output of an apply job: committed entries, the host's state that their commands
-/// change, and the results.
+/// The input and output of an apply job. The input is the committed entries, and the output is the
+/// results of their commands. It also holds the host's replicated state that commands can change,
+/// such as sessions and request ids.
 pub(crate) struct Application {
     pub(crate) batches: Vec<StorageApply>,
     /// Entries up to this index are skipped, because a restored snapshot already contains them.
     after: Index,
-    /// Entries up to this index were committed before startup, so no `verify` call waits for the
-    /// state digests that they request.
+    /// Entries up to this index were committed before the host started. Their requests for a state
+    /// digest are ignored, because no `verify` call is waiting for the digest.
     pub(crate) last_old: Index,
-    /// The commands that are not given to the state machine.
+    /// The numbers of the commands that an operator has skipped. These commands are not passed to
+    /// the state machine.
     pub(crate) skipped: Vec<u64>,
-    /// Records which commands are being applied. Set while the member replays its log after a
-    /// crash.
+    /// Records which commands are being applied, so that another crash can be traced to a command.
+    /// `Some` while the member replays its log after a crash.
     pub(crate) notes: Option<Notes>,
     machine_version: u32,
     commands: u64,
@@ -39,15 +42,16 @@ pub(crate) struct Application {
     /// One result per command, up to the first failure. A membership request has an empty result.
     pub(crate) results: Vec<Answer>,
     pub(crate) has_member_requests: bool,
-    /// The entry that requests a state digest, and the nonces of its `verify` calls. The job stops
-    /// at that entry.
+    /// Set if the apply job stopped at an entry that requests a state digest. Holds the entry's
+    /// index, and the nonces of the `verify` calls that asked for the digest.
     pub(crate) to_digest: Option<(Index, Vec<u64>)>,
-    /// The entry that could not be applied.
+    /// The index of the entry that could not be applied, and the cause.
     pub(crate) failure: Option<(Index, Failure)>,
 }
 
 impl Application {
-    /// Takes the sessions and request ids out of the state, until [`give_back`](Self::give_back).
+    /// Creates the input of an apply job. The job takes the sessions and request ids out of
+    /// `state`, and [`give_back`](Self::give_back) puts them back afterwards.
     pub(crate) fn new(batches: Vec<StorageApply>, after: Index, state: &mut State) -> Self {
         Self {
             batches,
@@ -99,7 +103,9 @@ impl Application {
         self.notes.take().into_iter().for_each(|notes| notes.end(self.has_failed()));
     }
 
-    /// Runs `apply` for the current command, and records the command in the replay file if needed.
+    /// Runs `apply` for the current command. If commands are being applied one by one after a
+    /// crash, the command is first recorded in the replay file, so that another crash can be traced
+    /// to it.
     fn noted<T>(&mut self, apply: impl FnOnce(&mut Vec<Answer>) -> T) -> T {
         self.notes.iter().for_each(|notes| notes.enter(self.commands, self.results.len()));
         let result = apply(&mut self.results);
@@ -119,7 +125,8 @@ impl Application {
             return Ok(());
         }
         let (time, mut parts) = command::read_entry(&entry.data).ok_or(Failure::UnknownFormat)?;
-        // The group's time must not decrease, although a new leader's clock may be behind.
+        // The group's replicated time must not decrease, even if a new leader's clock is behind the
+        // old leader's.
         self.time = self.time.max(time);
         self.requests.expire(self.time);
         while !parts.is_empty() {
@@ -192,7 +199,9 @@ impl Application {
     ) -> Result<Answer, Failure> {
         let machine = &mut *whole.program;
         Ok(match command {
-            // A plain command gets here only if it is skipped. All others are applied in batches.
+            // Plain commands (those without a session or request id) are normally applied in
+            // batches, not by this function. Only a plain command that must be skipped reaches this
+            // arm.
             Command::Plain => self.skip().map_err(Error::rejected),
             Command::Upgrade(version) => {
                 whole.raise_machine_version(version)?;
@@ -221,8 +230,8 @@ impl Application {
         })
     }
 
-    /// Calls `on_deadline` if it is still due. The deadline may have moved since the entry was
-    /// appended.
+    /// Calls `on_deadline` if the state machine's deadline is still due. The deadline may have
+    /// moved since the timer entry was appended.
     fn apply_timer(&mut self, machine: &mut dyn StateMachine) -> Result<(), Failure> {
         let time = Duration::from_micros(self.time);
         if machine.next_deadline().is_some_and(|deadline| deadline <= time) {
@@ -231,7 +240,7 @@ impl Application {
         Ok(())
     }
 
-    /// Applies a command unless its session already has its result.
+    /// Applies a command unless the client's session already holds the command's result.
     fn apply_in_session(
         &mut self,
         header: SessionHeader,
@@ -248,8 +257,8 @@ impl Application {
             }
             Known::Expired => {
                 return Ok(Err(Error::misuse(
-                    "the session has expired: stop repeating its commands, and open a new one. \
-                     Earlier attempts may have been applied",
+                    "the session has expired: stop repeating its commands, and open a new \
+                     session. Earlier attempts may have been applied",
                 )));
             }
             Known::New => {
@@ -273,7 +282,7 @@ impl Application {
             Seen::Applied(outcome) => outcome,
             Seen::OtherCommand => return Ok(Err(Error::request_id_reused())),
             Seen::NoRoom => {
-                let reason = "the table of request ids is full: repeat the call when some have \
+                let reason = "the table of request ids is full: repeat the call when some ids have \
                               expired, or change `max_request_bytes` or `request_window`";
                 return Ok(Err(Error::new(ErrorKind::NotAccepted, reason)));
             }
@@ -287,7 +296,8 @@ impl Application {
     }
 }
 
-/// Applies plain commands to the state machine, and adds their results.
+/// Applies plain commands (without a session or request id) to the state machine, and appends their
+/// results.
 fn apply_plain(
     machine: &mut dyn StateMachine,
     commands: &mut Vec<(&[u8], At)>,
@@ -303,7 +313,8 @@ fn apply_plain(
         return Err(Failure::MachineFailed(reason.clone()));
     }
     let has_failed = outcomes.iter().any(|outcome| matches!(outcome, Err(ApplyError::Failed(_))));
-    // With a missing or extra result, callers would get the results of other commands.
+    // Check that the state machine returned one result per command. With a missing or extra result,
+    // callers would get the results of other commands.
     if count > commands.len() || count < commands.len() && !has_failed && panic.is_none() {
         return Err(Failure::WrongResultCount { results: count, commands: commands.len() });
     }
@@ -320,8 +331,8 @@ fn apply_plain(
     Ok(())
 }
 
-/// Wraps a failure with the command's index. [`Application::run`] fills in its position in the
-/// entry.
+/// Wraps `cause` in a failure that names the index of the failed command. The field `place`, the
+/// command's position within its log entry, stays zero until [`Application::run`] fills it in.
 fn in_command(at: At, cause: Failure) -> Failure {
     Failure::InCommand { command: at.index, place: 0, cause: Box::new(cause) }
 }

@@ -1,5 +1,6 @@
-//! The application's state machine, and the tasks that call it. A task moves the state machine into
-//! a job, so the engine never blocks on it, and its methods run one at a time.
+//! The application's state machine, and the tasks that call it. Each task runs as a job that takes
+//! ownership of the state machine. So the engine never blocks on the state machine, and only one of
+//! the state machine's methods runs at a time.
 
 pub(crate) mod apply;
 mod digest;
@@ -20,9 +21,9 @@ use read::ReadBatch;
 
 pub(crate) struct Machine {
     program: Box<dyn StateMachine>,
-    /// The versions that were last passed to the state machine.
+    /// The format version and state machine version that were last passed to the state machine.
     versions: Versions,
-    /// The result of `machine_version`, once it has been called.
+    /// The result of the state machine's `machine_version` method, once it has been called.
     pub(crate) supported: u32,
     /// The result of `next_deadline` for the current state.
     pub(crate) deadline: Option<Duration>,
@@ -43,19 +44,21 @@ impl Versions {
 }
 
 pub(crate) enum Task {
-    /// Asks a state machine for its version, and for the host's metadata (mark) that it has
-    /// persisted.
+    /// Queries a state machine for its version, and for the `Mark` (host metadata) that it has
+    /// persisted with its state.
     Recall,
     Apply(Box<Application>),
     Read(ReadBatch),
-    /// Calls `persist`. If a snapshot follows, it also asks for a point-in-time copy of the state.
+    /// Calls the state machine's `persist`. If `freezes` is set, also requests a point-in-time copy
+    /// of the state for the snapshot that follows.
     Persist {
         mark: Vec<u8>,
         freezes: bool,
     },
     Save(Box<Save>),
-    /// Computes a digest of the state. It calls `persist` first, because `save` may rely on the
-    /// state machine's database transaction being committed.
+    /// Computes a digest of the state, after first calling `persist`. The order matters for a state
+    /// machine that keeps its state in a database. The digest may be computed from the output of
+    /// `save`. That method may need the open transaction to be committed, and `persist` commits it.
     Digest {
         mark: Vec<u8>,
     },
@@ -73,13 +76,15 @@ pub(crate) enum Output {
     Persisted {
         is_durable: bool,
     },
-    /// The state is persisted, and a snapshot is to follow.
+    /// The state was persisted in preparation for a snapshot. `copy` is the point-in-time copy that
+    /// the state machine's `freeze` returned, if any.
     Frozen {
         is_durable: bool,
         copy: Option<Frozen>,
     },
     Saved(Saved),
-    /// The digest of the state. An error does not stop the member, because the state is unchanged.
+    /// The result of computing a digest of the state. A failure to compute it does not stop the
+    /// member, because the computation does not change the state.
     Digested {
         is_durable: bool,
         digest: Box<Result<u128, Failure>>,
@@ -90,7 +95,7 @@ pub(crate) enum Output {
 /// A snapshot that was written, with its size.
 pub(crate) type Saved = Result<(Snapshot, u64), Failure>;
 
-/// A snapshot that is to be written.
+/// The parameters for writing a snapshot.
 pub(crate) struct Save {
     pub(crate) storage: GroupStorage,
     pub(crate) position: Position,
@@ -99,7 +104,7 @@ pub(crate) struct Save {
 }
 
 impl Save {
-    /// Writes the host's header, then the program's state.
+    /// Writes a snapshot: the host's header, then the application's state.
     pub(crate) fn write(
         self,
         write_state: impl FnOnce(&mut dyn Write) -> std::io::Result<()>,
@@ -107,7 +112,8 @@ impl Save {
         let mut writer = self.storage.write_snapshot(self.position, self.conf_state)?;
         writer.write_all(&self.header)?;
         let written = guarded(|| write_state(&mut writer));
-        // Report a disk error first: the application's error would only be its consequence.
+        // Report a disk error in preference to the application's error, which would only be a
+        // consequence of the disk error.
         writer.flush()?;
         written??;
         let bytes = writer.bytes();
@@ -136,7 +142,8 @@ impl Machine {
         Self { program, versions, supported: 1, deadline: None, stored_mark: None }
     }
 
-    /// Runs a task in a group that has these versions.
+    /// Runs a task on the state machine. `versions` are the group's active format version and state
+    /// machine version.
     pub(crate) fn run(&mut self, task: Task, versions: Versions) -> Result<Output, Failure> {
         guarded(|| {
             self.raise_version(versions.format);
@@ -192,8 +199,8 @@ impl Machine {
             }
             Task::Restore { mut reader, mark } => {
                 self.program.restore(&mut *reader).map_err(Failure::NotRestored)?;
-                // Pass the state machine version again, because `restore` may have replaced the
-                // whole state machine object.
+                // Pass the version to the state machine again, because `restore` may have replaced
+                // the whole state machine object.
                 if self.versions.machine > 1 {
                     self.tell_machine_version()?;
                 }

@@ -1,4 +1,5 @@
-//! Records in the replay file which commands a job is applying after a crash.
+//! Traces a repeated crash to a command. When the host restarts after a crash, it records in the
+//! replay file which commands it is applying.
 
 use std::sync::Arc;
 
@@ -7,19 +8,24 @@ use raftcore::{Index, Position};
 use crate::engine::ids::GroupId;
 use crate::replay::{ReplayFile, Span};
 
-/// This many entries before the commit index count as recent. A member that crashes on a command
-/// has rarely learned of many later commits.
+/// An entry counts as recent if it is fewer than this many entries behind the commit index. Recent
+/// entries are the likely causes of a crash, because members usually apply a command soon after it
+/// is committed.
 const RECENT_ENTRIES: u64 = 16;
 
-/// Recording each command would slow down a long replay. So most entries share one record, and are
-/// applied command by command only if the process has crashed in them.
+/// Writes to the replay file what an apply job is about to apply, while a host catches up after a
+/// crash. If the process crashes again, the file points to the cause. At first, each command is
+/// applied alone and gets its own record. That is slow, so the host does it only for a limited
+/// number of commands. From then on, one record covers a whole range of entries. An entry that is
+/// suspected of an earlier crash always gets one record per command.
 pub(crate) struct Notes {
     replay: Arc<ReplayFile>,
     group: u64,
     commit: Index,
     /// The last entry that the apply job covers.
     last: Index,
-    /// The entry whose commands are applied one by one, and the number of results before it.
+    /// `Some` while the commands of an entry are applied one by one. Holds the entry's position,
+    /// and the number of command results that the apply job had produced when it reached the entry.
     stepped: Option<(Position, usize)>,
     is_in_entries: bool,
 }
@@ -34,7 +40,8 @@ impl Notes {
         Self { replay, group: group.0, commit, last, stepped: None, is_in_entries: false }
     }
 
-    /// Called before each entry, with the number of results so far.
+    /// Called before each entry is applied. `results` is the number of command results that the
+    /// apply job has produced so far.
     pub(super) fn on_entry(&mut self, entry: Position, results: usize) {
         let is_recent = entry.index.0.saturating_add(RECENT_ENTRIES) > self.commit.0;
         let steps = self.replay.wants_steps(self.group, entry.index, is_recent);
@@ -51,7 +58,8 @@ impl Notes {
         self.stepped.is_some()
     }
 
-    /// Records that the state machine is about to apply this command, after `results` results.
+    /// Records that the state machine is about to apply `command`. `results` is the number of
+    /// results that the current apply job has produced so far.
     pub(super) fn enter(&self, command: u64, results: usize) {
         if let Some((entry, before)) = self.stepped {
             let place = (results - before) as u32;
@@ -65,8 +73,10 @@ impl Notes {
         }
     }
 
-    /// Called at the end of the apply job. A failure that the state machine returned is recorded in
-    /// the log, not in the replay file.
+    /// Called at the end of the apply job. The replay file may name a command of this group as the
+    /// suspected cause of an earlier crash. If the state machine returned an error (`has_failed`),
+    /// that suspicion is cleared. The replay file only tracks crashes. A returned error is recorded
+    /// in the group's storage instead.
     pub(super) fn end(self, has_failed: bool) {
         if self.is_in_entries {
             self.replay.leave(self.group);

@@ -1,4 +1,5 @@
-//! Reads that a job runs on the state machine, one after the other.
+//! Executes read requests. A job takes a batch of them, and runs them on the state machine one by
+//! one.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -12,9 +13,10 @@ use crate::state_machine::StateMachine;
 #[doc(hidden)]
 #[non_exhaustive]
 pub enum Reader {
-    /// The state machine's `read`, with this query.
+    /// Calls the state machine's `read` method with this query.
     Query(Vec<u8>),
-    /// The read calls this function, and returns an empty result.
+    /// The read job calls this closure, which wraps the application's read function. The closure
+    /// passes its value to the caller by itself, so the job returns no bytes.
     Function(Box<dyn FnOnce() + Send>),
     /// The result is the index of the last applied command.
     Index,
@@ -34,8 +36,9 @@ pub(crate) struct Query {
     pub(crate) deadline: Duration,
 }
 
-/// A batch of reads, shared between the engine and the job. So while one read is slow, earlier
-/// reads still complete, and later reads still time out on schedule.
+/// A batch of reads. A job runs the reads one by one, while the engine keeps access to the batch.
+/// During a slow read, the engine can therefore deliver the results of finished reads, and time out
+/// the reads that still wait.
 #[derive(Clone, Debug)]
 pub(crate) struct ReadBatch(Arc<Mutex<Progress>>);
 

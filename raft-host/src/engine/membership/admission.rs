@@ -1,19 +1,24 @@
-//! The rules for when a folder may act as a member.
+//! The rules for when a host may use its data folder to act as a member of a group.
 //!
-//! **A folder acts as a member only by a stored founding, invitation, restore or recovery of that
-//! group, and only until a peer shows that it has seen a later state of the folder.**
+//! **A host may act as a member of a group only if its data folder records how the host joined: by
+//! creating (founding) the group, or through an invitation, a restore or a recovery. If a peer has
+//! seen a later state of that folder, the folder is outdated. The host must stop as soon as a peer
+//! shows this.**
 //!
-//! A restore and a recovery store the member identity itself. A founding and an invitation store a
-//! claim to it, before any other host can rely on this folder. Messages from peers never grant an
-//! identity: a folder that peers count as a member, but that has neither identity nor claim, has
-//! lost its votes and entries. `peers::known` detects that a peer has seen a later state of a
-//! folder.
+//! A member identity consists of a member id and the identity of the group. A restore or a recovery
+//! writes it straight into the data folder. Creating or joining a group takes two steps. First the
+//! host stores a claim: its promise to become that member. Only then may other hosts rely on the
+//! folder. Later, when the member starts, the host stores the identity itself. A peer's message
+//! alone never grants an identity. So every folder that peers count as a member must hold the
+//! identity or a claim. If such a folder holds neither, it has lost its votes and entries. The
+//! module `peers::known` detects outdated folders.
 
 use crate::engine::formats::records::{GroupRecords, MemberIdentity};
 use crate::engine::ids::Endpoint;
 
 impl GroupRecords {
-    /// Whether this folder has never held a member of the group, and so may found it.
+    /// Whether this host may take part in creating the group. It may only if its data folder has
+    /// never held a member of the group.
     pub(crate) fn may_found(&self) -> bool {
         self.member_identity.is_none() && self.tombstones.is_empty()
     }
@@ -22,11 +27,12 @@ impl GroupRecords {
         self.claims.contains(&member_identity)
     }
 
-    /// Records that this folder agrees to assume a member identity. Returns whether the records
-    /// changed.
+    /// Records this host's agreement to join a group, with this data folder, as the member
+    /// `member_identity`. Returns whether the records changed. If so, the caller must store them.
     ///
-    /// A group assigns member numbers in increasing order, so only the highest number that the
-    /// folder has agreed to can still be valid.
+    /// The stored record is called a claim. This host keeps only one claim per group identity: the
+    /// one with the highest member id. A group assigns member ids in increasing order, so a claim
+    /// with a lower id is obsolete.
     pub(crate) fn claim(&mut self, member_identity: MemberIdentity) -> bool {
         if self.has_left(member_identity)
             || self.claims.iter().any(|claim| claim.is_at_least(member_identity))
@@ -38,8 +44,9 @@ impl GroupRecords {
         true
     }
 
-    /// Agrees to take this founder's member identity once all founders' folders are known, because
-    /// the other founders may start from then on.
+    /// Records that this host, with its current data folder, agrees to be a founder (initial
+    /// member) of the group. Does nothing until the data folder ids of all founders are known. Once
+    /// the agreement is recorded, the other founders may start the group.
     pub(crate) fn claim_as_founder(&mut self, own: Endpoint) {
         if self.founders.is_complete() && self.founders.folder_of(own.host) == Some(own.folder) {
             self.claim(MemberIdentity {
@@ -49,7 +56,10 @@ impl GroupRecords {
         }
     }
 
-    /// Whether this folder has already had this member identity or a later one.
+    /// Whether this data folder is finished with `member_identity`. That is so if the folder held
+    /// this member, and the member has left. It is also so if the folder held a later member of the
+    /// group that has left. Member ids only increase. For example, once member 7 has left this
+    /// folder, member 5 is obsolete too.
     pub(crate) fn has_left(&self, member_identity: MemberIdentity) -> bool {
         self.tombstones.iter().any(|old| old.is_at_least(member_identity))
     }
@@ -65,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_invitation_neither_replaces_a_claim_nor_revives_an_old_member_number() {
+    fn a_stale_invitation_does_not_restore_an_older_member_number() {
         let mut records =
             GroupRecords { tombstones: vec![member_identity(3, 1)], ..GroupRecords::default() };
         let invitations = [

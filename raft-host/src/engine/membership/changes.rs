@@ -1,8 +1,9 @@
 //! Plans the leader's next step to bring the Raft configuration in line with the member table.
 //!
-//! A new member is bound to a folder, becomes a learner, and is promoted when it is ready. A
-//! leaving member is removed from the configuration, and from the table once that change is
-//! settled. The leader plans the next step after it has applied the previous one.
+//! Adding a member takes three steps: the member is assigned a data folder, becomes a learner, and
+//! is promoted to voter when it is ready. Removing a member takes two steps. First the member
+//! leaves the Raft configuration. Once that change is final, the member is dropped from the member
+//! table. The leader plans a step only after it has applied the previous one.
 
 use raftcore::{ConfChangeKind, Membership};
 
@@ -16,29 +17,36 @@ use crate::status::Health;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Facts {
     pub(crate) health: Health,
-    /// Whether the member is running and has the entry of the last membership request or change,
-    /// which shows that it was alive after that entry.
+    /// Whether the member has recently proved that it is alive. It must be running, and must have
+    /// stored the latest log entry about membership. That entry either holds a request, such as an
+    /// `add_member` call, or a step that carries one out.
     pub(crate) has_last_step: bool,
-    /// Whether the member's host is connected, and runs on the member's folder.
+    /// Whether the member's host is connected and still has the member's data. A member is tied to
+    /// one data folder. This is false if the host has come back with a different folder, for
+    /// example after losing its disk.
     pub(crate) is_connected: bool,
-    /// The member's folder id, from the member table or from the founding, and the format version
-    /// that its host supports.
+    /// What the leader needs to know to raise the group's format version. The second value is the
+    /// latest version that the member's host supports. The first is the id of the member's data
+    /// folder. An initial member may have no folder id in the member table yet. Raising the version
+    /// then records this one.
     pub(crate) supports: Option<(FolderId, Version)>,
-    /// A folder of the member's host that has accepted an invitation.
+    /// The id of the data folder with which the member's host accepted an invitation to join.
+    /// `None` if the host has not accepted one.
     pub(crate) invitee: Option<FolderId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Step {
-    /// Assigns a folder to each of these members. A member's messages are only ever sent to the
-    /// host that runs on its folder.
+    /// Records the data folder id of each listed member. Messages for a member are sent only to the
+    /// host that uses the recorded folder.
     Bind(Vec<(MemberId, FolderId)>),
-    /// Records the folders of the founders that have not registered yet, and raises the group's
-    /// format version.
+    /// Raises the group's format version, and records the listed data folder ids in the member
+    /// table. The list covers the initial members whose folder id is not recorded yet.
     RaiseVersion(Vec<(MemberId, FolderId)>),
     Decide(Decision),
     Change(ConfChangeKind, MemberId),
-    /// The leader itself must be removed. It hands over, and its successor removes it.
+    /// The leader itself must be removed. It transfers leadership, and the new leader performs the
+    /// removal.
     HandOver,
 }
 
@@ -49,7 +57,8 @@ pub(crate) struct Situation<'a> {
     pub(crate) members: &'a Members,
     pub(crate) configuration: &'a Membership,
     pub(crate) facts: &'a dyn Fn(&Member) -> Facts,
-    /// Whether the oldest pending removal has waited long enough for a majority of live voters.
+    /// Whether the oldest pending removal has timed out. A removal waits until a majority of the
+    /// remaining voters is live.
     pub(crate) is_removal_overdue: bool,
 }
 
@@ -67,7 +76,9 @@ impl Situation<'_> {
             return None;
         }
         let mut unbound = Vec::new();
-        // Ignore a member for which no folder has responded yet: its address may be wrong.
+        // The loop below requires every member's host to report that it supports the latest
+        // version. Exempt a new member until its host has accepted the invitation to join. Its
+        // address may be wrong, and it would then block the new version forever.
         let has_begun =
             |member: &&Member| member.folder.is_some() || member.is_in(self.configuration);
         for member in self.members.iter().filter(has_begun) {
@@ -79,8 +90,9 @@ impl Situation<'_> {
         Some(Step::RaiseVersion(unbound))
     }
 
-    /// Marks the last change of the voters as final (settled), which must happen before the next
-    /// change starts.
+    /// Plans a `Decision::Settle`, which marks the latest change to the set of voters as final.
+    /// Returns `None` if no such decision is needed. The next change cannot start until the latest
+    /// one is final.
     fn settle(&self) -> Option<Step> {
         let is_due = self.version >= Version::TWO && !self.members.is_settled(self.configuration);
         is_due.then_some(Step::Decide(Decision::Settle))
@@ -89,8 +101,9 @@ impl Situation<'_> {
     /// Plans the next removal. Removals happen in request order, and only if a live majority
     /// remains.
     fn remove(&self) -> Option<Step> {
-        // Format version 1 could drop a member from the table while the leader was adding it as a
-        // learner.
+        // Remove any learner that is in the Raft configuration but not in the member table. This
+        // can happen while the group uses format version 1, if a member is dropped from the table
+        // while the leader is adding it as a learner.
         let mut learners = self.configuration.learners().iter().map(|node| MemberId::from(*node));
         if let Some(unknown) = learners.find(|id| self.members.get(*id).is_none()) {
             return Some(Step::Change(ConfChangeKind::Remove, unknown));
@@ -99,7 +112,10 @@ impl Situation<'_> {
             match self.check_majority_without(member) {
                 Ok(()) if member.id == self.leader => return Some(Step::HandOver),
                 Ok(()) => return Some(Step::Change(ConfChangeKind::Remove, member.id)),
-                // Format version 1 can neither order nor refuse removals, so this removal waits.
+                // This removal would leave no live majority. From format version 2 on, it holds up
+                // later removals until it succeeds or is refused (see below). Version 1 has no way
+                // to refuse it, and no order among removals. So leave it pending there, and try the
+                // next one.
                 Err(_) if self.version < Version::TWO => {}
                 Err(reason) => {
                     let refusal = Decision::RefuseRemoval { member: member.id, reason };
@@ -110,15 +126,20 @@ impl Situation<'_> {
         None
     }
 
-    /// Checks that a majority of the other voters is live, and also ready if the leaving voter is
-    /// ready. The error message is for the caller.
+    /// Checks that a majority of the remaining voters would be live after `leaving` is removed.
+    /// Normally a voter counts as live only if it is ready (caught up). That condition is waived if
+    /// the removal is overdue and `leaving` itself is not ready. The error message goes to the
+    /// caller that requested the removal.
     fn check_majority_without(&self, leaving: &Member) -> Result<(), String> {
         if !leaving.votes_in(self.configuration) {
             return Ok(());
         }
         let is_ready = |member: &Member| (self.facts)(member).health.is_ready();
-        // A new leader does not know yet which members are ready, so trust "not ready" only once
-        // the removal is overdue.
+        // The removal needs a live majority among the remaining voters. Normally a voter counts
+        // towards it only if it is ready, meaning that it keeps up with the log. But the group
+        // loses nothing by removing a voter that is not ready either. In that case, lagging voters
+        // count too. A new leader may wrongly see the leaving voter as not ready. So allow this
+        // exception only after the removal has waited its full time.
         let is_no_loss = self.is_removal_overdue && !is_ready(leaving);
         let is_live = |member: &&Member| {
             (self.facts)(member).has_last_step && (is_ready(member) || is_no_loss)
@@ -142,7 +163,8 @@ impl Situation<'_> {
 
     /// The next step towards promoting or replacing a member.
     fn admit(&self, member: &Member) -> Option<Step> {
-        // The configuration never has two members of one host, because a host can run only one.
+        // If this member's host still has an older member in the group, wait until the older one is
+        // removed. A host can run only one member, so the configuration must never contain both.
         if member.leaving.is_some() || self.members.has_predecessor(member) {
             return None;
         }
@@ -166,7 +188,8 @@ impl Situation<'_> {
             .then_some(Step::Change(ConfChangeKind::AddVoter, member.id))
     }
 
-    /// Whether the leader must invite the member's host to provide a folder for this member.
+    /// Whether the leader must invite the member's host to join the group. The host's response
+    /// identifies the data folder on which the member will run.
     pub(crate) fn needs_invitee(&self, member: &Member) -> bool {
         let is_unbound = member.folder.is_none() && !member.votes_in(self.configuration);
         (is_unbound || member.may_be_replaced && !(self.facts)(member).is_connected)
@@ -181,8 +204,8 @@ mod tests {
     use crate::engine::ids::HostId;
     use crate::engine::state::members::voters;
 
-    /// The next membership step that member 1 plans as the leader of three, after these removal
-    /// requests.
+    /// Returns the next membership step that member 1 plans as the leader of three voters.
+    /// `removals` lists the hosts whose removal was requested, and `down` the hosts that are down.
     fn step(removals: &[u64], down: &[u64], is_removal_overdue: bool) -> Option<Step> {
         let (version, mut members, configuration) =
             (Version::TWO, Members::founded(3), voters(1..=3));

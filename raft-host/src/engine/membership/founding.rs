@@ -1,8 +1,9 @@
-//! The rules for founding a group at its first start.
+//! The rules for founding (creating) a group when its initial members first start.
 //!
-//! A founder with an empty folder may be new, or may have lost its disk and with it its votes. So
-//! it starts only when all founders have stored the same folder for each of them, and no connected
-//! host knows an earlier group or founds this one with other hosts.
+//! A founder (initial member) with an empty data folder cannot tell whether it is new or has lost
+//! its disk, and with it its votes. So it starts the group only when three conditions hold. All
+//! founders have stored the same list of the founders' data folder ids. No connected host knows of
+//! an earlier group with this id. No connected host is creating the group with different founders.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,24 +13,27 @@ use crate::engine::formats::records::{Founders, MemberIdentity};
 use crate::engine::ids::{Endpoint, GroupId, HostId};
 use crate::engine::state::members::Members;
 
-/// The phrase by which a refusal of protocol version 1 says that the group knows the host with
-/// another folder.
+/// Hosts that use protocol version 1 give the reason for a refusal only as text. This phrase in the
+/// text means that the group has recorded a different data folder for the refused host.
 const ANOTHER_FOLDER: &str = "had another folder";
 
-/// Why a host cannot found a group.
+/// Why a host cannot take part in founding (creating) a group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Objection {
-    /// The group has started, and has recorded a different folder for the host.
+    /// According to `reporter`, the group already exists and has `host` as a member. But `host` is
+    /// not running on the data folder that the group has recorded for it.
     AnotherFolder { reporter: HostId, host: HostId },
-    /// The group has started without the host.
+    /// The group has already started, and `host` is not one of its initial members.
     NoFounder { reporter: HostId, host: HostId },
-    /// The group counts this folder as a member, but the folder has no record of that.
+    /// `host` is a member of the group and runs on the data folder that the group has recorded for
+    /// it. But that folder has lost the group's data.
     Forgotten { reporter: HostId, host: HostId },
-    /// Two hosts were configured with different founders.
+    /// Two hosts were configured with different founders (initial members).
     OtherFounders { reporter: HostId, founders: Vec<u64> },
-    /// A founder's folder changed while the others were starting.
+    /// The data folder of a founder (initial member) changed while the other founders were
+    /// starting.
     FolderChanged(HostId),
-    /// The refusal message from a host of protocol version 1.
+    /// The text of a refusal from a host that uses protocol version 1.
     Text(String),
 }
 
@@ -38,9 +42,9 @@ impl fmt::Display for Objection {
         match self {
             Self::AnotherFolder { reporter, host } => write!(
                 f,
-                "host {host} {ANOTHER_FOLDER} in this group, according to host {reporter}. If its \
-                 disk was lost, keep it running and add it again with add_member. If this is a new \
-                 cluster, stop the old one's hosts, and start with an empty folder"
+                "host {host} {ANOTHER_FOLDER} in this group, according to host {reporter}. If \
+                 its disk was lost, keep it running and add it again with add_member. If this is \
+                 a new cluster, stop the old cluster's hosts, and start with an empty folder"
             ),
             Self::NoFounder { reporter, host } => write!(
                 f,
@@ -65,8 +69,9 @@ impl fmt::Display for Objection {
             ),
             Self::FolderChanged(host) => write!(
                 f,
-                "host {host} {ANOTHER_FOLDER} earlier in the first start. If the group has never \
-                 worked, stop all founders, empty their folders and start them again"
+                "host {host} {ANOTHER_FOLDER} earlier, while the group was being created. If the \
+                 group has never worked, stop all founders (initial members), empty their data \
+                 folders and start them again"
             ),
             Self::Text(text) => f.write_str(text),
         }
@@ -74,7 +79,10 @@ impl fmt::Display for Objection {
 }
 
 impl Objection {
-    /// The objection for `host` if the group has started and `host` has no claim to be a member.
+    /// Builds the objection for the case where `host` tries to create a group that already exists.
+    /// `reporter` is the host that said so. `membership_state` is what `reporter` knows about
+    /// `host`. It may list `host` as a member, although `host` found no such record in its own data
+    /// folder.
     const fn of_started_group(
         membership_state: MembershipState,
         reporter: HostId,
@@ -94,27 +102,31 @@ impl Objection {
     }
 }
 
-/// What another host's last response means for founding the group.
+/// What another host's last response means for this host's attempt to found (create) the group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Reply {
-    /// The host has stored the same founders, with the same folders.
+    /// The responding host has stored the same founders (initial members) as this host, with the
+    /// same data folder ids.
     Confirms,
-    /// The responding host is a founder that cannot confirm the founders' folders yet.
+    /// The responding host neither confirms nor objects yet. For example, one of the two hosts does
+    /// not yet know the data folder ids of all founders (initial members).
     Waits,
     Objects(Objection),
 }
 
-/// A founding in progress.
+/// The state of this host's attempt to found (create) a group with the other initial members.
 #[derive(Debug)]
 pub(crate) struct Founding {
     own: HostId,
     founders: Founders,
-    /// The replies of the founders that have responded, and of other hosts that object.
+    /// The replies of the founders (initial members) that have responded, and of any other hosts
+    /// that object to creating the group.
     replies: BTreeMap<HostId, Reply>,
 }
 
 impl Founding {
-    /// Starts founding with these founders. Folders stored by an earlier run are kept.
+    /// Starts creating a group with `hosts` as its founders (initial members). If this host saved
+    /// the founders' data folder ids before a restart, they are taken from `stored`.
     pub(crate) fn new(
         own: Endpoint,
         hosts: impl Iterator<Item = HostId>,
@@ -129,20 +141,22 @@ impl Founding {
         &self.founders
     }
 
-    /// The other founders that have not confirmed.
+    /// The other founders (initial members) that have not yet confirmed the list of founders and
+    /// their data folders.
     pub(crate) fn unconfirmed(&self) -> impl Iterator<Item = HostId> + Clone + '_ {
         let confirms = |host: &HostId| self.replies.get(host) == Some(&Reply::Confirms);
         self.founders.hosts().filter(move |host| *host != self.own && !confirms(host))
     }
 
-    /// The hosts whose confirmation is still needed, or that still object.
+    /// The hosts that still prevent the group from starting: each initial member that has not
+    /// confirmed the list of initial members, and each other host that has objected.
     pub(crate) fn undecided(&self) -> impl Iterator<Item = HostId> + Clone + '_ {
         let others = self.replies.keys().copied().filter(|host| !self.founders.contains(*host));
         self.unconfirmed().chain(others)
     }
 
-    /// The founders to report as missing: those that have not responded or, if all have, those that
-    /// have not confirmed.
+    /// The founders (initial members) to report as missing. These are the founders that have not
+    /// responded or, if all have responded, the founders that have not confirmed.
     pub(crate) fn missing(&self) -> Vec<u64> {
         let has_answered = |host: &HostId| self.replies.get(host) == Some(&Reply::Waits);
         let are_all_here = self.unconfirmed().all(|host| has_answered(&host));
@@ -157,11 +171,13 @@ impl Founding {
         })
     }
 
-    /// Records the folder id of a founder. Returns `false` if a different folder is already final
-    /// for that founder.
+    /// Records the data folder id of a founder (initial member). Returns `false` if the host is not
+    /// a founder, or if the recorded ids are final and list a different folder for that host.
     ///
-    /// A folder may still change while any founder's folder is unknown: the group cannot have
-    /// started, because that needs this host's confirmation of all folders.
+    /// The recorded folder ids become final once this host knows the folder of every founder. Until
+    /// then, a founder that reconnects with a different folder replaces its earlier record.
+    /// Replacing the record is safe, because the group cannot start before this host has confirmed
+    /// all folders.
     pub(crate) fn meet(&mut self, founder: Endpoint) -> bool {
         if self.founders.folder_of(founder.host) == Some(founder.folder) {
             return true;
@@ -174,7 +190,8 @@ impl Founding {
         true
     }
 
-    /// This host's response to a founding query.
+    /// Builds this host's response to `asker`, a host that wants to create or join the group and
+    /// first asks for the group's state.
     pub(crate) fn answer(&self, asker: Endpoint, group: GroupId, is_refused: bool) -> Answer {
         let membership_state = membership_state(asker, &Members::default(), &self.founders);
         let view = Some(View::Founding { founders: self.founders.clone(), is_refused });
@@ -200,8 +217,10 @@ impl Founding {
         self.replies.insert(reporter, reply);
     }
 
-    /// Handles the response of a non-founder. Returns its objection if it knows an existing group.
-    /// The objection must be stored, because that host may be unreachable at the next start.
+    /// Before it bootstraps a group, this host asks other hosts about that group. This method
+    /// handles the response of a host that is not an initial member. If that host knows that the
+    /// group already exists, the result is an objection to bootstrapping. The caller must store the
+    /// objection, because that host may be unreachable after this host restarts.
     pub(crate) fn on_other_answer(
         &mut self,
         reporter: HostId,
@@ -224,7 +243,7 @@ impl Founding {
         }
     }
 
-    /// Compares another founder's list of founders with this host's.
+    /// Compares the sender's list of founders (initial members) with this host's list.
     fn compare(&mut self, sender: Endpoint, theirs: &Founders) -> Reply {
         if !theirs.hosts().eq(self.founders.hosts()) {
             return Reply::Objects(Objection::other_founders(sender.host, theirs));
@@ -240,7 +259,10 @@ impl Founding {
         changed.map_or(Reply::Confirms, |host| Reply::Objects(Objection::FolderChanged(host)))
     }
 
-    /// Handles a response of protocol version 1, which confirms only this host's folder.
+    /// Handles a response from a host with protocol version 1. In later versions, a response lists
+    /// the data folders of all initial members, and this host compares them. A version 1 response
+    /// has no such list. Without a refusal, it means only that the sender accepts the data folder
+    /// of the host that asked.
     fn on_version_one_answer(&mut self, sender: Endpoint, refusal: Option<String>) -> Reply {
         match refusal {
             Some(text) => Reply::Objects(Objection::Text(text)),
@@ -249,7 +271,8 @@ impl Founding {
         }
     }
 
-    /// This host's member identity, once all founders have confirmed and no host objects.
+    /// This host's member identity, once all founders (initial members) have confirmed and no host
+    /// objects to creating the group.
     pub(crate) fn member_identity(&self) -> Option<MemberIdentity> {
         let member_identity =
             || MemberIdentity { member: self.own.as_founder(), identity: self.founders.identity() };
@@ -257,7 +280,9 @@ impl Founding {
     }
 }
 
-/// The membership state of a host that asks about the group. `members` may be stale or empty.
+/// Works out whether `asker` belongs to the group, for the response to its question about the
+/// group. `members` is this host's copy of the member table. That copy may be stale or still empty,
+/// so the list of initial members (`founders`) is consulted too.
 pub(crate) fn membership_state(
     asker: Endpoint,
     members: &Members,
@@ -280,7 +305,8 @@ pub(crate) fn membership_state(
     }
 }
 
-/// The response for a founder of protocol version 1: `None` confirms it as a founder.
+/// Returns the refusal text for `host`, which uses protocol version 1 and wants to create the
+/// group. Returns `None` if `host` is a founder (initial member), because a founder is not refused.
 pub(crate) fn refusal_for_version_one(
     membership_state: MembershipState,
     host: HostId,
@@ -312,7 +338,7 @@ mod tests {
         Founder(own, Founding::new(own, hosts, &Founders::default()))
     }
 
-    /// Every founder queries every other founder, twice.
+    /// Lets every founder (initial member) query every other founder, twice.
     fn talk(all: &mut [&mut Founder]) {
         let pairs = (0..all.len()).flat_map(|a| (0..all.len()).map(move |b| (a, b)));
         let pairs: Vec<_> = pairs.filter(|(a, b)| a != b).collect();
@@ -328,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn a_founder_may_change_its_folder_before_all_folders_are_known() {
+    fn initial_member_may_switch_data_folder_until_all_initial_members_have_responded() {
         let [mut one, mut two, mut three] =
             [1, 2, 3].map(|host| founder(host, host.into(), &[1, 2, 3]));
         talk(&mut [&mut one, &mut founder(2, 99, &[1, 2, 3])]);
@@ -340,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn a_founder_that_changes_its_folder_after_all_folders_are_known_is_refused() {
+    fn an_initial_member_wiped_after_all_data_folder_ids_were_exchanged_is_refused() {
         let (mut one, mut wiped) = (founder(1, 1, &[1, 2]), founder(2, 99, &[1, 2]));
         talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
         talk(&mut [&mut one, &mut wiped]);
@@ -349,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn founders_with_different_lists_do_not_start() {
+    fn initial_members_with_different_member_lists_do_not_start_the_group() {
         let (mut one, mut two) = (founder(1, 1, &[1, 2, 3]), founder(2, 2, &[1, 2]));
         talk(&mut [&mut one, &mut two]);
         let objection = two.1.objection().unwrap().to_string();
@@ -360,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn a_founder_waits_while_an_unlisted_host_lists_it_as_a_founder() {
+    fn a_founder_waits_while_another_host_includes_it_in_different_founders() {
         let mut one = founder(1, 1, &[1]);
         talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
         assert_eq!(one.1.member_identity(), None);

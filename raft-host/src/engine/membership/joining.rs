@@ -1,18 +1,22 @@
 //! Decides whether a non-member accepts a leader's invitation.
 //!
-//! The host's `members` option identifies its cluster. Another cluster with a stale or mistyped
-//! address may invite it too. So the host asks the hosts in `members` which group they belong to.
+//! A host should join only the cluster that its `members` option points to. But another cluster's
+//! leader may invite it too, through a stale or mistyped address. Two clusters can use the same
+//! group id, but their groups have different identities. So the invited host asks the hosts in
+//! `members` for the identity of their group. It refuses if none of them names the inviter's
+//! identity, and one of them belongs to another group or is creating one.
 
 use crate::engine::ids::{GroupIdentity, HostId};
 
-/// The response of a host in the `members` option about the group.
+/// The response of a host listed in the `members` option, when asked which group it belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Reference {
     /// The host has not responded yet, but still may.
     Pending,
     /// The host is unreachable, or is itself not a member of the group.
     Silent,
-    /// The host is founding a new group, and no member of an existing group has objected.
+    /// The host is bootstrapping a new group, and no member of an existing group has objected to
+    /// that.
     Founding,
     Member(GroupIdentity),
 }
@@ -20,14 +24,18 @@ pub(crate) enum Reference {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Reply {
     Accept,
-    /// Undecided. The leader will repeat the invitation.
+    /// The invitation cannot be accepted or refused yet. The leader will repeat it.
     Wait,
-    /// This host in `members` belongs to a different group than the inviter, or is founding one.
+    /// Refuse the invitation, because it comes from another cluster. The value is the evidence: a
+    /// host listed in the `members` option that belongs to, or is creating, a group other than the
+    /// inviting leader's.
     OtherCluster(HostId),
 }
 
-/// Accepts the invitation unless the hosts in `members` contradict it. They may all be gone,
-/// because groups outlive their founders.
+/// Decides whether to accept an invitation to join a group. `references` are the responses of the
+/// hosts in the `members` option. The invitation is refused only if those responses show that the
+/// inviter belongs to another cluster. Acceptance does not require any of those hosts to confirm
+/// the inviter, because they may all have left the group.
 pub(crate) fn reply(inviter: GroupIdentity, references: &[(HostId, Reference)]) -> Reply {
     let find = |is_it: &dyn Fn(Reference) -> bool| references.iter().find(|(_, said)| is_it(*said));
     if find(&|said| said == Reference::Member(inviter)).is_some() {
@@ -46,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_invitation_is_refused_only_if_the_listed_hosts_belong_to_another_cluster() {
+    fn invitation_is_refused_only_if_configured_members_show_it_is_from_another_cluster() {
         let (inviter, other) = (GroupIdentity(1), GroupIdentity(2));
         for (said, expected) in [
             ([Silent, Silent], Reply::Accept),

@@ -1,5 +1,5 @@
-//! The rules for founding, joining and changing a group. They have no side effects: `group` gathers
-//! their inputs and executes their decisions.
+//! The rules for creating and joining a group, and for changing its members. The rules have no side
+//! effects: the `group` module gathers their inputs and executes their decisions.
 
 pub(crate) mod admission;
 pub(crate) mod changes;

@@ -28,12 +28,13 @@ pub(super) enum Phase {
     /// The connection is not established yet.
     Dialing,
     AwaitsHello,
-    /// The peer's `Hello` frame was accepted. This side sends `Welcome` once it has durably
-    /// recorded the peer's current run.
+    /// The peer's `Hello` frame was accepted. This side must durably record the peer's
+    /// `Incarnation`, which identifies the current run of the peer's process. It then sends
+    /// `Welcome`.
     Identified(Remote),
     /// This side has sent its `Welcome` frame, and accepts all frames.
     Welcomed(Remote),
-    /// Both sides have sent their `Welcome` frame, so this side may send all frames.
+    /// Both sides have sent their `Welcome` frame, so this side may send frames of any kind.
     Open(Remote),
 }
 
@@ -45,7 +46,9 @@ pub(super) struct Connection {
     pub(super) phase: Phase,
     pub(super) input: BytesMut,
     pub(super) output: BytesMut,
-    /// The last epoch (sync count) of this host's folder that was announced to the peer.
+    /// The epoch that this host last announced to the peer. The epoch counts the disk syncs of this
+    /// host's data folder. The peer remembers it, to notice if this host later restarts on an older
+    /// copy of the folder.
     pub(super) told_epoch: u64,
     pub(super) created: Duration,
     pub(super) last_heard: Duration,
@@ -90,7 +93,8 @@ impl Connection {
         }
     }
 
-    /// The peer, once this side accepts its frames.
+    /// Returns the peer if this side has sent `Welcome`, and therefore accepts every kind of frame
+    /// from the peer.
     pub(super) const fn welcomed(&self) -> Option<Remote> {
         match self.phase {
             Phase::Welcomed(remote) | Phase::Open(remote) => Some(remote),
@@ -98,7 +102,7 @@ impl Connection {
         }
     }
 
-    /// The peer, if this connection can carry group frames.
+    /// The peer's endpoint, if this connection can carry the frames of Raft groups.
     pub(super) const fn carries_groups(&self) -> Option<Endpoint> {
         match &self.phase {
             Phase::Open(remote) if !self.is_for_snapshot => Some(remote.endpoint()),

@@ -1,7 +1,9 @@
-//! The directory of other hosts: their addresses, their known folders, and when to dial them.
+//! The directory of other hosts: their addresses, the ids of their data folders, and when to dial
+//! them.
 //!
-//! Frames are routed by host and folder. So a member's frames never reach a host with the same id
-//! in another cluster, or a host that has lost the member's disk.
+//! Frames are routed by host id together with data folder id. So a frame for a member never reaches
+//! a host of another cluster that has the same host id. Nor does it reach the member's own host
+//! after that host has lost its disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,7 +26,7 @@ struct Address {
     /// Whether the address comes from the `members` option rather than from a replicated member
     /// table.
     is_given: bool,
-    /// The folder of the host that last responded at this address.
+    /// The data folder id of the host that last responded at this address.
     leads_to: Option<FolderId>,
     /// The number of dials since the last success.
     attempts: usize,
@@ -34,7 +36,9 @@ struct Address {
     was_tried: bool,
 }
 
-/// The connection state for one folder of a host.
+/// The state of the connection to a peer. A member is tied to one data folder, and a peer may come
+/// back with a different folder. So a peer has a separate `Link` for each folder that it has
+/// connected with.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Link {
     pub(crate) folder: FolderId,
@@ -50,19 +54,20 @@ pub(crate) struct Link {
     pub(crate) leads: Option<u64>,
 }
 
-/// A host that a group needs to reach, with one of its addresses. Groups with the same member share
-/// one listing, so the cost of a change does not depend on the number of groups.
+/// A host that a group needs to reach, and one of that host's addresses. All groups that use the
+/// same host and address share one `Listing`. The cost of updating the peer directory therefore
+/// does not depend on the number of groups.
 pub(crate) type Listing = Arc<(Route, Option<String>)>;
 
 #[derive(Debug, Default)]
 struct Peer {
-    /// The address from the `members` option comes first.
+    /// The peer's addresses. The address from the `members` option, if any, comes first.
     addresses: Vec<Address>,
-    /// The folder ids that the local groups expect the peer to have; `None` for a member whose
-    /// folder is not known yet.
+    /// The data folder ids that this host's groups expect the peer to have. The set contains `None`
+    /// if a group has a member on the peer but does not know that member's data folder yet.
     wanted: BTreeSet<Option<FolderId>>,
-    /// The connection state for each of the peer's folders, in the order in which the connections
-    /// were opened.
+    /// One connection state for each data folder that the peer has connected with, in the order in
+    /// which the connections were opened.
     links: Vec<Link>,
     failed_snapshot_dials: usize,
     is_reported_connected: bool,
@@ -90,11 +95,16 @@ impl Peer {
         self.links.iter().rfind(|link| link.connection.is_some())
     }
 
-    /// A host is dialed until all its expected folders are connected or, if a folder is unknown,
-    /// until each of its addresses has been identified.
+    /// Whether this peer must be dialled at `address`. Each group expects the peer to use a certain
+    /// data folder (see `wanted`). Groups can expect different folders, for example while the
+    /// peer's machine is being replaced. Dialling stops once every expected folder has a live
+    /// connection. A group that does not know the folder yet keeps the dialling going. An address
+    /// that already has a live connection is never dialled.
     ///
-    /// A silent connection counts as disconnected. Another machine may have the address by now, and
-    /// a founder with an empty folder waits only briefly for the members of its group.
+    /// A silent connection does not count as live, so its address is dialled again. The aim is to
+    /// reach a replacement machine at that address quickly. That machine may be configured as an
+    /// initial member, but have an empty data folder. It waits only briefly for the existing
+    /// members to connect, and then tries to create a new group.
     fn needs_dial(&self, address: &Address) -> bool {
         let is_live = |folder: &Option<FolderId>| {
             let link = folder.and_then(|folder| self.connected(folder));
@@ -109,7 +119,8 @@ impl Peer {
 pub(crate) struct Directory {
     peers: BTreeMap<HostId, Peer>,
     listings: BTreeSet<Listing>,
-    /// Whether the connection to a member has changed. Resting groups must then check it.
+    /// Whether the connection to any member has changed. Resting (idle) groups must then check
+    /// their connections.
     pub(crate) has_changed: bool,
 }
 
@@ -122,8 +133,8 @@ impl Directory {
         Self { peers: given.map(peer).collect(), listings: BTreeSet::new(), has_changed: false }
     }
 
-    /// Registers a member for as long as a group holds the returned listing. Call
-    /// [`refresh`](Self::refresh) afterwards.
+    /// Adds a group member's route and address to the directory. They stay registered as long as
+    /// any group holds the returned `Listing`. Call [`refresh`](Self::refresh) afterwards.
     pub(crate) fn list(&mut self, route: Route, address: Option<&str>) -> Listing {
         let listing = Arc::new((route, address.map(str::to_owned)));
         self.listings.get(&listing).cloned().unwrap_or_else(|| {
@@ -140,8 +151,9 @@ impl Directory {
         self.listings = listings;
     }
 
-    /// Sets the other members of all groups, with their replicated addresses. The addresses from
-    /// all groups are tried, so a wrong address in one group does not harm another group.
+    /// Replaces the list of the remote members of all groups. Each member comes with the address
+    /// that its group has stored for it, if any. Groups may store different addresses for one host.
+    /// All of them are dialed, so a wrong address in one group does not harm another group.
     fn set_members<'a>(&mut self, members: impl Iterator<Item = (Route, Option<&'a str>)>) {
         let mut addresses = BTreeSet::new();
         self.peers.values_mut().for_each(|peer| peer.wanted.clear());
@@ -160,7 +172,9 @@ impl Directory {
         }
     }
 
-    /// Removes the hosts and folders that are neither connected nor referenced.
+    /// Removes unused hosts and unused links (one per data folder of a host). A link is unused if
+    /// it has no connection and no group needs it. A host is unused if it has no link and no
+    /// address, and no group needs it.
     pub(super) fn forget_unused(&mut self) {
         self.peers.retain(|_, peer| {
             let Peer { links, wanted, addresses, .. } = peer;
@@ -182,9 +196,9 @@ impl Directory {
         addresses.map(|address| address.text.as_str()).collect()
     }
 
-    /// The connection state that a route (a host and an optional folder id) uses or last used. For
-    /// a route without a folder, that is the link at the configured address, or else the most
-    /// recently connected link.
+    /// The state of a route's connection, whether it is open or already closed. A route is a host
+    /// and an optional data folder id. Without a folder id, this function prefers the connection at
+    /// the host's configured address, and falls back to the most recently opened connection.
     pub(crate) fn link(&self, route: Route) -> Option<&Link> {
         let peer = self.peers.get(&route.host)?;
         match route.folder {
@@ -198,7 +212,7 @@ impl Directory {
         links.iter_mut().find(|link| link.folder == endpoint.folder)
     }
 
-    /// The link of a route, if it is connected.
+    /// The connection state of a route, if the route is connected.
     pub(crate) fn connected(&self, route: Route) -> Option<&Link> {
         self.link(route).filter(|link| link.connection.is_some())
     }
@@ -207,12 +221,14 @@ impl Directory {
         self.connected(route).is_some()
     }
 
-    /// Whether the route is connected, and its host has sent something within an election timeout.
+    /// Whether `route` has a connection, and the peer host has sent data within the last election
+    /// timeout.
     pub(crate) fn is_live(&self, route: Route) -> bool {
         self.connected(route).is_some_and(|link| !link.is_silent)
     }
 
-    /// Whether a connection to this host has changed at or after `since`.
+    /// Whether a connection to the peer `host` has opened, closed, gone silent or recovered at or
+    /// after `since`. Also true if the peer is unknown.
     pub(crate) fn has_changed_since(&self, host: HostId, since: Duration) -> bool {
         self.peers.get(&host).is_none_or(|peer| peer.changed >= since)
     }
@@ -232,7 +248,7 @@ impl Directory {
         }
     }
 
-    /// Marks the links that have received nothing for `limit` as silent.
+    /// Marks each connection as silent if it has received nothing for the duration `limit`.
     pub(super) fn find_silent(&mut self, now: Duration, limit: Duration) {
         for peer in self.peers.values_mut() {
             for link in peer.links.iter_mut().filter(|link| link.connection.is_some()) {
@@ -243,7 +259,7 @@ impl Directory {
         }
     }
 
-    /// When something was last received from each host, on any folder.
+    /// When something was last received from each host, whichever data folder the host ran on.
     pub(crate) fn last_heard(&self) -> BTreeMap<u64, Duration> {
         let latest = |peer: &Peer| peer.links.iter().map(|link| link.last_heard).max();
         self.peers.iter().filter_map(|(host, peer)| Some((host.0, latest(peer)?))).collect()
@@ -261,13 +277,15 @@ impl Directory {
         self.peers.values().filter(|peer| peer.latest().is_some()).count() as u64
     }
 
-    /// The connection state of the host at its address in the `members` option.
+    /// The state of the connection to `host` at the address that the `members` option gives for it.
     pub(crate) fn named(&self, host: HostId) -> Option<&Link> {
         self.peers.get(&host)?.named()
     }
 
-    /// A connection over which the host could join with a different folder than the route's:
-    /// preferably the one at this address, or else the most recently opened one.
+    /// Returns a connection over which `route.host` could join the group as a new member. If set,
+    /// `route.folder` is the data folder of that host's existing member. A host that still uses
+    /// that folder is already a member, so such connections are left out. Prefers the connection to
+    /// `address`, and otherwise the most recently opened connection.
     pub(crate) fn joining_link(&self, route: Route, address: Option<&str>) -> Option<&Link> {
         let peer = self.peers.get(&route.host)?;
         let at_address = peer.addresses.iter().find(|known| Some(&*known.text) == address);
@@ -277,14 +295,16 @@ impl Directory {
         all.find(|link| Some(link.folder) != route.folder)
     }
 
-    /// Whether, since this host started, the route was connected or each of its addresses was
-    /// dialed.
+    /// Whether this host has tried to reach the peer on `route` since this host started. That is
+    /// true if the route is or was connected, or if a dial to each of the peer's addresses has
+    /// finished.
     pub(crate) fn was_tried(&self, route: Route) -> bool {
         let is_done = |peer: &Peer| peer.addresses.iter().all(|address| address.was_tried);
         self.link(route).is_some() || self.peers.get(&route.host).is_some_and(is_done)
     }
 
-    /// Why the last connection to a host failed, unless one has succeeded since.
+    /// Why the last connection to `host` failed. `None` if no connection has failed, or if a later
+    /// one succeeded.
     pub(crate) fn last_error(&self, host: HostId) -> Option<&str> {
         self.peers.get(&host)?.last_error.as_deref()
     }
@@ -311,8 +331,8 @@ impl Directory {
         dials
     }
 
-    /// The address to dial for a snapshot transfer, preferably one known to reach the route's
-    /// folder.
+    /// Returns the address to dial for a snapshot transfer to `route.host`. Prefers an address
+    /// where that host is known to run on the data folder `route.folder`.
     pub(super) fn address_for_snapshot(&self, route: Route) -> Option<&str> {
         let peer = self.peers.get(&route.host)?;
         let is_right =
@@ -328,7 +348,8 @@ impl Directory {
         }
     }
 
-    /// Records the result of a dial: the folder that responded, or `None`.
+    /// Records the result of a dial: the data folder id of the host that responded, or `None` if
+    /// the dial failed.
     pub(super) fn on_dial_finished(
         &mut self,
         host: HostId,
@@ -358,8 +379,9 @@ impl Directory {
         (!was_reported).then_some(Event::Connection { host: host.0, error: None })
     }
 
-    /// Records that a connection has failed or closed. Returns the event to report: each distinct
-    /// reason is reported once, because a host that was down may come back with another fault.
+    /// Records that a connection has failed or closed. Returns the event to report, if any. A
+    /// repeated reason is not reported again, but a new reason is: a host that was down may restart
+    /// and then fail to connect for a different reason.
     pub(super) fn on_closed(&mut self, host: HostId, reason: &str, now: Duration) -> Option<Event> {
         let peer = self.peers.get_mut(&host).filter(|peer| peer.latest().is_none())?;
         if peer.is_reported_connected {

@@ -13,7 +13,8 @@ use crate::engine::ids::{GroupId, GroupIdentity, GroupTag, HostId};
 #[derive(Debug)]
 pub(crate) struct Local {
     pub(crate) host: HostId,
-    /// The current run of this host, with a folder epoch (sync count) that is already durable.
+    /// Identifies the current run of this host's process. Its `epoch` field, which counts the data
+    /// folder's syncs, is already durable.
     pub(crate) incarnation: Incarnation,
     pub(crate) cluster: Option<String>,
     /// The groups that this host is a member of.
@@ -62,8 +63,8 @@ impl Local {
         }
     }
 
-    /// Checks that a hello is addressed to this host. `dialed` is the host that this side has
-    /// dialed, if any.
+    /// Checks that a `Hello` frame is addressed to this host. `dialed` is the host that this side
+    /// has dialed, if any.
     pub(super) fn check_addressing(
         &self,
         hello: &Hello,
@@ -84,11 +85,11 @@ impl Local {
         Ok(())
     }
 
-    /// Checks that the sender belongs to this cluster.
+    /// Checks that the sender of a `Hello` frame belongs to this host's cluster.
     ///
-    /// If both hosts have a cluster name, the names must be equal. Otherwise the group identities
-    /// decide. One matching group is enough, because quorum recovery changes the identity of
-    /// individual groups.
+    /// If both hosts have a cluster name, the names must be equal. If the hosts have groups in
+    /// common, at least one of those groups must also have the same `GroupIdentity` on both. One
+    /// match is enough, because quorum recovery changes the identity of individual groups.
     pub(super) fn check_cluster(&self, hello: &Hello) -> Result<(), Refusal> {
         if let Some((own, other)) = self.cluster.as_ref().zip(hello.cluster.as_ref())
             && own != other
@@ -130,7 +131,8 @@ impl fmt::Display for Refusal {
             ),
             Self::WrongHost { expected, found } => write!(
                 f,
-                "this is host {found}, not {expected}: correct the address of host {expected}"
+                "the dialed address belongs to host {found}, not {expected}: correct the address \
+                 of host {expected}"
             ),
             Self::WrongId(host) => write!(
                 f,
@@ -157,8 +159,8 @@ impl fmt::Display for Refusal {
             ),
             Self::OldCopy(host) => write!(
                 f,
-                "the folder of host {host} is an older copy, or a clone of it has run. Empty it, \
-                 start the host and add it again with add_member"
+                "the folder of host {host} is an older copy, or a host has run on a clone of it. \
+                 Empty the folder, start the host and add it again with add_member"
             ),
         }
     }
@@ -187,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn hosts_are_of_different_clusters_if_names_differ_or_no_shared_group_agrees() {
+    fn hello_from_another_cluster_is_refused() {
         let own = local(&[(1, 10), (2, 20)], Some("a"));
         for (other, is_accepted) in [
             (local(&[], None), true),

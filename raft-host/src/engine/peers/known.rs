@@ -1,36 +1,44 @@
-//! The latest known run (incarnation) on each folder of the other hosts, and the rule that detects
-//! an outdated copy of a folder.
+//! Detects when another host runs on an outdated copy of its data folder. To do so, tracks the
+//! latest known `Incarnation` (process start and sync count) of each data folder of the other
+//! hosts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::engine::formats::records::Incarnation;
 use crate::engine::ids::HostId;
 
-/// The maximum number of remembered folders per host. The folder with the lowest epoch is evicted.
+/// The maximum number of data folders that are remembered per host. At the limit, the folder with
+/// the lowest epoch (sync count) is forgotten.
 const MAX_FOLDERS: usize = 16;
 
-/// The latest incarnation of each folder of each host. A new folder does not replace an earlier
-/// folder, because a copy of the earlier one may still come back.
+/// Records the latest `Incarnation` (process start and sync count) seen for each data folder of
+/// each host. When a host moves to a new folder, the record of its old folder is kept. If the host
+/// later restarts on a copy of the old folder, that record shows whether the copy is outdated.
 #[derive(Debug)]
 pub(crate) struct Known {
-    /// The most recently seen folder comes first. Format version 1 reads only that folder.
+    /// For each host, one record per data folder, with the most recently seen folder first.
+    /// Releases that support only version 1 of the storage format read only the first record.
     hosts: BTreeMap<HostId, Vec<Incarnation>>,
-    /// The hosts whose stored record is out of date.
+    /// The hosts whose record on disk is older than their record in memory.
     changed: BTreeSet<HostId>,
-    /// Whether a new run of another host was seen, and its record is not durable yet.
+    /// Whether a new start of a peer's process has been recorded in memory, but not yet synced to
+    /// disk.
     has_new_run: bool,
 }
 
-/// Whether both incarnations belong to the same run of a process.
+/// Whether both `Incarnation` values come from the same start of a host's process.
 pub(super) fn is_same_run(a: &Incarnation, b: &Incarnation) -> bool {
     (a.folder, a.start, a.nonce) == (b.folder, b.start, b.nonce)
 }
 
-/// Whether the run `seen` uses a copy of the folder that lacks writes which the folder had in the
-/// run `known`.
+/// Whether a peer runs on an outdated copy of its data folder. `seen` identifies the peer process
+/// to check, and `known` is a process that was recorded for the same peer earlier. The folder is
+/// outdated if it is missing writes that had been made when `known` was recorded.
 ///
-/// A later run on the real folder has a higher start count and at least the same epoch. The same
-/// run is never an old copy: its frames may arrive out of order on different connections.
+/// If a host restarts on its original data folder, its start count rises and its epoch (sync count)
+/// does not fall. A restart that breaks either rule indicates an old copy. If `seen` and `known`
+/// come from the same process, a lower epoch proves nothing, because frames on different
+/// connections may arrive out of order.
 fn is_old_copy(seen: &Incarnation, known: &Incarnation) -> bool {
     let is_behind = seen.start <= known.start || seen.epoch < known.epoch;
     seen.folder == known.folder && !is_same_run(seen, known) && is_behind
@@ -49,7 +57,9 @@ impl Known {
         self.hosts.get(&host).into_iter().flatten().any(|known| is_old_copy(seen, known))
     }
 
-    /// Records a run of another host and its epoch, unless a later one is known.
+    /// Records the incarnation `seen` of another host: the identity of that host's current process,
+    /// and its epoch (count of disk syncs). Does nothing if a later process or epoch is already
+    /// known for the same data folder.
     pub(super) fn update(&mut self, host: HostId, seen: Incarnation) {
         if self.is_old_copy(host, &seen) {
             return;
@@ -72,12 +82,14 @@ impl Known {
         self.has_new_run = true;
     }
 
-    /// Whether a peer's new run must be synced to disk before the next `Welcome` frame is sent.
+    /// Whether a new start of a peer's process has been recorded in memory, but not yet synced to
+    /// disk. That record must be synced before the next `Welcome` frame is sent.
     pub(crate) const fn has_new_run(&self) -> bool {
         self.has_new_run
     }
 
-    /// Passes the record of each host whose known runs have changed to the given write function.
+    /// Calls `write` for each host whose list of known incarnations has changed since the last
+    /// call, and passes it that list.
     pub(crate) fn write_changed<E>(
         &mut self,
         mut write: impl FnMut(HostId, &[Incarnation]) -> Result<(), E>,
@@ -104,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_with_a_lower_epoch_is_detected_after_any_number_of_restarts() {
+    fn restarting_many_times_does_not_hide_an_old_folder_copy() {
         let known = run(1, 5, 50, 100);
         for (seen, is_old) in [
             (run(1, 5, 50, 99), false),
@@ -118,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_folders_do_not_evict_the_record_of_the_folder_with_data() {
+    fn old_folder_copy_is_still_detected_after_its_host_started_on_many_empty_folders() {
         let mut known = Known::new(BTreeMap::new());
         known.update(HOST, run(1, 1, 1, 100));
         (2..100).for_each(|folder| known.update(HOST, run(folder, 1, 1, 0)));

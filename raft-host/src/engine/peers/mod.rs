@@ -1,13 +1,16 @@
 //! The connections to other hosts.
 //!
-//! Both sides start with a hello. Each stores the other's incarnation durably before it sends its
-//! welcome, and only then do other frames follow. Later a host announces each new epoch before the
-//! frames that rely on it. So a peer that has seen a promise (a vote or an acknowledged entry)
-//! detects a copy of the folder that lacks it.
+//! The handshake detects a host that has restarted on an old copy of its data folder. Each host has
+//! an epoch, a counter that rises whenever the host syncs a vote or an entry. Both sides of a
+//! connection first send `Hello` with their `Incarnation`, which includes the epoch. Each side
+//! durably stores the other's `Incarnation`, and then sends `Welcome`. Only then may other frames
+//! follow. After a later sync, a host announces its new epoch before it sends frames that depend on
+//! that sync. So a peer that has seen a vote or acknowledgement also knows its epoch, and notices
+//! if the host returns with a lower one.
 //!
-//! Both sides may dial at the same time. Each sends on the most recently opened connection, and
-//! receives on all. After a while, the host with the higher id closes the connections that it does
-//! not send on.
+//! Two hosts may dial each other at the same time. Each host sends on the most recently opened
+//! connection, and receives on all. After a while, the host with the higher id closes the
+//! connections that it does not send on.
 
 mod connection;
 pub(crate) mod directory;
@@ -34,23 +37,27 @@ use handshake::Local;
 use known::Known;
 pub(crate) use receive::{Received, Sender};
 
-/// Thresholds for a connection's unsent bytes: forwarded commands wait at the first, entries wait
-/// at the second, and the connection is closed at the third. So a frame is lost only together with
-/// its connection.
+/// Three limits on a connection's unsent bytes. Above this first limit, the host holds back
+/// forwarded commands. Above `MAX_UNSENT_BEFORE_ENTRIES`, it also holds back log entries. Above
+/// `MAX_UNSENT_BYTES`, it closes the connection. The host never drops a frame from a connection
+/// that stays open.
 pub(crate) const MAX_UNSENT_BEFORE_COMMANDS: usize = 8 << 20;
 pub(crate) const MAX_UNSENT_BEFORE_ENTRIES: usize = 64 << 20;
 const MAX_UNSENT_BYTES: usize = 128 << 20;
 /// The longest pause between two dials, unless the election timeout is shorter.
 const MAX_DIAL_PAUSE: Duration = Duration::from_secs(2);
-/// Pings in an election timeout. A host that misses all of them counts as silent.
+/// The number of pings sent per election timeout. A host counts as silent if nothing arrives from
+/// it for an election timeout, not even a ping.
 const PINGS_PER_ELECTION: u32 = 5;
 /// A silent connection is closed after this many election timeouts.
 const SILENT_ELECTION_TIMEOUTS: u32 = 4;
-/// The interval between announcements of this folder's epoch (sync count) to a host of protocol
-/// version 1, in election timeouts. Such a host syncs its disk for each announcement.
+/// How often this host announces its data folder's epoch (sync count) to a peer on protocol version
+/// 1, in election timeouts. The interval is long because each announcement makes such a peer sync
+/// its disk.
 const EPOCH_INTERVAL_FOR_VERSION_ONE: u32 = 10;
 
-/// The readings of the monotonic clock and the wall clock, taken once per turn of the event loop.
+/// The readings of the monotonic clock and the wall clock, taken once per iteration of the event
+/// loop.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Clocks {
     /// The monotonic clock.
@@ -138,8 +145,9 @@ impl Peers {
         Some(self.add(Connection::new(Some((route.host, address)), true, now)))
     }
 
-    /// Dials the hosts that are due, and sends pings with `leads`, the number of groups that this
-    /// host leads. Returns the connections to close, with the reasons.
+    /// Dials each host whose next connection attempt is due, and sends pings. A ping carries
+    /// `leads`, the number of groups that this host leads. Returns the connections to close, each
+    /// with the reason.
     pub(crate) fn tick(
         &mut self,
         Clocks { now, time }: Clocks,
@@ -178,17 +186,19 @@ impl Peers {
         unwanted.collect()
     }
 
-    /// Whether this host should close a redundant connection, because another one has worked for a
-    /// while.
+    /// Whether this host should close a redundant connection, because another connection to the
+    /// same peer has worked for a while.
     fn is_spare(&self, id: ConnectionId, connection: &Connection, now: Duration) -> bool {
         let Some(endpoint) = connection.carries_groups() else { return false };
         let used = self.directory.link(endpoint.into()).and_then(|link| link.connection);
         let Some(used) = used.filter(|used| *used != id) else { return false };
         let has_lasted = |other: &Connection| now > other.created + self.silence_limit();
-        // If a host repeatedly goes silent, the connection in use is always new, and old
-        // connections would pile up. So both sides close connections that are clearly older than
-        // another lasting one. The two sides may disagree on the order of connections that opened
-        // together.
+        // Normally a spare connection is closed once the connection in use has lasted a while. That
+        // rule fails for a peer that keeps going silent. Each silence causes a new dial, so the
+        // connection in use is always young, and spare ones pile up. So also close `connection` if
+        // a newer spare connection has lasted a while. The two hosts may disagree on the order of
+        // connections that opened at about the same time. So "newer" means newer by more than an
+        // election timeout.
         let has_replaced_it = |(other_id, other): (&ConnectionId, &Connection)| {
             *other_id != used
                 && other.carries_groups() == Some(endpoint)
@@ -215,8 +225,8 @@ impl Peers {
         (connection.phase, connection.last_heard) = (Phase::AwaitsHello, clocks.now);
     }
 
-    /// Removes a connection. Returns the peer's host and folder if frames for that peer were being
-    /// sent on this connection.
+    /// Removes a closed connection. Returns the peer's endpoint if this was the connection on which
+    /// frames were sent to that peer.
     pub(crate) fn on_closed(
         &mut self,
         id: ConnectionId,
@@ -229,7 +239,8 @@ impl Peers {
         if let (Some((host, address)), None) = (&connection.dialed, endpoint) {
             self.directory.on_dial_finished(*host, address, None);
         }
-        // The peer may have sent on this connection, even if this side did not.
+        // Record that the peer's connections have changed, even if this host was not sending on the
+        // closed connection. The peer may have been sending on it.
         endpoint.iter().for_each(|endpoint| self.directory.on_changed(endpoint.host, now));
         let link = endpoint.and_then(|endpoint| self.directory.link_mut(endpoint));
         let was_used = link.filter(|link| link.connection == Some(id)).map(|link| {
@@ -250,7 +261,8 @@ impl Peers {
         self.directory.clear();
     }
 
-    /// Called after a sync, which has made this run's record and its epoch durable.
+    /// Called after a sync has made `incarnation` durable. An `Incarnation` counts the host's
+    /// starts and syncs on this data folder.
     pub(crate) fn on_synced(&mut self, incarnation: Incarnation) {
         self.local.incarnation = incarnation;
         self.known.on_synced();
@@ -319,8 +331,8 @@ impl Peers {
     }
 }
 
-/// Announces the epoch (sync count) of this host's folder on a connection, unless it was already
-/// announced.
+/// Sends the peer on this connection the current epoch (sync count) of this host's data folder.
+/// Does nothing if that epoch was already sent.
 fn tell_epoch(connection: &mut Connection, own: Incarnation) {
     if connection.told_epoch < own.epoch {
         connection.told_epoch = own.epoch;

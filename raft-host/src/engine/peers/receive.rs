@@ -1,4 +1,5 @@
-//! Received frames: this file handles those of the handshake, and passes the others on.
+//! Processes received frames: handles the handshake frames, and returns all other frames to the
+//! engine.
 
 use super::connection::{Phase, Remote};
 use super::directory::Link;
@@ -12,7 +13,8 @@ use crate::engine::formats::hello::Hello;
 use crate::engine::ids::{ConnectionId, Endpoint};
 use crate::engine::outbox::Outbox;
 
-/// Each host that connects is recorded permanently. Beyond this limit, only members are accepted.
+/// The maximum number of hosts that this host remembers. Each host that connects is recorded
+/// permanently. Once this limit is reached, only connections from members are accepted.
 const MAX_KNOWN_HOSTS: usize = 1024;
 
 /// The sender of a frame.
@@ -26,13 +28,14 @@ pub(crate) struct Sender {
 /// An event received on a connection.
 #[derive(Debug)]
 pub(crate) enum Received {
-    /// The peer's `Hello` was accepted. Durably record the peer's current run, then call
-    /// [`Peers::welcome`].
+    /// The peer's `Hello` was accepted. The caller must durably record the peer's `Incarnation`,
+    /// which identifies the current run of the peer's process, and then call [`Peers::welcome`].
     Identified,
     /// The handshake is complete.
     Opened(Sender),
     Frame(Sender, Frame),
-    /// This host's folder is an outdated copy: another host has seen a later state of it.
+    /// This host's data folder is an outdated copy: another host has seen a later state of the
+    /// folder.
     OldCopy(String),
 }
 
@@ -59,7 +62,7 @@ impl Peers {
     /// Returns the next event received on a connection.
     ///
     /// # Errors
-    /// Fails with the reason if the connection must be closed.
+    /// An error means that the caller must close the connection. Its text gives the reason.
     pub(crate) fn next(
         &mut self,
         id: ConnectionId,
@@ -84,8 +87,9 @@ impl Peers {
                     self.on_hello(id, &hello, clocks, env, out)?;
                     return Ok(Some(Received::Identified));
                 }
-                // Accept a refusal from a host that has dialed this one only after that host has
-                // identified itself.
+                // The peer refuses this host. On an inbound connection, honour the `Refused` frame
+                // only after the peer has identified itself. On a connection that this host dialed,
+                // honour it at any time.
                 (Frame::Refused { kind, reason }, _)
                     if welcomed.is_some() || connection.dialed.is_some() =>
                 {
@@ -164,7 +168,9 @@ impl Peers {
         self.local.check_addressing(hello, dialed.map(|(host, _)| *host))?;
         let host = hello.host;
         let addresses = self.directory.addresses(host);
-        // A host without a known address can invite this host, but cannot act as a member.
+        // Check the peer's certificate against the addresses known for that host. Skip the check if
+        // no address is known. Such a peer can only invite this host to a group, and cannot act as
+        // a member.
         if !addresses.is_empty() {
             let checked = env.check_identity(id.0, &addresses);
             checked.map_err(|reason| Refusal::Certificate { host, reason })?;
@@ -179,8 +185,9 @@ impl Peers {
         Ok(())
     }
 
-    /// Sends `Welcome` to an identified host. Returns the connections of that host's earlier runs
-    /// on the same folder, which must be closed: only one process may act for a folder.
+    /// Sends `Welcome` to a peer whose `Hello` was accepted. Returns any connections from earlier
+    /// processes that ran on the peer's data folder. The caller must close those connections,
+    /// because only one process at a time may represent a data folder.
     pub(crate) fn welcome(&mut self, id: ConnectionId) -> Vec<ConnectionId> {
         let Some(connection) = self.connections.get_mut(&id) else { return Vec::new() };
         let Phase::Identified(remote) = connection.phase else { return Vec::new() };

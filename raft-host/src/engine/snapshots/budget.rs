@@ -1,5 +1,6 @@
-//! Bounds the log of the whole host. These pure functions choose the groups that compact their log
-//! up to their snapshot, and the groups that take a snapshot ahead of schedule.
+//! Limits the size of the log that all groups of a host share. These pure functions choose which
+//! groups compact their log up to their snapshot, and which groups take a snapshot ahead of
+//! schedule.
 
 use std::cmp::Reverse;
 
@@ -18,10 +19,10 @@ const MAX_SPARE_FILES: u64 = 8;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Pressure {
     None,
-    /// There is not enough space for the log to double.
+    /// There is not enough free space for the log to grow to twice its current size.
     Tight,
-    /// The log is about to use its emergency reserve of disk space. No entries are retained for
-    /// other members.
+    /// The disk is so full that the log is about to use its emergency reserve. In this state, the
+    /// log keeps no entries for lagging members.
     Full,
     /// The log has only its emergency reserve of disk space left, or a snapshot has failed for lack
     /// of space.
@@ -37,7 +38,8 @@ pub(crate) struct Candidate {
     pub(crate) snapshot_bytes: u64,
 }
 
-/// How short space is after `freed` bytes are released, on a disk that is not exhausted.
+/// Returns the level of disk space pressure, assuming that another `freed` bytes are free. Never
+/// returns `Pressure::Exhausted`.
 pub(crate) fn pressure(usage: &Usage, freed: u64, options: &Options) -> Pressure {
     let Some(free) = usage.free_bytes else { return Pressure::None };
     let spare = (free + freed).saturating_sub(usage.snapshot_room());
@@ -50,20 +52,24 @@ pub(crate) fn pressure(usage: &Usage, freed: u64, options: &Options) -> Pressure
     }
 }
 
-/// How many old files the log may keep for reuse: about those that one snapshot frees, if the disk
-/// is known to have room.
+/// Returns how many old files the log may keep for reuse. If the disk is known to have room, this
+/// is about the number of files that one snapshot frees. Otherwise it is zero.
 pub(crate) fn spare_files(usage: &Usage, options: &Options) -> usize {
     if usage.free_bytes.is_none() || pressure(usage, 0, options) > Pressure::None {
         return 0;
     }
-    // With padding, the log between two snapshots can occupy much more space than its entries.
+    // Estimate how many log files one snapshot frees. About `snapshot_bytes` of entries are written
+    // between two snapshots. Padding can make the files much larger than their entries, so double
+    // that size. Then divide by the size of one file.
     let files = options.snapshot_bytes.saturating_mul(2) / options.log.segment_bytes.max(1);
     files.saturating_add(1).min(MAX_SPARE_FILES) as usize
 }
 
-/// The groups that should compact their log up to their snapshot. Retained entries save a slightly
-/// lagging member a snapshot transfer. So if the disk has room, one group keeps all such entries,
-/// and the other groups together keep up to half of `snapshot_bytes`.
+/// Returns the groups that should drop the log entries that their snapshot covers. If disk space is
+/// short, every group with such entries should. Otherwise some are kept, because a slightly lagging
+/// member can catch up from them without a snapshot transfer. The group with the most bytes of
+/// covered entries always keeps them. The other groups keep theirs until these add up to more than
+/// half of `snapshot_bytes`.
 pub(crate) fn to_compact(usage: &Usage, pressure: Pressure, options: &Options) -> Vec<GroupId> {
     let mut groups: Vec<_> = usage.groups.iter().filter(|group| group.covered > 0).collect();
     if pressure == Pressure::None {
@@ -78,7 +84,9 @@ pub(crate) fn to_compact(usage: &Usage, pressure: Pressure, options: &Options) -
 
 /// The groups that should take a snapshot now.
 pub(crate) fn to_save(groups: &[Candidate], pressure: Pressure, options: &Options) -> Vec<GroupId> {
-    // With room on the disk, a snapshot must free more than it writes.
+    // A group's gain is the number of log bytes that a snapshot would free. While the disk has
+    // room, subtract the snapshot's own size: a snapshot is then worth taking only if it frees more
+    // bytes than it writes.
     let gain = |group: &Candidate| match pressure {
         Pressure::None => {
             group.log_bytes.saturating_sub(group.snapshot_bytes.max(MIN_SNAPSHOT_BYTES))
@@ -89,7 +97,9 @@ pub(crate) fn to_save(groups: &[Candidate], pressure: Pressure, options: &Option
     let mut left: u64 = groups.iter().map(|(gain, _)| gain).sum();
     let (limit, goal) = match pressure {
         Pressure::None => (options.snapshot_bytes, options.snapshot_bytes / 2),
-        // The log frees space only in whole segment files, so a small gain is not worth a snapshot.
+        // A snapshot lets a group drop log entries. But all groups share the log's segment files,
+        // and only deleting a whole file frees space. So take no snapshots until the groups
+        // together could drop at least half a file.
         Pressure::Tight | Pressure::Full => (options.log.segment_bytes / 2, left / 2),
         Pressure::Exhausted => (0, 0),
     };

@@ -1,5 +1,5 @@
-//! The host's replicated state, stored beside the application's: at the start of a snapshot, or in
-//! the mark that a durable state machine persists.
+//! The host's own replicated state, stored beside the application's state. It is stored at the
+//! start of a snapshot, or in the `Mark` (metadata) that a durable state machine persists.
 
 use raftcore::{Index, Position, Term};
 use raftcore_log::SnapshotReader;
@@ -15,8 +15,8 @@ pub(crate) fn read(reader: &mut SnapshotReader) -> Result<State, Failure> {
     prefix::read(reader)?.ok_or(Failure::UnknownFormat)
 }
 
-/// The member that a durable state machine's state belongs to: the lower half of a folder id, and a
-/// member number.
+/// Identifies the member to which a durable state machine's persisted state belongs. The fields are
+/// the low 64 bits of the member's data folder id, and the member's Raft node id.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Owner(u64, MemberId);
 
@@ -30,12 +30,13 @@ impl Owner {
 #[derive(Debug)]
 pub(crate) struct Mark {
     pub(crate) owner: Owner,
-    /// The last entry that the state contains.
+    /// The last log entry that was applied to the persisted state.
     pub(crate) position: Position,
     pub(crate) state: State,
-    /// The size of the entries since the last snapshot. Format version 1 did not store it.
+    /// The size of the log entries since the last snapshot, in bytes. Version 1 of the host's data
+    /// format did not store it.
     pub(crate) log_bytes: u64,
-    /// The group id. Format version 1 did not store it.
+    /// The group id. Version 1 of the host's data format did not store it.
     pub(crate) group: Option<GroupId>,
 }
 

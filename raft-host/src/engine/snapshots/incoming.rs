@@ -26,7 +26,7 @@ struct Stream {
     id: ConnectionId,
     arrival: Arrival,
     position: Position,
-    /// `None` while a job owns the writer.
+    /// The writer of the snapshot file. `None` while a job owns it.
     writer: Option<SnapshotWriter>,
     bytes: u64,
     received: u64,
@@ -46,9 +46,10 @@ pub(crate) struct Arrival {
 #[derive(Debug)]
 pub(crate) enum Progress {
     Continues,
-    /// The snapshot is complete. Pass the message to its group.
+    /// The snapshot is complete. The caller must pass the Raft message that carries it to the
+    /// group.
     Complete(Arrival),
-    /// The connection must be closed.
+    /// The chunk could not be written, so the transfer's connection must be closed.
     Failed(ConnectionId, Failure),
 }
 
@@ -56,7 +57,8 @@ pub(crate) enum Progress {
 #[derive(Debug, Default)]
 pub(crate) struct Incoming {
     streams: BTreeMap<GroupId, Stream>,
-    /// Connections that this host has dialed at a sender's request, until they are open.
+    /// Connections that this host has dialed at the request of a snapshot's sender, and whose
+    /// handshake is not complete yet.
     dialed: BTreeMap<ConnectionId, GroupTag>,
     /// Snapshots that senders have announced and that wait to be received, at most one per
     /// connection.
@@ -106,7 +108,8 @@ impl Incoming {
         self.streams.remove(&group).map(|stream| stream.arrival.sender.connection)
     }
 
-    /// Whether a transfer for this group may start. An abandoned transfer is evicted if necessary.
+    /// Whether an incoming snapshot transfer for this group may start. If necessary, evicts a
+    /// transfer whose sender has disconnected.
     pub(crate) fn make_room(&mut self, group: GroupId) -> bool {
         if self.streams.len() < MAX_STREAMS || self.streams.contains_key(&group) {
             return true;
@@ -120,17 +123,18 @@ impl Incoming {
         self.waiting.push_back((sender, tag, announcement));
     }
 
-    /// The next announced snapshot that was queued and whose transfer may start now.
+    /// Returns the next queued snapshot announcement, if its transfer may start now.
     pub(crate) fn next_postponed(&mut self) -> Option<(Sender, GroupTag, GroupFrame)> {
         let group = self.waiting.front()?.1.group;
         self.make_room(group).then(|| self.waiting.pop_front())?
     }
 
-    /// Starts receiving a snapshot of this size. It replaces any other transfer for the group, and
-    /// returns the replaced transfer's connection.
+    /// Starts receiving an announced snapshot. If this replaces another transfer for the group,
+    /// returns that transfer's connection.
     ///
     /// # Errors
-    /// Fails with the reason if the sender's connection must be closed.
+    /// Fails if the announcement cannot be accepted. The error is the reason, and the caller must
+    /// close the sender's connection.
     pub(crate) fn on_announced(
         &mut self,
         sender: Sender,
@@ -147,9 +151,10 @@ impl Incoming {
         let arrival = Arrival { sender, tag, message };
         let old = self.streams.get_mut(&tag.group);
         let replaced = old.as_ref().map(|old| old.arrival.sender.connection);
-        // Resume only with the same sender and term. Another host may encode the same state
-        // differently, and so may the same host after it has replaced a corrupt file between two
-        // terms.
+        // Resume an interrupted transfer only if the sender and the term are unchanged. Otherwise
+        // the snapshot's bytes may differ, even for the same state. Another host may encode the
+        // state differently. The same host may, in a later term, have replaced a corrupt snapshot
+        // file with a differently encoded one.
         let is_same = |old: &&mut Stream| {
             (old.arrival.sender.endpoint, old.arrival.tag, old.position, old.bytes)
                 == (sender.endpoint, tag, position, bytes)
@@ -221,7 +226,8 @@ impl Incoming {
         peers: &mut Peers,
     ) -> Progress {
         let Some(mut stream) = self.streams.remove(&group) else { return Progress::Continues };
-        // Use the current connection: the chunk may have arrived on an earlier one.
+        // Respond on the transfer's current connection. The sender may have reconnected while the
+        // chunk was being written to disk.
         let connection = stream.arrival.sender.connection;
         match result {
             Ok(Written::Chunk(writer)) => {

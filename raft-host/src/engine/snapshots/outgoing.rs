@@ -1,8 +1,8 @@
 //! Sends snapshots to other hosts, each in chunks over a separate connection.
 //!
-//! The sender dials. If that fails, it asks the receiver to dial, because the receiver may be
-//! behind a firewall. Transfers beyond the concurrency limits are queued, without an open file or
-//! connection.
+//! The sender of a snapshot dials the receiver. If that fails, the sender asks the receiver to dial
+//! it, because the receiver may be behind a firewall. Transfers beyond the concurrency limits are
+//! queued, without an open file or connection.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -20,11 +20,12 @@ use crate::engine::outbox::Outbox;
 use crate::engine::peers::{Peers, Sender};
 use crate::event::Event;
 
-/// The maximum numbers of snapshots that are sent at once: to one host, and to all hosts.
+/// Limits on concurrent outgoing snapshots: `MAX_STREAMS_PER_HOST` for each receiving host, and
+/// `MAX_STREAMS` in total.
 const MAX_STREAMS_PER_HOST: usize = 4;
 const MAX_STREAMS: usize = 16;
 
-/// A snapshot that the leader of this term wants to send to a member.
+/// A request to send a snapshot to a member, made by the leader of a given term.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Order {
     pub(crate) group: GroupId,
@@ -42,7 +43,7 @@ pub(crate) struct Stream {
     /// The Raft message, without the snapshot data.
     message: Bytes,
     bytes: u64,
-    /// `None` while a job owns the reader.
+    /// The reader of the snapshot file. `None` while a job owns it.
     reader: Option<SnapshotReader>,
     is_announced: bool,
     /// The offset of the chunk that the receiver has asked for.
@@ -68,7 +69,8 @@ pub(crate) struct Outgoing {
 }
 
 impl Stream {
-    /// `message` is the Raft message that carries `snapshot`.
+    /// Creates the transfer of `snapshot` to `route`. `message` is the Raft message that carries
+    /// the snapshot.
     pub(crate) fn new(
         route: Route,
         tag: GroupTag,
@@ -131,8 +133,9 @@ impl Outgoing {
 
     /// The connections that are sending a snapshot older than their group's stored snapshot.
     pub(crate) fn outdated(&self, stored: impl Fn(GroupId) -> Option<Index>) -> Vec<ConnectionId> {
-        // Skip connections that are still being dialed: closing one would be reported as a network
-        // error.
+        // The caller closes the returned connections. A snapshot is announced only once its
+        // connection is open. `on_closed` treats any earlier close as a failed dial, and warns
+        // about the network. So leave a connection alone until its snapshot is announced.
         let announced = self.streams.iter().filter(|(_, it)| it.is_announced);
         let outdated = announced.filter(|(_, it)| Some(it.index) < stored(it.tag.group));
         outdated.map(|(connection, _)| *connection).collect()
@@ -147,7 +150,7 @@ impl Outgoing {
     ) {
         match peers.dial_for_snapshot(stream.route, now) {
             Some(connection) => drop(self.streams.insert(connection, stream)),
-            None => self.ask_to_dial(stream, "its address is unknown", now, peers, out),
+            None => self.ask_to_dial(stream, "the host's address is unknown", now, peers, out),
         }
     }
 
@@ -177,22 +180,22 @@ impl Outgoing {
     /// Called when the handshake of a snapshot connection is complete.
     ///
     /// # Errors
-    /// Fails with the reason if the connection must be closed.
+    /// Returns an error if the connection must be closed. The error text gives the reason.
     pub(crate) fn on_opened(&mut self, sender: Sender, peers: &mut Peers) -> Result<(), String> {
         let Some(stream) = self.streams.get_mut(&sender.connection) else { return Ok(()) };
         if !stream.route.leads_to(sender.endpoint) {
-            return Err(
-                "the host at that address runs on a different folder than the member".to_owned()
-            );
+            return Err("the host at that address does not use the member's data folder".to_owned());
         }
         stream.announce(sender.connection, peers);
         Ok(())
     }
 
-    /// Called when the receiver has dialed this host, as requested.
+    /// Called when a snapshot's receiver has opened a connection for the transfer, after this host
+    /// asked it to dial.
     ///
     /// # Errors
-    /// Fails with the reason if the connection must be closed.
+    /// Fails if no snapshot is waiting for this connection. The caller must then close the
+    /// connection, with the returned text as the reason.
     pub(crate) fn on_dialed(
         &mut self,
         sender: Sender,
@@ -218,7 +221,8 @@ impl Outgoing {
         }
     }
 
-    /// Reads the requested chunks within the rate limit. Returns when the next chunk is due.
+    /// Reads the snapshot chunks that receivers have requested, within the rate limit. Returns the
+    /// time at which the next chunk is due.
     pub(crate) fn turn(&mut self, now: Duration, out: &mut Outbox) -> Option<Duration> {
         for (stream, _) in self.awaiting_dial.extract_if(.., |(_, deadline)| *deadline <= now) {
             self.reports.push(stream.report(SnapshotStatus::Failed));
@@ -241,7 +245,8 @@ impl Outgoing {
         self.streams.get(&connection).map(|stream| stream.tag.group)
     }
 
-    /// Called when a job has read a chunk. The next chunk is not read before `next_chunk`.
+    /// Called when a background job has read a chunk of the snapshot. `next_chunk` is the earliest
+    /// time at which the following chunk may be read.
     pub(crate) fn on_chunk_read(
         &mut self,
         connection: ConnectionId,
@@ -260,7 +265,7 @@ impl Outgoing {
         let (status, what) = if is_stored {
             (SnapshotStatus::Finished, format!("sent to host {host}, {bytes} bytes"))
         } else {
-            (SnapshotStatus::Failed, format!("host {host} could not store it"))
+            (SnapshotStatus::Failed, format!("host {host} could not store the snapshot"))
         };
         out.event(Event::Snapshot { group: stream.tag.group.0, index: stream.index.0, what });
         self.reports.push(stream.report(status));

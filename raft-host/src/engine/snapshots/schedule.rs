@@ -24,11 +24,12 @@ enum Condition {
 
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
-    /// The last entry of the stored snapshot, and the snapshot's size.
+    /// `last` is the index of the last entry that the stored snapshot covers. `last_bytes` is the
+    /// size of that snapshot.
     last: Index,
     last_bytes: u64,
-    /// The last command in the stored snapshot, if that is known, and the last command in the
-    /// snapshot being written.
+    /// `last_command` is the index of the last command in the stored snapshot, if known.
+    /// `saving_command` is the index of the last command in the snapshot being written.
     pub(crate) last_command: Option<u64>,
     saving_command: u64,
     /// The entries and bytes applied since the last snapshot started.
@@ -39,7 +40,8 @@ pub(crate) struct Schedule {
     is_wanted: bool,
     retry_after: Duration,
     condition: Condition,
-    /// The earliest time to replace an unreadable snapshot again.
+    /// The earliest time at which an unreadable snapshot may next be replaced by a new one. This
+    /// limits the rate of replacements.
     replace_after: Duration,
     held: Vec<Hold>,
 }
@@ -58,14 +60,15 @@ impl Schedule {
         self.last_bytes + self.bytes
     }
 
-    /// The space that a new snapshot would free; `None` if a snapshot is in progress.
+    /// Describes how much log a new snapshot of this group would free. `None` if a snapshot is
+    /// already requested or in progress.
     pub(crate) fn as_candidate(&self, group: GroupId) -> Option<Candidate> {
         let candidate = Candidate { group, log_bytes: self.bytes, snapshot_bytes: self.last_bytes };
         (!self.is_saving && !self.is_wanted).then_some(candidate)
     }
 
-    /// Records that the state was loaded from this snapshot, plus this many entries and bytes after
-    /// it.
+    /// Records that the state was loaded: it consists of the snapshot that ends at `last`, plus
+    /// `entries` later entries of `bytes` in total.
     pub(crate) const fn on_loaded(
         &mut self,
         last: Index,
@@ -82,7 +85,8 @@ impl Schedule {
         self.bytes += bytes as u64 + ENTRY_BYTES;
     }
 
-    /// Requests a snapshot as soon as at least one entry was applied since the last snapshot.
+    /// Requests a snapshot. It starts once at least one entry has been applied since the last
+    /// snapshot.
     pub(crate) const fn request(&mut self) {
         self.is_wanted = true;
     }
@@ -106,8 +110,8 @@ impl Schedule {
         index == self.last && self.condition == Condition::InCheck
     }
 
-    /// Returns whether a verification of the stored snapshot starts: there is a snapshot, and it is
-    /// not already being verified or known to be unreadable.
+    /// Marks the stored snapshot as being verified. Returns `false` if there is no snapshot, or if
+    /// it is already being verified or known to be unreadable.
     pub(crate) fn begin_check(&mut self) -> bool {
         let begins = self.last.0 > 0 && self.condition == Condition::Trusted;
         if begins {
@@ -128,7 +132,9 @@ impl Schedule {
         self.replace_after = now.max(self.replace_after).saturating_add(pause);
     }
 
-    /// Whether the stored snapshot is to be replaced, and no entry was applied since.
+    /// Whether the stored snapshot is unreadable, no replacement is being written, and no entry has
+    /// been applied since the snapshot was taken. A replacement would then have the same index as
+    /// the unreadable snapshot.
     pub(crate) fn lacks_entry_for_replacement(&self) -> bool {
         self.is_unreadable() && self.entries == 0 && !self.is_saving
     }
@@ -138,7 +144,7 @@ impl Schedule {
         self.last.0 > 0 || self.is_saving
     }
 
-    /// By how much the log grows between two snapshots.
+    /// The growth of the log, in bytes, that triggers the next snapshot.
     pub(crate) fn interval_bytes(&self, options: &Options) -> u64 {
         options.snapshot_bytes.max(self.last_bytes)
     }
@@ -151,17 +157,20 @@ impl Schedule {
         is_due && self.has_news() && !self.is_saving && now >= self.retry_after
     }
 
-    /// Whether a snapshot was requested, and is not merely waiting for a new entry.
+    /// Whether a snapshot was requested, and can be taken without waiting for another entry to be
+    /// applied.
     pub(crate) fn is_pending(&self) -> bool {
         self.is_wanted && self.has_news()
     }
 
-    /// Whether a new snapshot would be an improvement on the stored snapshot.
+    /// Whether a new snapshot would be useful: entries were applied since the stored snapshot, or
+    /// the stored snapshot is unreadable.
     fn has_news(&self) -> bool {
         self.entries > 0 || self.is_unreadable()
     }
 
-    /// Records that a snapshot ending at this command is being written.
+    /// Records that the writing of a snapshot has begun. `command` is the index of the last command
+    /// that the snapshot includes.
     pub(crate) const fn on_begun(&mut self, command: u64) {
         self.saving_command = command;
         (self.is_saving, self.is_wanted, self.entries, self.bytes) = (true, false, 0, 0);
@@ -182,9 +191,10 @@ impl Schedule {
         self.retry_after = Duration::ZERO;
     }
 
-    /// Records a stored snapshot. Returns the index up to which the log may be compacted: at most
-    /// the previous snapshot, so that a slightly lagging member needs no transfer, and never
-    /// entries that a member needs to catch up after receiving a snapshot.
+    /// Records a newly stored snapshot, and returns the index up to which the log may be compacted.
+    /// The entries after the previous snapshot are kept, so that a slightly lagging member needs no
+    /// snapshot transfer. If a member is catching up from a snapshot that it was sent, the entries
+    /// that it still needs are also kept.
     pub(crate) fn on_stored(&mut self, index: Index, bytes: u64, peers: &[PeerStatus]) -> Index {
         let before = std::mem::replace(&mut self.last, index);
         (self.is_saving, self.last_bytes, self.condition) = (false, bytes, Condition::Trusted);
@@ -195,19 +205,20 @@ impl Schedule {
             if matches!(peer.progress.state(), ProgressState::Snapshot { .. }) {
                 return true;
             }
-            // Stop retaining the log for a member whose lag is growing. Otherwise the log would
-            // grow without bound.
+            // Keep retaining the log for this member only while its lag is shrinking. Retaining it
+            // for a member that never catches up would let the log grow without bound.
             let lag = index.since(hold.from.min(index));
             let gains = hold.lag.replace(lag).is_none_or(|earlier| lag < earlier);
             lag > 0 && gains && peer.progress.is_recent_active()
         });
-        // A snapshot that replaces one with the same last entry allows no further compaction.
+        // If the new snapshot has the same index as the previous one, the log has not advanced
+        // between them. Do not compact any further in that case.
         let before = if before == index { Index::ZERO } else { before };
         self.held.iter().map(|hold| hold.from).fold(before, Index::min)
     }
 
-    /// The index after which the log must be retained, because a member is catching up from there,
-    /// after a snapshot or by plain replication.
+    /// Returns the index after which members that are catching up still need the log. This covers
+    /// members that were sent a snapshot, and members in normal replication.
     pub(crate) fn needed_after(&self, peers: &[PeerStatus]) -> Option<Index> {
         let from = |hold: &Hold| Some(hold.peer(peers)?.progress.match_index().max(hold.from));
         let progress = peers.iter().map(|peer| &peer.progress);
@@ -221,19 +232,20 @@ impl Schedule {
         self.held.push(Hold { member, from: index, lag: None });
     }
 
-    /// The log is no longer kept for this member.
+    /// Stops retaining log entries for this member to catch up.
     pub(crate) fn release(&mut self, member: MemberId) {
         self.held.retain(|hold| hold.member != member);
     }
 }
 
-/// A member that was sent a snapshot. The following entries stay in the log while it catches up.
+/// A member that was sent a snapshot. The entries after that snapshot stay in the log while the
+/// member catches up.
 #[derive(Debug)]
 struct Hold {
     member: MemberId,
     from: Index,
-    /// How many entries the member lagged behind the leader's latest snapshot when that was stored.
-    /// `None` until the leader stores a snapshot after this member's transfer.
+    /// The member's lag, in entries, measured each time the leader stores a new snapshot. `None`
+    /// until the first measurement after the snapshot transfer to this member has ended.
     lag: Option<u64>,
 }
 

@@ -1,7 +1,7 @@
-//! The member table: the desired members of the group, each with its folder and address.
+//! The member table: the desired members of the group, each with its data folder id and address.
 //!
-//! Requests change this table. The leader then brings the configuration of the consensus core in
-//! line with it, one step at a time, so any leader can continue the work.
+//! Membership requests change the member table. The leader then updates the Raft configuration to
+//! match the table, one step at a time, so any later leader can continue the work.
 
 use std::fmt;
 
@@ -20,12 +20,14 @@ pub(crate) struct Member {
     /// The id of the member's data folder. It never changes once set: the same host on another
     /// folder is another member.
     pub(crate) folder: Option<FolderId>,
-    /// Set while the member's removal is pending: its position in the order of removal requests.
+    /// `Some` while the member's removal is pending. The number orders the pending removals by when
+    /// they were requested.
     pub(crate) leaving: Option<u64>,
-    /// Whether the member was a voter when the last membership change became final.
+    /// Whether the member was a voter in the last configuration that was marked as final. Usually a
+    /// `Decision::Settle` entry does that marking.
     pub(crate) is_settled_voter: bool,
-    /// Whether `add_member` was called again for this member, which allows the leader to replace
-    /// the member if its folder is lost.
+    /// Whether the leader may replace this member if the member has lost its data folder. Set when
+    /// `add_member` is called for a host that is already a member.
     pub(crate) may_be_replaced: bool,
     /// Whether the member is a permanent learner.
     pub(crate) never_votes: bool,
@@ -84,9 +86,9 @@ impl fmt::Display for CannotRemove {
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Members {
-    /// Sorted by member number.
+    /// All members, sorted by member number (Raft node id).
     all: Vec<Member>,
-    /// The next member number to assign.
+    /// The member number (Raft node id) that the next new member gets.
     next: u64,
 }
 
@@ -103,7 +105,7 @@ impl Members {
         self.all.iter_mut().find(|member| member.id == id)
     }
 
-    /// The member of this host that is not leaving.
+    /// The member that runs on `host` and has no pending removal, if any.
     pub(crate) fn staying(&self, host: HostId) -> Option<&Member> {
         self.all.iter().find(|member| member.host == host && member.leaving.is_none())
     }
@@ -120,7 +122,8 @@ impl Members {
         leaving
     }
 
-    /// Whether an earlier member of the same host is still in the table.
+    /// Whether the table still has an older member (one with a lower id) on the same host as
+    /// `member`.
     pub(crate) fn has_predecessor(&self, member: &Member) -> bool {
         self.iter().any(|other| other.host == member.host && other.id < member.id)
     }
@@ -131,8 +134,9 @@ impl Members {
         self.all.insert(self.all.partition_point(|other| other.id < member.id), member);
     }
 
-    /// Adds a host and returns its member number. An existing member keeps its number. Since format
-    /// version 2 it also gets the new address, and may be replaced if it has lost its folder.
+    /// Adds a host and returns its member number (Raft node id). A host that is already a member
+    /// keeps its number. From format version 2 on, adding such a host again updates its address. It
+    /// also allows the leader to replace that member if the member's data folder is lost.
     pub(crate) fn add(
         &mut self,
         version: Version,
@@ -173,9 +177,10 @@ impl Members {
         }
     }
 
-    /// Marks a host for removal, and returns its member number. Since format version 2 a pending
-    /// request can be repeated. It then returns the host's lowest member number, the only one that
-    /// can vote.
+    /// Marks a host for removal, and returns its member number (Raft node id). From format version
+    /// 2 on, the call also succeeds if the host is already marked. A host can have several numbers:
+    /// it gets a new one if it is added again during its removal. Only the oldest of these members
+    /// can vote. So from version 2 on, the call returns the lowest number.
     pub(crate) fn remove(
         &mut self,
         version: Version,
@@ -195,7 +200,8 @@ impl Members {
 
     fn mark_leaving(&mut self, version: Version, id: MemberId) {
         let last = self.iter().filter_map(|member| member.leaving).max().unwrap_or(0);
-        // Format version 1 does not store the order of removal requests.
+        // `place` is this request's position in the order of removal requests. Format version 1
+        // does not store that order, so it always uses zero.
         let place = if version >= Version::TWO { last.saturating_add(1) } else { 0 };
         if let Some(member) = self.get_mut(id) {
             member.leaving.get_or_insert(place);
@@ -203,8 +209,8 @@ impl Members {
         }
     }
 
-    /// Records a member's folder, and its address if one is given. Does nothing if the member has a
-    /// different folder.
+    /// Records a member's data folder id, and its address if one is given. Does nothing if the
+    /// member already has a different folder.
     pub(crate) fn register(&mut self, id: MemberId, folder: FolderId, address: Option<String>) {
         let has_folder = |member: &&mut Member| member.folder.is_none_or(|own| own == folder);
         if let Some(member) = self.get_mut(id).filter(has_folder) {
@@ -220,24 +226,28 @@ impl Members {
         old: &Membership,
         new: &Membership,
     ) {
-        // Founders enter the configuration without a request, so add them to the table here.
+        // Add any voters that are missing from the member table. These are the initial members,
+        // which enter the Raft configuration without a membership request.
         for id in new.voters().iter().map(|node| MemberId::from(*node)) {
             if self.get(id).is_none() {
                 self.insert(Member::new(id, HostId(id.0), None));
             }
         }
-        // The recovery of a lost quorum removes members without a request.
+        // Mark each member that this change drops from the Raft configuration as leaving. A quorum
+        // recovery drops members without a removal request, so they may not be marked yet.
         for node in old.members().filter(|node| !new.contains(*node)) {
             self.mark_leaving(version, node.into());
         }
     }
 
-    /// Drops the members that have left the core's configuration, and returns them.
+    /// Drops the members that have left the Raft configuration from the member table, and returns
+    /// them.
     pub(crate) fn drop_departed(&mut self, configuration: &Membership) -> Vec<Member> {
         self.all.extract_if(.., |member| member.has_left(configuration)).collect()
     }
 
-    /// Whether [`settle`](Self::settle) would change nothing.
+    /// Whether the member table already records `configuration` as the final result of a membership
+    /// change. If so, [`settle`](Self::settle) would change nothing.
     pub(crate) fn is_settled(&self, configuration: &Membership) -> bool {
         self.iter().all(|member| {
             member.is_settled_voter == member.votes_in(configuration)
@@ -245,8 +255,9 @@ impl Members {
         })
     }
 
-    /// Marks this configuration as final (settled). Returns the removed members that are now
-    /// dropped from the table.
+    /// Finishes a membership change, so that the next one can start. Records which members vote in
+    /// `configuration`, the result of the change. Members that have left the configuration are
+    /// dropped from the table and returned.
     pub(crate) fn settle(&mut self, configuration: &Membership) -> Vec<Member> {
         for member in &mut self.all {
             member.is_settled_voter = member.votes_in(configuration);
@@ -254,7 +265,9 @@ impl Members {
         self.drop_departed(configuration)
     }
 
-    /// Cancels a removal. That also satisfies a pending request to add the same host again.
+    /// Cancels the removal of member `id`. Its host may have been added again in the meantime,
+    /// perhaps with a new address. The table then has a second entry for that host, with a higher
+    /// id. This call deletes the second entry, and copies its address to member `id`.
     pub(crate) fn cancel_removal(&mut self, id: MemberId) {
         let Some(member) = self.get_mut(id) else { return };
         member.leaving = None;
@@ -266,7 +279,8 @@ impl Members {
         }
     }
 
-    /// Removes a member that has lost its folder, and adds its host under a new number.
+    /// Removes a member that has lost its data folder, and adds its host again under a new member
+    /// number (Raft node id).
     pub(crate) fn replace(&mut self, id: MemberId) {
         let Some(member) = self.get(id).filter(|member| member.may_be_replaced) else { return };
         let (host, address, never_votes) =
@@ -278,14 +292,17 @@ impl Members {
         }
     }
 
-    /// Cancels the replacement of a member that was added again, because it still has its folder.
+    /// Records that this member still has its data folder, and must not be replaced. An operator
+    /// brings back a host with a lost folder by calling `add_member` for it again. That call allows
+    /// the leader to replace the member. This method takes the permission back.
     pub(crate) fn keep(&mut self, id: MemberId) {
         if let Some(member) = self.get_mut(id) {
             member.may_be_replaced = false;
         }
     }
 
-    /// Makes this member the only member, regardless of its previous state in the table.
+    /// Replaces the member table with a single voter: member `id` at the given endpoint. Works
+    /// whatever state that member had in the table.
     fn recover(&mut self, id: MemberId, Endpoint { host, folder }: Endpoint) {
         let address = self.get(id).filter(|it| it.host == host).and_then(|it| it.address.clone());
         self.all.clear();
@@ -293,7 +310,8 @@ impl Members {
         self.insert(Member { folder: Some(folder), is_settled_voter: true, ..member });
     }
 
-    /// Applies a leader's decision from the log. Returns the members whose removal it makes final.
+    /// Applies a `Decision` that a leader has appended to the log. If the decision completes the
+    /// removal of any members, returns those members.
     pub(crate) fn decide(
         &mut self,
         version: &mut Version,
@@ -316,9 +334,11 @@ impl Members {
 
     /// Whether the group's status lists this member as a voter.
     ///
-    /// Until a change is final, some members count the old voters and some the new ones. The two
-    /// sets differ by one, and a majority of the set with the even size contains a majority of the
-    /// other set. So the status shows the even-sized set: any majority of it can elect a leader.
+    /// During a membership change, some members use the old voter set and others use the new one.
+    /// The sets differ by one voter, so exactly one has an even size. `Group::status` lists that
+    /// one, because its majorities are enough for both sets. For example, take sets of 3, 4 and 5
+    /// voters, each contained in the next. Any 3 of the 4 include 2 of the 3, and are also 3 of
+    /// the 5. So a majority of the listed voters can elect a leader under either set.
     pub(crate) fn is_shown_as_voter(&self, member: &Member, configuration: &Membership) -> bool {
         let settled = self.iter().filter(|member| member.is_settled_voter).count();
         let is_changing = settled.abs_diff(configuration.voters().len()) == 1;
@@ -366,7 +386,7 @@ impl Members {
         Some(members)
     }
 
-    /// The table of a group that hosts 1 to `count` have founded.
+    /// The member table of a new group whose initial members are hosts 1 to `count`.
     #[cfg(test)]
     pub(crate) fn founded(count: u64) -> Self {
         let mut members = Self::default();
@@ -403,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_with_another_folder_is_not_registered() {
+    fn registering_a_member_with_a_different_data_folder_has_no_effect() {
         let mut members = Members::founded(1);
         for (folder, at) in
             [(5, address("here")), (5, address("there")), (6, address("x")), (5, None)]
@@ -416,7 +436,7 @@ mod tests {
     }
 
     #[test]
-    fn adding_a_member_again_corrects_its_address_only_since_version_two() {
+    fn adding_a_member_again_changes_its_address_except_in_format_one() {
         for (version, expected) in [(Version::ONE, "typo"), (TWO, "right")] {
             let mut members = Members::founded(1);
             members.add(version, HostId(2), address("typo"));
@@ -426,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cancelled_removal_leaves_one_member_for_the_host() {
+    fn cancelling_a_removal_also_cancels_the_pending_readdition_of_that_host() {
         let mut members = Members::founded(2);
         let before = members.all.clone();
         members.remove(TWO, HostId(1)).unwrap();
@@ -436,7 +456,7 @@ mod tests {
     }
 
     #[test]
-    fn during_a_change_a_majority_of_the_shown_voters_is_a_quorum_in_both_configurations() {
+    fn any_majority_of_the_reported_voters_is_a_quorum_of_old_and_new_membership() {
         for (old, new) in (1..6).flat_map(|size| [(size, size + 1), (size + 1, size)]) {
             let mut members = Members::founded(old.max(new));
             members.settle(&voters(1..=old));
@@ -444,7 +464,11 @@ mod tests {
             let shown = shown.count() as u64;
             for size in [old, new] {
                 let at_least = shown / 2 + 1 - shown.saturating_sub(size);
-                assert!(at_least > size / 2, "from {old} to {new} voters, {shown} are shown");
+                assert!(
+                    at_least > size / 2,
+                    "the status lists {shown} voters during a change from {old} to {new}: a \
+                     majority of them should be a quorum both before and after the change"
+                );
             }
         }
     }

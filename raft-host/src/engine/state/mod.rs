@@ -12,12 +12,13 @@ use members::Members;
 use requests::Requests;
 use sessions::Sessions;
 
-/// The replicated state of the host in one group.
+/// The state that the host itself replicates in each group, besides the application's state
+/// machine.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct State {
     /// The active format version. It is the first byte of the encoded state.
     pub(crate) version: Version,
-    /// The active state machine version. It is always 1 in format version 1.
+    /// The active state machine version. Always 1 while `version` (the format version) is 1.
     pub(crate) machine_version: u32,
     /// How many commands were applied.
     pub(crate) commands: u64,

@@ -1,5 +1,5 @@
-//! The host's state at the start of a snapshot: its length, then its encoding. The program's state
-//! follows.
+//! The header of a snapshot, which precedes the application's state. The header holds the host's
+//! own replicated state (`State`), encoded and prefixed with its length.
 
 use std::io::{self, Read};
 
@@ -13,7 +13,8 @@ pub(crate) fn encode(state: &State) -> Vec<u8> {
     prefix
 }
 
-/// Returns `None` if the state has a format that this release does not know.
+/// Reads the host's state from the start of a snapshot. Returns `None` if this release does not
+/// know the state's format.
 pub(crate) fn read(snapshot: &mut dyn Read) -> io::Result<Option<State>> {
     let mut take = |bytes: u32| {
         let mut taken = Vec::new();

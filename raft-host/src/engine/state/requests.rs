@@ -1,7 +1,8 @@
 //! Request ids: a command that a client repeats under the same id is applied once.
 //!
-//! Each command carries its retention window and the table's size limit, so all members make the
-//! same decision even if their options differ.
+//! Each command with a request id includes two of the proposer's options: how long to remember the
+//! id, and the size limit of the table of ids. All members use the values in the command, so they
+//! make the same decisions even if their own options differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,14 +13,14 @@ use super::sessions::{Outcome, put_outcome, take_outcome};
 use crate::codec::{Put, Take};
 use crate::engine::formats::command::RequestHeader;
 
-/// The bytes that each request counts against the table's size limit, besides its id and its
-/// result.
+/// The fixed overhead of one request in the request id table, in bytes. The sizes of the request's
+/// id and result are counted separately.
 const REQUEST_BYTES: u64 = 200;
 
 #[derive(Clone, PartialEq, Debug)]
 struct Request {
     digest: u128,
-    /// The group time after which the request id is forgotten.
+    /// The time, on the group's replicated clock, after which the request id is forgotten.
     expires: u64,
     outcome: Outcome,
 }
@@ -54,7 +55,7 @@ fn bytes_of(id: &[u8], request: &Request) -> u64 {
 }
 
 impl Requests {
-    /// Forgets the request ids whose retention window has ended before this time.
+    /// Forgets the request ids that expired before `time`.
     pub(crate) fn expire(&mut self, time: u64) {
         while self.by_expiry.first().is_some_and(|(expires, _)| *expires < time)
             && let Some((_, id)) = self.by_expiry.pop_first()
@@ -72,7 +73,7 @@ impl Requests {
         }
     }
 
-    /// Stores the result of a new request that was applied at this time.
+    /// Stores the result of a new request that was applied at `time`.
     pub(crate) fn note(
         &mut self,
         header: RequestHeader<'_>,

@@ -31,7 +31,7 @@ pub(super) fn take_outcome(from: &mut Take<'_>) -> Option<Outcome> {
 struct Session {
     /// The log index of the session's last command.
     last_used: u64,
-    /// The client has received the results of all its commands with a lower number than this.
+    /// The client has received the results of all its commands whose number is below this value.
     acknowledged: u64,
     results: BTreeMap<u64, Outcome>,
 }
@@ -57,7 +57,7 @@ pub(crate) enum Known {
 }
 
 impl Sessions {
-    /// Opens a session with the entry at this index. Returns its number.
+    /// Opens a session for the log entry at `index`. Returns the session's number.
     pub(crate) fn open(&mut self, index: u64) -> u64 {
         self.sessions
             .retain(|_, session| index.saturating_sub(session.last_used) <= MAX_IDLE_ENTRIES);
@@ -72,7 +72,8 @@ impl Sessions {
         self.last
     }
 
-    /// Looks up a command that is contained in the entry at `index`.
+    /// Looks up a command in its session, to find out whether it was already applied. `index` is
+    /// the log entry that contains the command.
     pub(crate) fn look_up(&self, header: SessionHeader, index: u64) -> Known {
         let Some(session) = self.sessions.get(&header.session) else { return Known::Expired };
         if index.saturating_sub(session.last_used) > MAX_IDLE_ENTRIES {

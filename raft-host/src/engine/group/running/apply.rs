@@ -1,5 +1,6 @@
-//! Applies committed entries to the member table and the configuration, and completes their calls.
-//! A job has already applied their commands to the state machine, in `machine::apply`.
+//! Applies committed entries to the member table and the Raft configuration, and completes the
+//! calls that proposed them. The commands in these entries have already been applied to the state
+//! machine, by a job in `machine::apply`.
 
 use std::time::Duration;
 
@@ -25,13 +26,16 @@ use crate::error::{Error, ErrorKind};
 struct Results {
     rest: std::vec::IntoIter<Answer>,
     has_member_requests: bool,
-    /// The "outcome unknown" error for the calls behind a command that failed. Other members may
-    /// still apply the commands of those calls.
+    /// An "outcome unknown" error, set if the state machine failed on a command. The callers of
+    /// that command and of all later ones receive it. The outcome is unknown because other members
+    /// may still apply those commands.
     unknown: Option<Error>,
 }
 
-/// The time budget for applying one batch of commands. One more batch waits meanwhile, so the
-/// member stays ready, and a read waits for only a small part of its timeout.
+/// The time budget for applying one batch of commands. At most one batch is queued behind the batch
+/// being applied, so the budget also bounds how long queued work waits. The budget is at most a
+/// third of the election timeout, so that the member still counts as keeping up. It is at most a
+/// tenth of the call timeout, because a read must wait for both batches.
 fn apply_budget(context: &Context) -> Duration {
     (context.election_timeout() / 3).min(context.settings.options.timeout / 10)
 }
@@ -90,7 +94,8 @@ impl Running {
             context.publish(self.status(context));
         }
         context.out.publish_applied(self.tag.group, applied, commands);
-        // Free the entries now, while their memory is still in the CPU cache for the next entries.
+        // Free the applied entries now, so that the next entries reuse their memory while it is
+        // still in the CPU cache.
         self.storage.release_memory(self.needless_entries());
         Ok(())
     }
@@ -129,8 +134,9 @@ impl Running {
     }
 
     fn apply_configuration(&mut self, entry: &Entry) -> Result<(), Failure> {
-        // The node may already have this change from a stored configuration, but the member table
-        // may not.
+        // Apply the change to the Raft node and to the host's member table separately. The
+        // configuration that the node loaded from storage may already include the change, while the
+        // member table does not.
         self.node.apply_conf_change_entry(entry)?;
         let applied = &mut self.applied;
         if let Some(new) = configuration_after(entry, &applied.configuration) {
@@ -145,8 +151,9 @@ impl Running {
         Ok(())
     }
 
-    /// In format version 1, a removed member is dropped from the member table without waiting until
-    /// the removal is final.
+    /// If the group uses format version 1, drops removed members from the member table at once.
+    /// Later versions keep a removed member in the table until the leader has marked the removal as
+    /// final.
     fn drop_departed_in_version_one(&mut self) {
         if self.applied.state.version < Version::TWO {
             self.applied.state.members.drop_departed(&self.applied.configuration);
@@ -160,8 +167,8 @@ impl Running {
             context.peers.send_to_group(member.route(), self.tag, notice);
         }
         match decision {
-            // Take a new snapshot, because the new format version may encode the state more
-            // exactly.
+            // Take a new snapshot after the format version is raised, because the new version may
+            // encode the state more exactly.
             Decision::RaiseVersion(_) if self.snapshots.has_any() => self.snapshots.request(),
             Decision::RefuseRemoval { member, reason } => {
                 let refusal = || Err(Error::rejected(reason.clone().into_bytes()));
@@ -173,7 +180,8 @@ impl Running {
         }
     }
 
-    /// Completes the calls of an entry. Returns whether the entry has membership requests.
+    /// Completes the calls that proposed the commands in `entry`, and applies any membership
+    /// requests among those commands. Returns whether there was such a request.
     fn apply_commands(
         &mut self,
         entry: &Entry,
@@ -204,7 +212,9 @@ impl Running {
         Ok(changes_members)
     }
 
-    /// Completes a call. A call that removes a member completes only once the removal is final.
+    /// Completes the call that proposed a command. From format version 2, applying a removal
+    /// request only starts the removal. That call keeps waiting until the member is gone from the
+    /// member table, or the leader refuses.
     fn answer(&mut self, proposal: &Proposal, result: Answer, context: &mut Context) {
         if proposal.kind == Kind::Timer {
             self.on_timer_applied(context);

@@ -1,6 +1,6 @@
-//! Limits the entries that are stored but not applied. They cannot be compacted, so a member with a
-//! slow state machine asks the leader to stop sending entries. It then falls behind like a member
-//! that is down, and catches up from a snapshot.
+//! Limits the backlog: the log entries that are stored but not applied. Such entries cannot be
+//! compacted, so a member with a slow state machine asks the leader to stop sending entries. That
+//! member then falls behind as if it were down, and later catches up from a snapshot.
 
 use raftcore::{Entries, Index};
 
@@ -9,22 +9,26 @@ use crate::engine::context::Context;
 use crate::engine::snapshots::schedule::ENTRY_BYTES;
 use crate::engine::state::members::Member;
 
-/// The backlog limit is multiplied by this factor while a snapshot is restored. Pausing replication
-/// then would cause another snapshot and another restore.
+/// The limit on unapplied entries is multiplied by this factor while a snapshot is being restored.
+/// Reaching the limit pauses replication to this member. A pause during a restore would leave the
+/// member so far behind that it needs another snapshot.
 const RESTORE_FACTOR: u64 = 8;
 
 #[derive(Default)]
 pub(super) struct Backlog {
-    /// The size of the entries that were stored since the member started and are not applied yet.
-    /// `Context` has the sum over all groups.
+    /// The size of the unapplied entries, counting only those stored since this member started.
+    /// `Context::backlog_bytes` is the sum of this field over all groups.
     bytes: u64,
     /// The commit index at the last tick.
     commit: Index,
     pub(super) has_commit_advanced: bool,
-    /// Whether entries that were committed at the last tick are still unapplied.
+    /// Whether applying lags by more than a tick: some entries that were already committed at the
+    /// previous tick are still unapplied.
     pub(super) is_late: bool,
     pub(super) is_too_long: bool,
-    /// Whether the unapplied entries exceed their limit because nothing is being committed.
+    /// Whether a stuck commit index blocks new commands. Uncommitted entries cannot be applied, so
+    /// more commands would only lengthen the backlog. Set when the backlog is over its limit and
+    /// uncommitted entries make no progress.
     is_blocked: bool,
 }
 
@@ -49,13 +53,15 @@ impl Backlog {
 }
 
 impl Running {
-    /// Checks the limit on stored but unapplied entries. The limit is shared by the whole host, but
-    /// only groups with a lagging state machine are paused.
+    /// Checks whether the entries that are stored but not yet applied exceed their size limit. The
+    /// entries of all groups on the host count towards the limit. If it is exceeded, this group is
+    /// paused only if its own state machine is lagging.
     pub(super) fn tick_backlog(&mut self, context: &mut Context) {
         let applied = self.applied.position.index;
         if applied >= self.node.last_position().index {
-            // Reset the byte count: it may include entries that a new leader has overwritten, which
-            // are never applied.
+            // The whole log is applied, so reset the count of unapplied bytes. The count may still
+            // be above zero, because it includes entries that a new leader overwrote before they
+            // were applied.
             self.backlog.clear(context);
         }
         let commit = std::mem::replace(&mut self.backlog.commit, self.node.hard_state().commit);
@@ -78,8 +84,10 @@ impl Running {
         }
     }
 
-    /// On the leader: whether new commands must wait until the leader has applied its backlog of
-    /// entries. They need not wait if a voter without a backlog is about to take over.
+    /// On the leader: whether new commands must wait because too many entries are unapplied. They
+    /// always wait if the commit index is stuck. If only the leader's state machine is slow, a
+    /// voter without a backlog can take over leadership. Commands then wait only when there is no
+    /// such voter.
     pub(super) fn is_overloaded(&self, context: &Context) -> bool {
         let is_free = |voter: &Member| !self.observe(voter, context).health_report.has_backlog;
         self.backlog.is_blocked

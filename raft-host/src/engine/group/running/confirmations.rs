@@ -1,6 +1,8 @@
-//! Asks the other voters whether they are ready, that is, keep up with the log. Any member may need
-//! to know that before it stops. A leader also asks hosts older than protocol version 3, which send
-//! no health reports.
+//! Asks the other voters how far they have applied the log. A voter responds only if it applies
+//! committed entries without falling behind. The query has two uses. First,
+//! `wait_until_safe_to_stop` uses it to check that the group can continue without this member.
+//! Second, a leader uses it when it chooses a successor. Hosts with a protocol version below 3 send
+//! no health reports, so the leader must ask them.
 
 use std::time::Duration;
 
@@ -13,7 +15,8 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, MemberId};
 use crate::engine::state::members::Member;
 
-/// The applied index that a ready member has reported in response to a query.
+/// The applied index that another member has reported in response to an `AppliedQuery`. Only
+/// members that keep up with the log respond.
 pub(super) struct Confirmation {
     member: MemberId,
     asked: Duration,
@@ -26,7 +29,8 @@ impl Running {
         context.peers.send_to_group(self.route_of(voter), self.tag, query);
     }
 
-    /// Responds with the applied index, unless this member is shutting down or is not ready.
+    /// Responds to an `AppliedQuery` with this member's applied index. Does not respond if this
+    /// member is shutting down or is not ready (keeping up with the log).
     pub(super) fn on_applied_query(&self, sender: Endpoint, asked: u64, context: &mut Context) {
         if !self.is_closing && !context.is_closing && self.own_health(context).is_ready() {
             let index = self.applied.position.index.0;
@@ -42,8 +46,11 @@ impl Running {
         self.confirmations.push(Confirmation { member, asked, applied });
     }
 
-    /// Whether another member has reported, after the given time, that it has applied this entry. A
-    /// host of protocol version 1 cannot report that, but goes silent when its state machine hangs.
+    /// Whether `member` has confirmed that it has applied the entry at `index`. A confirmation is a
+    /// response to an `AppliedQuery`. It counts only if this member sent that query at or after
+    /// `since`. A host with protocol version 1 cannot answer the query, so a live connection to it
+    /// counts instead. That is weaker evidence. It shows only that the host's state machine does
+    /// not hang, because such a host would go silent.
     pub(super) fn has_confirmed(
         &self,
         member: &Member,

@@ -34,8 +34,9 @@ impl Running {
         }
     }
 
-    /// Called when a job has read a chunk of the snapshot with this last index. `rest` is `None` at
-    /// EOF.
+    /// Called each time the job that verifies the stored snapshot has read one chunk. `index` is
+    /// the last log index of that snapshot. `rest` holds the reader for the remaining data, or
+    /// `None` at EOF.
     pub(crate) fn on_checked(
         &mut self,
         index: Index,
@@ -61,15 +62,19 @@ impl Running {
     pub(crate) fn on_unreadable_snapshot(&mut self, failure: &Failure, context: &mut Context) {
         if !self.snapshots.is_unreadable() {
             self.snapshots.request_replacement(context.now(), retry_pause(context));
-            let reason = format!("the snapshot cannot be read, and is made again: {failure}");
+            let reason = format!(
+                "the snapshot cannot be read, and is made again from the current state: {failure}"
+            );
             context.warn(self.tag.group, reason);
             self.propose_later_entry(context);
         }
     }
 
-    /// Whether replacing an unreadable snapshot must wait for a new log entry. A leader may have
-    /// sent part of the old file, and a transfer resumes if the term, the last index and the size
-    /// match. Followers need no new entry, and so no quorum.
+    /// Whether this member must apply a new log entry before it replaces its unreadable snapshot
+    /// file. Only a leader must, because it may have sent part of the old file to a follower. If
+    /// the new file had the same term, last index and size, the transfer would resume and mix the
+    /// two files. Applying an entry first gives the new file a different last index. A follower
+    /// sends no snapshots, so it can replace its file at once, even if the group has no quorum.
     pub(super) fn awaits_later_entry(&self) -> bool {
         self.snapshots.lacks_entry_for_replacement() && self.is_leader()
     }

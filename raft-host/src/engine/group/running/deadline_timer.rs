@@ -8,20 +8,23 @@ use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
 use crate::engine::formats::command::Kind;
 
-/// The leader rechecks the deadline after at most this time, because the wall clocks may be
-/// adjusted.
+/// The longest time that the leader waits before it checks the state machine's deadline again. The
+/// deadline is a wall clock time, and the wall clocks may be adjusted during the wait.
 const MAX_ALARM: Duration = Duration::from_secs(60);
 
-/// A warning is issued if the deadline is unchanged after this many timer entries.
+/// The host issues a warning if the state machine's deadline is still unchanged after this many
+/// timer entries were applied.
 const STUCK_ATTEMPTS: u32 = 10;
 
 #[derive(Default)]
 pub(super) struct DeadlineTimer {
     /// The state machine's next deadline, as Unix time in microseconds.
     deadline: Option<u64>,
-    /// The earliest time for another timer entry for the same deadline.
+    /// The earliest time at which the leader may propose another timer entry for the same deadline.
     repeat_after: Duration,
-    /// How many timer entries were applied for this deadline.
+    /// How many times the state machine was told that this deadline has passed. The leader tells it
+    /// by appending a timer entry to the log. The leader keeps appending such entries until the
+    /// state machine changes its deadline.
     attempts: u32,
     /// When the leader must check the deadline again.
     pub(super) alarm: Option<Duration>,
@@ -45,8 +48,8 @@ impl Running {
     pub(super) fn on_timer_applied(&mut self, context: &mut Context) {
         self.deadline_timer.attempts = self.deadline_timer.attempts.saturating_add(1);
         if self.deadline_timer.attempts == STUCK_ATTEMPTS {
-            let reason = "the state machine's deadline does not move, so each tick writes an \
-                          entry: make on_deadline handle everything that is due";
+            let reason = "the state machine's deadline does not move, so each tick writes a \
+                          log entry: make on_deadline handle everything that is due";
             context.warn(self.tag.group, reason.to_owned());
         }
     }

@@ -16,36 +16,39 @@ use crate::engine::ids::{MemberId, mix};
 use crate::engine::state::members::Member;
 use crate::status::Health;
 
-/// How long a leader must be unhealthy before it hands over, in election timeouts. The fault may be
-/// transient.
+/// How long a leader must be unhealthy before it transfers leadership, in election timeouts. The
+/// leader waits because the fault may be transient.
 const UNWELL_ELECTION_TIMEOUTS: u32 = 2;
-/// Upper limit for how long another voter must have been healthier than the leader before the
-/// leader hands over, in election timeouts.
+/// An unhealthy leader transfers leadership only after another voter has been healthier for some
+/// time. That time varies, and this is its upper limit, in election timeouts.
 const MAX_BETTER_ELECTION_TIMEOUTS: u32 = 5;
 
 #[derive(Default)]
 pub(super) struct HandOver {
-    /// The earliest time for the next transfer. A transfer blocks commands for up to an election
-    /// timeout, so commands need a gap between transfers.
+    /// The earliest time for the next leadership transfer. A transfer blocks commands for up to an
+    /// election timeout, so a gap between transfers is needed to let commands through.
     not_before: Duration,
-    /// Since when the leader has been unhealthy, and since when another voter has been healthier.
+    /// `unwell_since` is the time when this leader became unhealthy. `better_since` is the time
+    /// since which another voter has been healthier than this leader.
     unwell_since: Option<Duration>,
     better_since: Option<Duration>,
-    /// The voter that is offered leadership, the entry that it must have applied, and the offer's
-    /// deadline.
+    /// A leadership transfer that was requested with `offer_leadership` and is still pending. Holds
+    /// the target voter, the log index that it must apply before the transfer, and the time at
+    /// which the request expires.
     offer: Option<(MemberId, Index, Duration)>,
 }
 
 impl Running {
-    /// Whether the application has asked for any other member to lead.
+    /// Whether this member must transfer leadership to any other member. That is the case if the
+    /// group or the host is closing, or if the application has requested such a transfer.
     pub(super) fn must_hand_over(&self, context: &Context) -> bool {
         self.is_closing
             || context.is_closing
             || self.calls.waits.iter().any(|wait| wait.until == Until::AnotherLeads)
     }
 
-    /// Whether a leadership transfer is wanted. It needs recent responses, so the group must not
-    /// rest.
+    /// Whether a leadership transfer is wanted. While this is true, the group must keep ticking
+    /// even if it is idle, because a transfer needs recent responses from the voters.
     pub(super) fn is_handing_over(&self, context: &Context) -> bool {
         let is_planned = |it: &HandOver| it.offer.is_some() || it.better_since.is_some();
         self.must_hand_over(context)
@@ -68,9 +71,10 @@ impl Running {
         self.hand_over_if_unwell(context);
     }
 
-    /// Hands over leadership if this leader stays unhealthy. A command that is slow everywhere
-    /// finishes at about the same time on all members, so another voter must have been healthier
-    /// for a good part of that time.
+    /// Transfers leadership if this leader stays unhealthy while another voter is healthier. A slow
+    /// command can make all members unhealthy, and one of them may finish it slightly earlier. A
+    /// transfer to that member would be useless. So a healthier voter must have existed for a
+    /// substantial part of the time that the leader has been unhealthy.
     fn hand_over_if_unwell(&mut self, context: &mut Context) {
         let (now, timeout, health) =
             (context.now(), context.election_timeout(), self.own_health(context));
@@ -93,15 +97,20 @@ impl Running {
                 Health::DiskFull => "its disk is full",
                 Health::SlowDisk => "its disk is slow",
                 Health::Healthy => "it reaches too few voters that accept entries",
-                _ => "committed entries wait for its state machine",
+                _ => "committed entries wait for its state machine to apply them",
             };
-            context.warn(self.tag.group, format!("this member hands over, because {cause}"));
+            context.warn(
+                self.tag.group,
+                format!("this member hands over leadership, because {cause}"),
+            );
             self.hand_over_among(|member| better.contains(&member), context);
         }
     }
 
-    /// Whether a majority accepts entries. A voter with a full disk or a backlog rejects entries
-    /// but responds to heartbeats. So Raft alone would keep a leader that reaches only such voters.
+    /// Whether a majority of voters accepts new entries. A voter with a full disk or too many
+    /// unapplied entries stores no new entries, but still responds to heartbeats. If the leader
+    /// needs such voters for a majority, it cannot commit, yet Raft alone would never make it step
+    /// down.
     pub(super) fn can_commit(&self, context: &Context) -> bool {
         self.is_majority(|voter| {
             let seen = self.observe(voter, context);
@@ -119,23 +128,30 @@ impl Running {
 
     /// The voters that are healthier than this member.
     fn better_voters(&self, context: &mut Context) -> Vec<MemberId> {
-        // The successor needs the votes of a majority, and voting needs disk space. The successor
-        // may reach a voter that this member cannot reach. Otherwise it needs this member's vote.
+        // A transfer helps only if the successor can commit. That needs a majority of voters with
+        // free disk space. A voter that looks down from here may be reachable from the successor,
+        // so it may count. But if that voter really is down, the successor needs this member's vote
+        // to win the election. Voting needs a disk write, and this member's disk may be full. So
+        // count a down voter only if this member can still store a vote.
         let can_vote = context.disk.folder.allocated_bytes() > 0;
         let may_store = |health: Health| health.can_store() || health == Health::Down && can_vote;
         if !self.is_majority(|voter| may_store(self.health_of(voter, context))) {
             return Vec::new();
         }
         let (own, timeout) = (self.observe_self(context), context.election_timeout());
-        // A voter with a pending removal is eligible too: a stuck leader can neither complete nor
-        // refuse the removal.
+        // Consider every voter as a successor, even one that is waiting to be removed. An unhealthy
+        // leader may be unable to commit anything. It can then neither complete nor refuse the
+        // removal. If that voter is the only healthier one, excluding it would leave the group
+        // stuck.
         let is_better =
             |voter: &&Member| self.observe(voter, context).is_better_than(&own, timeout);
         self.having_applied(self.voters().filter(is_better).collect(), Index::ZERO, context)
     }
 
-    /// The given voters that have applied this entry. A host older than protocol version 3 must
-    /// confirm that, and its readiness, because its match index shows neither.
+    /// Returns the ids of the `voters` that have applied the entry at `index`, according to their
+    /// health reports. Hosts with a protocol version below 3 send no health reports, and a match
+    /// index shows only what is stored, not what is applied. So this function asks each such host
+    /// to confirm that it has applied the entry and is keeping up.
     fn having_applied(
         &self,
         voters: Vec<&Member>,
@@ -153,7 +169,8 @@ impl Running {
         voters.into_iter().filter(has_applied).map(|voter| voter.id).collect()
     }
 
-    /// On the leader: the voters that may take over leadership, to spread leaders across hosts.
+    /// On the leader: the other healthy voters whose removal is not pending. The host may transfer
+    /// leadership to one of them, to balance leaders across hosts.
     pub(crate) fn successors(&self, context: &Context) -> impl Iterator<Item = &Member> {
         self.voters().filter(|voter| {
             voter.id != self.own
@@ -162,8 +179,9 @@ impl Running {
         })
     }
 
-    /// On the leader: hands over to this voter within the next election timeout, if the voter is
-    /// healthy.
+    /// On the leader: plans a transfer of leadership to `member`. The transfer starts on a later
+    /// tick, once `member` is healthy and has applied everything committed so far. The plan is
+    /// dropped if that does not happen within one election timeout.
     pub(crate) fn offer_leadership(&mut self, member: MemberId, context: &Context) {
         if let Some(leadership) = &mut self.leadership {
             let until = context.now() + context.election_timeout();
@@ -176,8 +194,8 @@ impl Running {
         self.hand_over_among(|_| true, context);
     }
 
-    /// On the leader: hands over to the healthiest voter, preferably one that is not being removed.
-    /// Different groups break ties differently.
+    /// On the leader: transfers leadership to the healthiest eligible voter, preferably one that is
+    /// not being removed. Each group breaks ties between equally healthy voters differently.
     fn hand_over_among(&mut self, is_eligible: impl Fn(MemberId) -> bool, context: &Context) {
         let Some(leadership) = &self.leadership else { return };
         if self.node.basic_status().transferring_to.is_some() {
@@ -199,8 +217,9 @@ impl Running {
             Some((rank, voter.id))
         });
         let Some(((_, Reverse(health), true, ..), successor)) = ranked.max() else { return };
-        // A new leader has no health reports yet, so it waits an election timeout before it chooses
-        // a successor that is not ready.
+        // Transfer immediately if health reports show that the successor keeps up with the log.
+        // Otherwise transfer only once this member has led for one election timeout. A new leader
+        // has no health reports yet, and the delay gives them time to arrive.
         if let Some(successor) = successor.node()
             && (health.is_ready() || leadership.clock >= timeout)
         {
@@ -209,8 +228,8 @@ impl Running {
         }
     }
 
-    /// Whether the voter can take over soon. A transfer blocks commands, so it is not started
-    /// otherwise.
+    /// Whether the voter can take over leadership soon. A transfer blocks commands, so it is
+    /// started only if this returns true.
     pub(super) fn may_transfer_to(&self, id: MemberId, context: &Context) -> bool {
         let (Some(leadership), Some(member)) =
             (&self.leadership, self.applied.state.members.get(id))

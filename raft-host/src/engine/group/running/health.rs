@@ -18,13 +18,14 @@ use crate::status::Health;
 /// A member's view of its own health.
 #[derive(Default)]
 pub(super) struct OwnHealth {
-    /// The highest commit index that the leader has sent. The local Raft node's commit index may be
-    /// lower. Receiving a snapshot does not set this field.
+    /// The highest commit index that this member has received from the leader. The local Raft
+    /// node's commit index may be lower. A snapshot from the leader does not update this field.
     pub(super) leader_commit: Option<Index>,
     /// How far applying lags behind the commit index. `None` until the member has had a leader for
     /// a tick.
     lag: Option<Lag>,
-    /// The last health report, and whether the next report is due with the next heartbeat response.
+    /// `reported` is the last health report. `is_report_due` is whether a report must be sent with
+    /// the next heartbeat response.
     reported: HealthReport,
     is_report_due: bool,
     /// Until this time the disk counts as full for this group, because a snapshot did not fit.
@@ -40,8 +41,9 @@ impl OwnHealth {
         self.lag.is_some_and(|lag| lag.keeps_up())
     }
 
-    /// Whether ticks are needed to detect that this member is healthy again, or that its disk
-    /// latency has changed.
+    /// Whether the group must keep ticking, because this member is lagging or has reported slow
+    /// disk syncs. Without ticks, the member would not notice that it has caught up, or that its
+    /// sync time has changed.
     pub(super) fn needs_ticks(&self) -> bool {
         !self.keeps_up() || !self.reported.sync_time.is_zero()
     }
@@ -52,7 +54,8 @@ impl OwnHealth {
 pub(super) struct Contact {
     /// When the member last responded.
     pub(super) answered: Option<Duration>,
-    /// The number of unanswered heartbeats. A resting group sends no heartbeats.
+    /// The number of heartbeats that the member has not answered. A resting (idle, not ticked)
+    /// group sends no heartbeats, so the count does not grow while it rests.
     missed_heartbeats: u32,
     /// The last entry that the member has acknowledged.
     stored: Index,
@@ -71,15 +74,15 @@ impl Running {
         }
     }
 
-    /// Called when the leader's snapshot does not fit on the disk. The leader offers it again on
-    /// each heartbeat.
+    /// Called when a snapshot from the leader does not fit on this member's disk. The leader offers
+    /// the snapshot again with each heartbeat.
     pub(crate) fn on_no_room_for_snapshot(&mut self, bytes: u64, context: &mut Context) {
         self.health.lacks_room_until = context.now() + context.election_timeout();
         let reason = format!("the disk has no room for a snapshot of {bytes} bytes");
         context.warn(self.tag.group, reason);
     }
 
-    /// Whether this member has both a leader to follow and a restored state.
+    /// Whether this member is the leader or is in contact with one, and is not restoring its state.
     fn is_following(&self) -> bool {
         let hears_leader = self.leader().is_some() && !self.rest.has_lost_leader();
         let is_led = self.is_leader() || hears_leader && self.health.leader_commit.is_some();
@@ -95,16 +98,20 @@ impl Running {
             return;
         }
         let (commit, applied) = self.indexes();
-        // The commit index is reliable only once an entry of the current term is applied.
+        // This member's commit index may be outdated until the member has applied an entry of the
+        // current term.
         let is_current = self.applied.position.term.0 == self.term();
         let has_all = is_current && applied >= commit;
         let (now, limit) = (context.now(), context.election_timeout());
         match &mut self.health.lag {
-            // Start measuring the lag. A leader older than protocol version 3 never sends a commit
-            // index beyond this member's log.
+            // Start measuring the lag, but leave the first verdict to the next tick. Right now,
+            // this member could wrongly look caught up. Below protocol version 3, a heartbeat's
+            // commit index is capped at the end of this member's log. For example, the leader has
+            // committed 100, but this log ends at 7, so the heartbeat says 7. Waiting a tick gives
+            // the real commit index time to arrive.
             None => self.health.lag = Some(Lag::default()),
-            // Restart the lag measurement: this process was paused, so the entries may have been
-            // waiting for the whole pause.
+            // Restart the measurement of the apply lag. This process was paused, so unapplied
+            // entries may have waited because of the pause rather than a slow state machine.
             Some(lag) if context.has_just_resumed() && lag.keeps_up() && !has_all => {
                 *lag = Lag::default();
             }
@@ -113,8 +120,9 @@ impl Running {
         }
     }
 
-    /// Updates each member's lag. Lag is measured in ticks, not in wall time: if the leader itself
-    /// is slow, it receives the members' reports late, which is not their fault.
+    /// On the leader: updates how far each member lags behind. The lag is measured in the leader's
+    /// ticks, not in wall time. A slow leader processes the members' health reports late, so wall
+    /// time would make healthy members appear to lag.
     fn tick_contacts(&mut self, context: &Context) {
         let Some(mut leadership) = self.leadership.take() else { return };
         leadership.clock += context.tick();
@@ -158,7 +166,8 @@ impl Running {
         }
     }
 
-    /// Called with each heartbeat response, so that a health report needs no separate packet.
+    /// Sends the health report if one is due. Called with each heartbeat response, so that the
+    /// report needs no separate packet.
     pub(super) fn send_health_report_if_due(&mut self, context: &mut Context) {
         if self.health.is_report_due {
             self.send_health_report(context);
@@ -181,8 +190,8 @@ impl Running {
         }
     }
 
-    /// Sends the real commit index. A heartbeat caps it at the member's match index, which hides
-    /// the lag.
+    /// Sends the leader's real commit index to a member. The commit index in a heartbeat is capped
+    /// at the member's match index, so it does not show the member how far behind it is.
     pub(super) fn tell_commit(&self, heartbeat: &Heartbeat, route: Route, context: &mut Context) {
         let index = self.node.hard_state().commit;
         if heartbeat.commit < index && reports_health(route, context) {
@@ -209,8 +218,8 @@ impl Running {
             contact.missed_heartbeats = u32::MAX;
         }
         if health_report.has_backlog {
-            // Stop retaining the log for this member: it may never catch up, and the log would grow
-            // without bound.
+            // Stop retaining log entries for a member whose state machine is too slow. The member
+            // may never catch up, and the log would grow without bound.
             self.snapshots.release(id);
         }
     }
@@ -228,7 +237,8 @@ impl Running {
         }
     }
 
-    /// The last entry that is applied and, on the leader, acknowledged by all other members.
+    /// The index up to which entries are no longer needed in memory. On a follower, this is the
+    /// applied index. On the leader, all other members must also have acknowledged the entries.
     pub(super) fn needless_entries(&self) -> Index {
         let applied = self.applied.position.index;
         if !self.is_leader() {
@@ -239,8 +249,8 @@ impl Running {
         others.map(stored).fold(applied, Index::min)
     }
 
-    /// The leader's view of a member. `None` unless this host leads, and during its first tick as
-    /// leader.
+    /// The leader's view of a member. Returns `None` if this host is not the leader, or is in its
+    /// first tick as leader.
     pub(super) fn contact(&self, member: MemberId) -> Option<&Contact> {
         let contacts = &self.leadership.as_ref()?.contacts;
         contacts.iter().find(|(known, _)| *known == member).map(|(_, contact)| contact)
@@ -281,7 +291,7 @@ impl Running {
         self.observe(member, context).health(context.election_timeout())
     }
 
-    /// Whether the member's host runs, but without the member's data.
+    /// Whether the member's host is running, but no longer has the member's data.
     pub(super) fn is_lost(&self, member: &Member, context: &Context) -> bool {
         let (route, directory) = (self.route_of(member), &context.peers.directory);
         self.is_emptied(member.id)

@@ -1,5 +1,6 @@
-//! The leader invites hosts to join the group with their current folder: for new members, and for
-//! members that have lost their folder.
+//! Invitations: the leader asks a host to join the group, and to name the data folder on which the
+//! member will run. The leader invites the hosts of new members, and the hosts of members that have
+//! lost their data folder.
 
 use super::Running;
 use crate::engine::context::Context;
@@ -9,15 +10,19 @@ use crate::engine::ids::{Endpoint, MemberId};
 use crate::engine::state::members::Member;
 
 impl Running {
-    /// Invites the hosts of members that need a folder, and reports members that have lost theirs.
+    /// Invites hosts to join the group, and asks each one which data folder it will use. The host
+    /// of a new member gets an invitation. So does a host that has lost its data folder, once
+    /// `add_member` is called for it again. A new member on that host then replaces the old one.
+    /// Until that call, this method only warns about the lost folder.
     pub(super) fn invite(&mut self, context: &mut Context) {
         let members = &self.applied.state.members;
         let is_in_place = |member: &Member| {
             member.id == self.own
                 || member.folder.is_some() && context.peers.directory.is_connected(member.route())
         };
-        // A leader that has not caught up may have a stale member table, which lacks the folder of
-        // an established voter.
+        // Send no invitations until this leader has caught up with its log, because its member
+        // table may be stale until then. A stale table may not record the data folder of an
+        // existing voter. The leader would mistake that voter for a joining host.
         if members.iter().all(is_in_place) || self.leading_term() == 0 {
             return;
         }
@@ -33,8 +38,8 @@ impl Running {
                 if self.is_lost(member, context) {
                     let cure = self.cure_for_lost();
                     let reason = format!(
-                        "host {host} runs on another folder than its member's, and does not \
-                         count. If its disk was lost, {cure}"
+                        "host {host} runs on another folder than the group has recorded for it, \
+                         and does not count as a member. If its disk was lost, {cure}"
                     );
                     context.warn(group, reason);
                 }
@@ -46,11 +51,14 @@ impl Running {
                     invitation,
                 );
             } else if self.applied.state.version >= Version::TWO {
-                let reason = "its release does not know the group's format. Upgrade it";
+                let reason = "its raftcore release is too old for the group's format version. \
+                              Upgrade that host";
                 context.warn(group, format!("host {host} cannot join: {reason}"));
             } else if let Some(leadership) = &mut self.leadership {
-                // Protocol version 1 has no invitations, so treat the connected folder as having
-                // accepted one.
+                // The group must know which data folder a new member uses before it adds that
+                // member. Normally the host names the folder when it accepts the leader's
+                // invitation to join. Protocol version 1 has no invitations. So assume that the
+                // host accepts, and take the folder id from its connection.
                 leadership.invitees.insert(member.id, link.folder);
             }
         }
@@ -74,8 +82,8 @@ impl Running {
         }
     }
 
-    /// Handles a host's notice that its folder no longer has the data of member `id`. An `id` of
-    /// zero means any member.
+    /// Handles a notice from host `sender` that its data folder has lost the data of member `id`.
+    /// If `id` is zero, the member is looked up by the sender's host and data folder.
     pub(super) fn on_left(&mut self, sender: Endpoint, id: MemberId, context: &mut Context) {
         let id = if id.0 == 0 { self.member_at(sender).unwrap_or(id) } else { id };
         let member = self.applied.state.members.get(id).filter(|member| member.leaving.is_none());
@@ -84,8 +92,8 @@ impl Running {
         if !leadership.emptied.contains(&id) {
             leadership.emptied.push(id);
         }
-        let reason =
-            "no longer has the group's data, and does not count: add it again with add_member";
+        let reason = "no longer has the group's data, and does not count as a member: add it \
+                      again with add_member";
         context.warn(self.tag.group, format!("host {} {reason}", sender.host));
     }
 

@@ -1,5 +1,6 @@
-//! The leader's duties: it observes the members, executes the steps that `membership::changes`
-//! plans, and computes the agreed time.
+//! The leader's duties. The leader monitors the members, and executes the membership steps that
+//! `membership::changes` plans. It also computes the time for command timestamps: the latest time
+//! that the clocks of a majority of the voters have reached.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,32 +20,39 @@ use crate::engine::ids::{FolderId, MemberId, Route};
 use crate::engine::membership::changes::{Facts, Situation, Step};
 use crate::engine::state::members::Member;
 
-/// How long a removal waits for the other voters to respond, in election timeouts.
+/// How long the leader waits for the other voters to respond before it decides on a member's
+/// removal, in election timeouts.
 const REMOVAL_ELECTION_TIMEOUTS: u32 = 2;
 
 /// The leader's volatile state. It is dropped when the term ends.
 #[derive(Default)]
 pub(super) struct Leadership {
     term: u64,
-    /// The time elapsed in this term, counted in ticks.
+    /// How long this member has led in this term. Each tick adds one tick interval, so this clock
+    /// falls behind real time when ticks are late.
     pub(super) clock: Duration,
     pub(super) contacts: Vec<(MemberId, Contact)>,
-    /// Whether a membership change may need its next step, and the index of the entry with the last
-    /// step.
+    /// Whether the leader should check if the next step of a membership change is due. `last_step`
+    /// is the log index of the last step that the leader appended.
     pub(super) should_plan: bool,
     last_step: Index,
-    /// The last applied membership entry. A member that has this entry was alive after the change
-    /// was requested.
+    /// The index of the latest applied entry that requested or made a membership change, or began
+    /// this term. A member that has stored this entry must have been alive after the entry was
+    /// created. The leader needs such evidence before it removes a voter: a majority of the
+    /// remaining voters must be alive.
     checkpoint: Index,
-    /// The oldest pending removal of a member, and since when it has been the oldest.
+    /// The member whose removal is first in the queue of pending removals, and the time since which
+    /// it has been first.
     removal: Option<(MemberId, Duration)>,
-    /// For each member, the folder that has accepted the invitation to run it.
+    /// The invited members whose hosts have accepted the invitation to join, each with the id of
+    /// that host's data folder.
     pub(super) invitees: BTreeMap<MemberId, FolderId>,
-    /// Members whose folder still exists but has deleted the group's data.
+    /// Members whose host still runs on the same data folder, but has deleted the group's data from
+    /// it.
     pub(super) emptied: Vec<MemberId>,
     pub(super) hand_over: HandOver,
-    /// The time that a majority of the voters' clocks agrees on, as an offset from this host's
-    /// monotonic clock.
+    /// The cached time on which a majority of the voters' clocks agree. It is stored as an offset
+    /// from this host's monotonic clock.
     agreed_offset: Option<i128>,
 }
 
@@ -125,8 +133,9 @@ impl Running {
         let step = if applied.term.0 == self.term() {
             self.with_situation(&status, context, |situation| situation.next_step())
         } else if status.last_index == applied.index.next() {
-            // Only the new leader's empty entry is unapplied. Raising the format version already
-            // now lets a new group do so before its first command.
+            // This member has just become leader, and its empty entry is the only unapplied one.
+            // Raise the format version without waiting for that entry to be applied. A new group
+            // then uses the new version from its first command on.
             self.with_situation(&status, context, |situation| situation.raise_version())
         } else {
             None
@@ -138,8 +147,8 @@ impl Running {
         Ok(())
     }
 
-    /// Updates the inputs for planning the next membership change: the timer of the pending
-    /// removal, and the folders that have accepted an invitation.
+    /// Updates the inputs for planning the next membership change: how long the oldest removal has
+    /// been pending, and which hosts have accepted an invitation to join.
     fn prepare_plan(&mut self, context: &Context) {
         let Some(leadership) = &mut self.leadership else { return };
         let (now, members) = (context.now(), &self.applied.state.members);
@@ -158,8 +167,10 @@ impl Running {
         decide: impl FnOnce(&Situation<'_>) -> T,
     ) -> T {
         let (state, timeout) = (&self.applied.state, context.election_timeout());
-        // A learner that is about to be promoted can complete the majority, so a removal waits
-        // longer for it.
+        // A voter is removed only if a majority of the remaining voters is live. Otherwise the
+        // removal waits, and the leader may refuse it once it is overdue. A learner that is about
+        // to become a voter could complete that majority. So allow more time if there is such a
+        // learner.
         let is_coming = |member: &Member| {
             let is_there =
                 context.peers.directory.is_connected(Route { host: member.host, folder: None });
@@ -251,8 +262,9 @@ impl Running {
         }
     }
 
-    /// Appends commands that record the members' folder ids on their behalf, in a format that
-    /// version 1 can apply too.
+    /// On the leader: proposes to record which data folder each listed member uses. `bindings`
+    /// pairs each member with the id of its folder. The group may still use format version 1 at
+    /// this point. So each pair is written as a `Register` command, which that version already has.
     fn append_bindings(
         &mut self,
         bindings: &[(MemberId, FolderId)],
@@ -266,8 +278,9 @@ impl Running {
         self.node.propose(part.finish()).is_ok()
     }
 
-    /// Drops the cached time that the voters' clocks agree on, which would go stale without ticks.
-    /// It is then computed on demand.
+    /// Clears `agreed_offset`, the cached offset between this host's monotonic clock and the time
+    /// that a majority of the voters agree on. The cache would go stale while the group is idle and
+    /// not ticked. Without the cache, the offset is computed on demand.
     pub(super) fn forget_agreed_time(&mut self) {
         self.leadership.iter_mut().for_each(|leadership| leadership.agreed_offset = None);
     }

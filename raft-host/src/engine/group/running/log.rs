@@ -1,5 +1,5 @@
-//! The node's view of the log. A leader must not block on the disk, so a job reads the old entries
-//! that a lagging member needs, while heartbeats continue.
+//! The Raft node's view of the log. A leader must not block on the disk. So when a lagging member
+//! needs old entries, a background job reads them while the leader keeps sending heartbeats.
 
 use std::cell::Cell;
 
@@ -18,11 +18,12 @@ const PAGE_BYTES: u64 = 1 << 20;
 #[derive(Debug)]
 pub(super) struct NodeLog {
     log: GroupStorage,
-    /// The same log, but reading entries that are only on disk fails as temporarily unavailable
-    /// instead of blocking.
+    /// A second handle on `log` that never blocks. Reading an entry that is only on disk fails as
+    /// temporarily unavailable.
     non_blocking: GroupStorage,
-    /// Whether reading entries may block on the disk. That is allowed on a follower, after a
-    /// restart.
+    /// Whether the Raft node is allowed to block while it reads entries from disk. A follower is
+    /// allowed to, because it must apply old entries after a restart. A leader normally is not. It
+    /// leaves disk reads to a background job (see `needs_fetch`).
     pub(super) may_wait: Cell<bool>,
     /// Whether a background job must load entries from disk, because the Raft node could not get
     /// them without blocking.
@@ -78,15 +79,18 @@ pub(super) fn configuration_of(stored: &ConfState) -> Result<Membership, Failure
     Membership::from_conf_state(stored).map_err(|_| Failure::UnknownFormat)
 }
 
-/// The configuration after an entry. Like every node, it skips a change that cannot be applied.
+/// Returns the configuration that results from applying `entry` to `before`. Returns `None` for a
+/// change that cannot be applied, which every Raft node also skips.
 pub(super) fn configuration_after(entry: &Entry, before: &Membership) -> Option<Membership> {
     before.apply(&wire::decode_conf_change(entry).ok()??.into()).ok()
 }
 
-/// The configuration after the entry at `index`, which is not before the snapshot.
+/// Returns the configuration in effect after the entry at `index`. `index` must not be lower than
+/// the snapshot's index.
 ///
-/// The stored configuration may be newer than `index`, if a durable state machine's database was
-/// rolled back. The changes are then replayed from the snapshot.
+/// Normally this function replays the log's configuration changes up to `index` on top of the
+/// stored configuration. But the stored configuration may be newer than `index`, if a durable state
+/// machine's database was rolled back. The replay then starts from the snapshot's configuration.
 pub(super) fn configuration_at(
     storage: &GroupStorage,
     snapshot: &Snapshot,

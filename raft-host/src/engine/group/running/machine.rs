@@ -1,5 +1,5 @@
-//! Schedules the state machine's next task. A job owns the state machine for one task, and then
-//! returns it.
+//! Schedules the state machine's next task. Each task runs as a job, which takes ownership of the
+//! state machine and hands it back when done.
 
 use std::time::Duration;
 
@@ -20,24 +20,29 @@ pub(super) struct MachineWork {
     /// When the last apply job started.
     pub(super) apply_began: Duration,
     pub(super) is_restoring: bool,
-    /// Whether the state machine's last task ran client reads. Reads and commands alternate.
+    /// Whether the state machine's last task ran client reads. Used to alternate between batches of
+    /// reads and batches of commands.
     has_read_last: bool,
-    /// When the state must be persisted, because of `persist_interval` or because the group is
-    /// being closed.
+    /// The time at which the state machine's `persist` must next be called, because of
+    /// `persist_interval` or because the group is being closed.
     pub(super) persist_at: Option<Duration>,
     /// Whether `persist` has reported that the state machine is not durable.
     is_volatile: bool,
-    /// The group is being closed: after a last `persist`, the state machine is not called again.
+    /// Whether the group is being closed. If so, the state machine gets one last `persist` call,
+    /// and no call after that.
     is_halted: bool,
-    /// The commit index that was known at startup.
+    /// The commit index at startup. A `verify` call appends a log entry that makes each member
+    /// compute a digest of its state. Entries up to this index date from before the restart, so no
+    /// call waits for their digests. No digest is computed when they are replayed.
     last_old: Index,
     /// The nonces of the `verify` calls that wait for a digest of the current state. Applying
     /// pauses until the digest is computed.
     pub(super) to_digest: Vec<u64>,
     pub(super) replaying: Option<Box<Replaying>>,
-    /// Whether the metadata (mark) that the state machine has persisted still has the member's
-    /// former number. The mark is replaced after the next sync, which stores the new member
-    /// identity.
+    /// Whether the persisted mark is outdated. The mark is host metadata, including the member id,
+    /// that the state machine persists with its state. A host that rejoins the group gets a new
+    /// member id, so its mark still has the old one. The mark is rewritten once the next sync of
+    /// the log has stored the new id.
     pub(super) has_former_mark: bool,
 }
 
@@ -79,8 +84,9 @@ impl Running {
             && !self.work.is_halted
     }
 
-    /// Whether computing a state digest has interrupted a batch of entries. The Raft node does not
-    /// know yet that the batch's first entries are applied, so no snapshot may compact them.
+    /// Whether a batch of entries is only partly applied, because it was interrupted to compute a
+    /// state digest. The Raft node does not know yet that any entry of that batch is applied. So a
+    /// snapshot must not compact those entries.
     pub(super) fn is_within_batch(&self) -> bool {
         let first = self.to_apply.first().and_then(|batch| batch.entries.iter().next());
         first.is_some_and(|entry| entry.index <= self.applied.position.index)
@@ -127,7 +133,7 @@ impl Running {
         }
     }
 
-    /// Called when a job returns the state machine.
+    /// Called when a job has finished and hands the state machine back.
     pub(crate) fn on_called(
         &mut self,
         machine: Machine,
@@ -171,8 +177,8 @@ impl Running {
 
     fn on_persisted(&mut self, is_durable: bool) -> Result<(), Failure> {
         (self.work.persist_at, self.work.is_volatile) = (None, !is_durable);
-        // Store the configuration, so that a restart need not search the log for it, unless a newer
-        // one is stored.
+        // Store the Raft configuration, so that a restart need not search the log for it. Skip this
+        // if a newer configuration is already stored.
         let index = self.applied.position.index;
         if is_durable && index > self.storage.membership_index()? {
             self.storage.set_conf_state(index, self.applied.configuration.to_conf_state())?;

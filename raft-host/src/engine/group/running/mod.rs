@@ -1,4 +1,5 @@
-//! A group that this host is a member of. This file has its fields and its tick.
+//! `Running`, a group in which this host is a running member. This file defines its fields and its
+//! tick.
 //!
 //! | file | subject |
 //! |---|---|
@@ -86,23 +87,24 @@ use rest::Rest;
 
 pub(crate) struct Running {
     tag: GroupTag,
-    /// This host's member number.
+    /// The member number (Raft node id) that this host has in the group.
     own: MemberId,
-    /// The last entry that a quorum recovery has appended in this folder. The member table is valid
-    /// only from that entry on.
+    /// Index of the last entry that a quorum recovery appended to the log in this data folder. The
+    /// member table is valid only once that entry is applied.
     recovered_at: Index,
     storage: GroupStorage,
     node: Node<NodeLog>,
     routes: Routes,
     replication: Replication,
-    /// `None` unless this host leads.
+    /// The state that only a leader needs. `None` unless this host leads the group.
     leadership: Option<Box<Leadership>>,
     resignation: Option<Box<Resignation>>,
-    /// `None` while a job owns the state machine.
+    /// The state machine. `None` while a job owns it.
     machine: Option<Machine>,
     work: MachineWork,
     applied: Applied,
-    /// Committed entries to apply. The core returns at most about 1 MiB; the rest stay in the log.
+    /// Committed entries that wait to be applied. The Raft node hands out at most about 1 MiB of
+    /// unapplied entries. Later committed entries stay in the log until these are applied.
     to_apply: Vec<StorageApply>,
     paging: Paging,
     pub(super) calls: Calls,
@@ -115,11 +117,13 @@ pub(crate) struct Running {
     confirmations: Vec<Confirmation>,
     reported: Reported,
     skips: Skips,
-    /// The command at which an earlier run stopped, until this run has advanced past it.
+    /// The number of the command on which the state machine failed before this member was
+    /// restarted. Cleared once the member has advanced past that command.
     failed: Option<u64>,
-    /// The latest digests of the state, by the nonce of the `verify` call that requested each.
+    /// The latest digests of the state machine's state, each with the nonce of the `verify` call
+    /// that requested it.
     digests: Vec<(u64, Digest)>,
-    /// Whether the program is closing the group.
+    /// Whether the application is closing the group.
     is_closing: bool,
 }
 
@@ -135,31 +139,39 @@ struct Applied {
     clock: GroupClock,
 }
 
-/// Routes to members whose folder is not in the member table yet.
+/// Fallback routes to members. They are used while the replicated member table does not yet hold
+/// the id of a member's data folder.
 struct Routes {
     founders: Founders,
-    /// Members whose addition this host has not applied yet, with the endpoints that sent their
-    /// messages.
+    /// Members that are not in this host's member table yet, but have already sent it messages.
+    /// This happens when this host has not yet applied the entry that adds a member. Each pair
+    /// holds the member's id and the route on which its messages arrived.
     newer: Vec<(MemberId, Route)>,
     /// The other members, as registered in the peer directory.
     listed: Vec<Listing>,
-    /// The group's own initial members, until all members have registered their addresses.
+    /// The addresses of the initial members, if the application passed a member list for this
+    /// particular group. An address is dropped once the member table has an address for that host,
+    /// or once the member is removed.
     first_members: Vec<Listing>,
 }
 
 #[derive(Default)]
 struct Timers {
-    /// After a restart the node neither sends nor receives until this time, or until all members
-    /// have checked this host's folder. An outdated copy of the folder must be refused before it
-    /// votes.
+    /// After a restart, the Raft node neither sends nor receives messages until this time. This
+    /// host's data folder could be an outdated copy, and the node must not vote from one. Other
+    /// hosts detect such a copy in the connection handshake, which takes place outside Raft. The
+    /// pause leaves time for those handshakes. It ends early once this host has connected to, or
+    /// tried to dial, every other member.
     muted_until: Option<Duration>,
-    /// The ticks until this founder campaigns. Founders are staggered for the first election.
+    /// The number of ticks until this founder (initial member) campaigns in the first election. The
+    /// founders campaign at staggered times.
     first_election: Option<u32>,
     /// Proposals pause until this time, because the last proposal was refused.
     propose_after: Duration,
     register_after: Duration,
     is_registered: bool,
-    /// Without contact to a leader by this time, this member asks whether it was removed.
+    /// If this member has not heard from a leader by this time, it asks the other members whether
+    /// it was removed.
     query_after: Duration,
 }
 
@@ -188,11 +200,13 @@ impl Running {
     }
 
     pub(super) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
-        // Overdue calls are failed by ticks. So a call's deadline needs an alarm only if the group
-        // gets no ticks, to restart them.
+        // Calls time out during ticks. A group that is being ticked therefore needs no alarm for
+        // its calls' deadlines. Any other group needs an alarm at the earliest deadline, so that it
+        // is ticked again.
         let first_deadline = if is_ticked { None } else { self.calls.first_deadline() };
-        // A resting leader's next heartbeats also need an alarm only without ticks. A busy state
-        // machine persists when its job returns, and needs no alarm.
+        // Leave out two more alarms when something else will do their work. If the group gets
+        // ticks, a tick sends the heartbeats that are due at `next_probe`. If a job is using the
+        // state machine, `persist_at` is checked when that job finishes.
         let next_probe = self.rest.next_probe.filter(|_| !is_ticked);
         let persist = self.work.persist_at.filter(|_| self.machine.is_some());
         [self.deadline_timer.alarm, persist, first_deadline, next_probe].into_iter().flatten().min()
@@ -206,7 +220,8 @@ impl Running {
         self.work.is_restoring
     }
 
-    /// Whether this host can be closed without leaving the group without a leader.
+    /// Whether this host can close without waiting for a new leader. That is the case if another
+    /// member leads the group, or if the leader is the only voter.
     pub(crate) fn has_successor(&self) -> bool {
         let is_only_voter = self.applied.configuration.voters().len() == 1;
         self.node.soft_state().leader.is_some() && (!self.is_leader() || is_only_voter)
@@ -245,8 +260,9 @@ impl Running {
         self.route_to(self.node.soft_state().leader?.into())
     }
 
-    /// The host and folder that a member's frames are sent to. A founder that has not registered
-    /// yet is routed to the folder with which it founded the group.
+    /// Returns the host and data folder to which frames for `member` are sent. The member table may
+    /// not list the data folder of a founder (initial member) yet. The route then names the folder
+    /// that the founder had when the group was created.
     fn route_of(&self, member: &Member) -> Route {
         let is_founder = member.id == member.host.as_founder();
         let first = || self.routes.founders.folder_of(member.host).filter(|_| is_founder);
@@ -264,7 +280,8 @@ impl Running {
         newer.map(|(_, route)| *route).or_else(founder)
     }
 
-    /// The other members, with their replicated addresses.
+    /// For each other member, yields its route and the address that the replicated member table
+    /// lists for it.
     fn others(&self) -> impl Iterator<Item = (Route, Option<&str>)> {
         let own_host = self.applied.state.members.get(self.own).map(|own| own.host);
         let others = self.applied.state.members.iter();
@@ -307,7 +324,9 @@ impl Running {
         Ok(())
     }
 
-    /// Checks that the member table contains this member, and assigns it to this host.
+    /// Checks that this host may run this member. A member is one Raft node of one group. The
+    /// member table records which host runs each member. Fails if the table names a different host,
+    /// or if the member was removed.
     fn check_own_member(&self, context: &mut Context) -> Result<(), Failure> {
         let (members, opener) = (&self.applied.state.members, context.host());
         match members.get(self.own) {
@@ -319,7 +338,8 @@ impl Running {
         }
     }
 
-    /// Whether the Raft node must still wait after a restart before it sends or receives messages.
+    /// Whether the Raft node is still in its pause after a restart, during which it sends and
+    /// receives no messages. See `Timers::muted_until` for the reason.
     fn is_muted(&mut self, context: &Context) -> bool {
         let Some(until) = self.timers.muted_until else { return false };
         let knows_members = self.applied.position.index >= self.node.hard_state().commit;
@@ -351,7 +371,8 @@ impl Running {
         }
     }
 
-    /// Frees the cached entries up to `needless`, and the buffers that an idle group does not need.
+    /// Frees the cached log entries up to index `needless`, and the buffers that an idle group does
+    /// not need.
     fn release_memory(&mut self, needless: Index) {
         self.storage.release_memory(needless);
         self.calls.proposals.shrink();
@@ -361,7 +382,8 @@ impl Running {
         self.replication.shrink();
     }
 
-    /// Shuts down the node. If this member was removed, its pending calls for that removal succeed.
+    /// Shuts down the Raft node. If this member was removed from the group, the pending calls that
+    /// requested its removal succeed.
     pub(super) fn into_parts(
         mut self,
         is_removed: bool,

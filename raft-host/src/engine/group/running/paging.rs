@@ -1,4 +1,5 @@
-//! Committed entries stay in the log until the host has memory for them: see `engine::pages`.
+//! Limits the memory used by committed entries that wait to be applied. They stay in the log until
+//! the host has memory for them: see `engine::pages`.
 
 use raftcore::{Entry, StorageApply};
 
@@ -20,7 +21,8 @@ fn bytes_of(page: &StorageApply) -> u64 {
 }
 
 impl Running {
-    /// Decides whether the next Ready may have committed entries.
+    /// Pauses or resumes the node's delivery of committed entries in Readies, depending on whether
+    /// the host has memory for them.
     pub(super) fn limit_backlog(&mut self, context: &mut Context) {
         if context.pages.is_free() && !self.paging.is_paused {
             return;
@@ -39,8 +41,9 @@ impl Running {
         }
     }
 
-    /// Whether the state machine waits only for committed entries. It also counts as idle while it
-    /// runs client reads, because those may follow each other without a gap.
+    /// Whether the state machine is idle and needs only the next page of committed entries to
+    /// continue. A state machine that is serving client reads counts as idle, so that a steady
+    /// stream of reads cannot keep the page from being loaded.
     fn wants_page(&self) -> bool {
         (self.machine.is_some() || self.calls.reads.has_batch())
             && self.paging.bytes == 0
@@ -49,7 +52,8 @@ impl Running {
             && !self.node.backlog().is_empty()
     }
 
-    /// Loads the next page of committed entries, now that it is this group's turn.
+    /// Loads the next page (size-limited batch) of committed entries. Groups queue for the host's
+    /// memory budget, and this method is called when it is this group's turn.
     pub(crate) fn take_page(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.paging.is_in_line = false;
         if !self.wants_page() {
@@ -74,7 +78,7 @@ impl Running {
         context.disk.space.on_applied(bytes);
     }
 
-    /// Returns the group's share of the memory budget when the group stops.
+    /// Releases the group's share of the memory budget. Called when the group stops.
     pub(super) fn give_back_pages(&mut self, context: &mut Context) {
         context.pages.give_back(self.tag.group, std::mem::take(&mut self.paging.bytes));
     }

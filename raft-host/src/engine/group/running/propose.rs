@@ -14,8 +14,8 @@ use crate::engine::peers::{MAX_UNSENT_BEFORE_COMMANDS, MAX_UNSENT_BEFORE_ENTRIES
 use crate::engine::state::members::Member;
 use crate::error::{Error, ErrorKind};
 
-/// Tells a host that its forwarded commands were not appended. Without a reason, that host forwards
-/// them again.
+/// Notifies a host that the commands that it forwarded were not appended. If `reason` is `None`,
+/// that host forwards the commands again.
 fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut Context) {
     let (first, origin) = (part.first, Some(part.origin));
     let frame = GroupFrame::NotProposed { first, reason: reason.map(str::to_owned), origin };
@@ -36,8 +36,10 @@ impl Running {
             self.wake(context);
         }
         self.lead(context)?;
-        // Programs written for 0.1.1 expect their address in the status after their first command.
-        // With `single_thread`, that command comes before the tick that would register the address.
+        // A host normally registers its address with the group on a tick. With `single_thread`, the
+        // first command arrives before the first tick, so register the address now. Applications
+        // written for raftcore 0.1.1 expect the status to show the address after their first
+        // command.
         if context.settings.options.single_thread && !self.timers.is_registered {
             self.register(context);
         }
@@ -49,8 +51,10 @@ impl Running {
         } else if self.calls.proposals.is_waiting()
             && let Some(leader) = self.leader()
         {
-            // Other groups' entries may keep the connection full, so always allow one forwarded
-            // batch in flight.
+            // Commands are normally forwarded only while the send buffer is below
+            // `MAX_UNSENT_BEFORE_COMMANDS`. But other groups' entries could keep the buffer above
+            // that limit and starve this group. So a group with no command in flight uses the
+            // higher `MAX_UNSENT_BEFORE_ENTRIES`, which lets one batch of commands through.
             let limit = |in_flight| match in_flight {
                 0 => MAX_UNSENT_BEFORE_ENTRIES,
                 _ => MAX_UNSENT_BEFORE_COMMANDS,
@@ -71,7 +75,10 @@ impl Running {
         Ok(())
     }
 
-    /// Whether the group stays at format version 1, rather than being about to raise its version.
+    /// For a group in format version 1: whether the group is expected to stay in that version. A
+    /// new group is about to raise its version, so the result is false there. It is also false
+    /// while this member lags behind. The entry that raises the version could be among those that
+    /// it has not applied yet.
     pub(super) fn is_staying_in_version_one(&self) -> bool {
         self.health.keeps_up() && !self.awaits_first_version()
     }
@@ -105,8 +112,10 @@ impl Running {
         }
     }
 
-    /// On the leader: why no command can be committed under any leader. If only this member's disk
-    /// is full, commands wait for its successor.
+    /// On the leader: decides whether to refuse commands because of full disks, and returns the
+    /// reason if so. Commands are refused only when no majority of voters can store them. If only
+    /// the leader's disk is full, the other voters may still form a majority. The result is then
+    /// `None`. Such a leader soon hands over leadership, and the commands wait for its successor.
     fn refusal(&self, context: &Context) -> Option<&'static str> {
         let is_full =
             |voter: &Member| self.contact(voter.id).is_some_and(|it| it.health_report.is_disk_full);
@@ -121,9 +130,10 @@ impl Running {
         }
     }
 
-    /// Handles commands that another host forwards to the leader of this term. If the term has
-    /// ended, no refusal is sent: the commands may have arrived on another connection, and be in
-    /// the log.
+    /// Handles commands that another host has forwarded to the leader of `term`. If this member is
+    /// not the leader of that term, it ignores the commands and sends no refusal. A refusal could
+    /// be wrong: the same commands may have arrived earlier on another connection, and be in the
+    /// log.
     pub(super) fn on_forward(
         &mut self,
         sender: Endpoint,
@@ -139,8 +149,8 @@ impl Running {
         }
     }
 
-    /// Registers this member's folder, address and metadata, if the member table has different
-    /// values.
+    /// Registers this member's data folder id, address and metadata in the member table, if the
+    /// table has different values.
     pub(super) fn register(&mut self, context: &Context) {
         let Some(own) = self.applied.state.members.get(self.own) else { return };
         let address = &context.settings.address;
@@ -160,7 +170,8 @@ impl Running {
         self.propose_registration(context);
     }
 
-    /// Proposes the registration command, which is idempotent.
+    /// Proposes the command that records this member's data folder id, address and metadata in the
+    /// member table. The command is idempotent.
     pub(super) fn propose_registration(&mut self, context: &Context) {
         let (address, options) = (context.settings.address.as_deref(), &context.settings.options);
         let command = register(self.own, context.disk.id(), address, Some(&options.metadata));

@@ -1,5 +1,5 @@
-//! Handles the node's Ready: sends its messages immediately, writes its entries, and holds back the
-//! responses that depend on them until the sync.
+//! Handles the Raft node's Ready: sends its messages immediately and writes its entries. Responses
+//! that depend on those entries are held back until the log is synced.
 
 use raftcore::{Body, Entry, Membership, Message, Ready, Reply, StorageError};
 
@@ -12,14 +12,15 @@ use crate::engine::ids::{MemberId, Route};
 use crate::engine::jobs::Work;
 use crate::engine::peers::MAX_UNSENT_BEFORE_ENTRIES;
 
-/// The work that remains from the Raft node's earlier `Ready` values.
+/// Unfinished work from `Ready` values that were already taken from the Raft node.
 #[derive(Default)]
 pub(super) struct Replication {
     /// Replies that wait for the next sync.
     replies: Vec<Reply>,
-    /// Appends that only carry the commit index. New entries make them unnecessary.
+    /// Unsent append messages that have no entries and only announce the commit index. Such a
+    /// message is dropped if a later append is sent to the same member.
     commit_notices: Vec<Message>,
-    /// Whether a job is reading entries for a lagging member.
+    /// Whether a job is reading log entries from disk for a lagging member.
     is_fetching: bool,
     /// Whether the job that reads entries for a lagging member has finished. The entries are freed
     /// once the node has put them into messages.
@@ -61,8 +62,9 @@ impl Running {
             self.storage.release_fetched();
         }
         if !self.node.backlog().is_empty() {
-            // Drop the node's copies of durable entries that are not applied yet. The log's cache
-            // bounds their memory across all groups, and the node does not.
+            // Drop the Raft node's copies of entries that are durable but not applied yet, because
+            // nothing limits the memory of these copies. The entries can be read again from the
+            // log, whose cache has one memory limit for all groups.
             self.node.release_durable();
         }
         if self.node.storage().needs_fetch.take() && !self.replication.is_fetching {
@@ -87,8 +89,8 @@ impl Running {
         }
         let mut ready = self.node.ready();
         if matches!(ready, Err(raftcore::Error::Storage(StorageError::TemporarilyUnavailable))) {
-            // Allow blocking disk reads: a new leader still applies the entries that were in its
-            // log at startup.
+            // Retry with blocking disk reads allowed. A new leader may still have to apply entries
+            // from before its restart, and those must be read from disk.
             self.node.storage().may_wait.set(true);
             ready = self.node.ready();
             self.node.storage().may_wait.set(false);
@@ -96,7 +98,8 @@ impl Running {
         Ok(ready?)
     }
 
-    /// Called when a job has read the entries that a lagging member needs.
+    /// Called when a background job has finished reading, from disk, the log entries that a lagging
+    /// member needs.
     pub(crate) fn on_fetched(
         &mut self,
         result: Result<(), Failure>,
@@ -105,7 +108,8 @@ impl Running {
         (self.replication.is_fetching, self.replication.has_fetched) = (false, true);
         match result {
             Ok(()) => self.node.retry_appends()?,
-            // Only warn: the lagging member's next heartbeat response triggers a retry.
+            // Only warn if the disk read failed. The read is retried after the next heartbeat
+            // response from the member that needs the entries.
             Err(failure) => context.warn(
                 self.tag.group,
                 format!("log entries that another member needs cannot be read: {failure}"),
@@ -130,8 +134,9 @@ impl Running {
             self.calls.reads.on_confirmed(&state);
         }
         if let Some(apply) = ready.apply.take() {
-            // Sync the commit of a configuration change. Otherwise the member could restart with
-            // the old members, which may be gone.
+            // Sync the commit index once a configuration change is committed. Without the sync,
+            // this member could restart with the old configuration, whose members may no longer
+            // exist.
             if apply.entries.iter().any(Entry::is_conf_change) {
                 context.disk.request_sync();
             }
@@ -153,19 +158,23 @@ impl Running {
         if append.must_sync {
             self.request_sync(context);
         }
-        // Earlier writes may still be waiting for a sync.
+        // The replies to a storage write may be delivered only once the write is durable. If any
+        // write still needs a sync, even one from an earlier Ready, the replies wait for that sync.
         if context.disk.needs_sync() { Ok(()) } else { self.on_synced(context) }
     }
 
-    /// Requests a sync. No other host relies on a sole voter's writes while no learner is
-    /// connected, so they do not raise the folder's epoch. Otherwise an old copy of the folder
-    /// could reach the current epoch by itself.
+    /// Requests a sync. Each sync normally raises a counter in the data folder, the epoch. Peers
+    /// remember the highest epoch that they have seen, and recognise an old copy by its lower
+    /// epoch. An old copy that runs alone could hide by syncing until its epoch is high enough. So
+    /// the epoch stays unchanged while this member is the only voter and no learner is connected.
+    /// No other host relies on its writes then.
     fn request_sync(&self, context: &mut Context) {
         let is_only_voter = |configuration: &Membership| {
             configuration.voters().iter().all(|voter| MemberId::from(*voter) == self.own)
         };
-        // Use the applied configuration. The Raft node's configuration may be newer, but is more
-        // expensive to get.
+        // This member must be the only voter in both the applied configuration and the Raft node's
+        // configuration, which may be newer. Check the Raft node's configuration last, because it
+        // is more expensive to get.
         let is_alone = is_only_voter(&self.applied.configuration)
             && !self.others().any(|(route, _)| context.peers.directory.is_connected(route))
             && !self.replication.replies.iter().any(|reply| matches!(reply, Reply::Peer(_)))
@@ -177,7 +186,8 @@ impl Running {
         }
     }
 
-    /// Called after a sync: notifies the node, and sends the replies that waited.
+    /// Called after the log is synced: notifies the Raft node, and sends the replies that waited
+    /// for the sync.
     pub(crate) fn on_synced(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.work.replaying.iter_mut().for_each(|replaying| replaying.on_synced());
         if std::mem::take(&mut self.work.has_former_mark) {
@@ -197,7 +207,8 @@ impl Running {
 
     pub(super) fn send(&mut self, message: &Message, context: &mut Context) -> Result<(), Failure> {
         let route = self.route_to(message.to.into()).filter(|_| !self.is_muted(context));
-        // Only founders may be sent messages before the leader knows their folder id.
+        // Send nothing to a learner while the id of its data folder is unknown. Only a founder
+        // (initial member) may be sent messages without a known folder id.
         let route = route.filter(|route| {
             route.folder.is_some() || !self.applied.configuration.is_learner(message.to)
         });
@@ -211,8 +222,9 @@ impl Running {
                 if !append.entries.is_empty()
                     && !self.takes_entries(message.to.into(), route, context) =>
             {
-                // Once the member is reported as unreachable, the node resends the entries after
-                // each heartbeat.
+                // The member cannot take more entries now, so drop this append and report the
+                // member as unreachable. The Raft node then resends the entries after each
+                // heartbeat.
                 return Ok(self.node.report_unreachable(message.to)?);
             }
             Body::Heartbeat(heartbeat) => self.tell_commit(heartbeat, route, context),

@@ -1,5 +1,5 @@
-//! Handles frames and Raft messages from other hosts: checks that the sender may act as its member,
-//! and notifies removed members.
+//! Handles frames and Raft messages from other hosts. Checks that the sending host really is the
+//! member that it claims to be, and notifies removed members of their removal.
 
 use raftcore::{Body, Index, Message};
 
@@ -11,7 +11,8 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, GroupTag, MemberId};
 use crate::engine::peers::Sender;
 
-/// The maximum number of routes to members whose addition this host has not applied yet.
+/// This host can hear from a new member before it has applied the entry that adds that member. It
+/// keeps routes to at most this many such members.
 const MAX_NEWER_ROUTES: usize = 16;
 
 impl Running {
@@ -32,8 +33,9 @@ impl Running {
             GroupFrame::Forward { term, part } => {
                 self.on_forward(sender.endpoint, term, part, context);
             }
-            // Ignore a refusal of protocol version 1: it does not say which run of this host
-            // forwarded the commands.
+            // A leader on protocol version 1 has refused forwarded commands. Its refusal has no
+            // `origin`, which identifies the process that forwarded them. Ignore the refusal: it
+            // could refer to commands that this host forwarded before this host restarted.
             GroupFrame::NotProposed { origin: None, .. } => {}
             GroupFrame::NotProposed { first, reason, origin: Some(origin) } => {
                 self.calls.proposals.on_not_proposed(origin, first, reason, &mut context.out);
@@ -74,13 +76,15 @@ impl Running {
         Ok(())
     }
 
-    /// Whether a host of protocol version 1 may declare this member removed. Its notice lacks the
-    /// member number, so this host must be sure that it runs on the member's own folder.
+    /// Whether to trust a notice that this member was removed, sent by a host that uses protocol
+    /// version 1. Such a notice does not name the removed member, so it is trusted only under two
+    /// conditions. The group must still use format version 1, and the member table must not assign
+    /// this member to another host.
     fn trusts_version_one(&self, sender: Sender, context: &Context) -> bool {
         let state = &self.applied.state;
-        let is_own_folder =
+        let is_on_this_host =
             state.members.get(self.own).is_none_or(|own| own.host == context.host());
-        sender.version < Version::TWO && state.version < Version::TWO && is_own_folder
+        sender.version < Version::TWO && state.version < Version::TWO && is_on_this_host
     }
 
     fn tell_if_removed(&self, sender: Endpoint, member: MemberId, context: &mut Context) {
@@ -97,8 +101,9 @@ impl Running {
     fn on_invite(&self, sender: Endpoint, tag: GroupTag, member: MemberId, context: &mut Context) {
         let refusal = if tag != self.tag {
             let reason = format!(
-                "host {} is a member of another cluster's group {}. If it has founded that by \
-                 mistake, empty its folder, and start it with `members` that do not name it",
+                "host {} is a member of another cluster's group {}. If the host created that \
+                 group by mistake, empty the host's data folder, and restart the host with a \
+                 `members` option that does not list its own id",
                 context.host(),
                 tag.group
             );
@@ -124,8 +129,8 @@ impl Running {
         if tag != self.tag {
             let host = sender.endpoint.host;
             let reason = format!(
-                "host {host} is a member of another cluster's group with this id: its messages \
-                 are ignored"
+                "host {host} belongs to another cluster that has a group with the same id: its \
+                 messages are ignored"
             );
             context.warn(tag.group, reason);
             return Ok(());
@@ -133,8 +138,9 @@ impl Running {
         let is_from_leader =
             matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_));
         if to != self.own {
-            // A leader of protocol version 1 has no other way to tell a host that it was added
-            // again.
+            // Protocol version 1 does not notify a host that it was removed and added again. The
+            // host infers this when the leader addresses it by a member number (Raft node id)
+            // higher than its current one.
             let is_replaced =
                 is_from_leader && to > self.own && self.trusts_version_one(sender, context);
             return if is_replaced { Err(Failure::Removed) } else { Ok(()) };
@@ -146,7 +152,9 @@ impl Running {
             // Ignore Raft proposals: hosts forward commands in `Forward` frames, which are
             // validated.
             Body::Propose(_) => return Ok(()),
-            // These two message kinds are forwarded on behalf of other members.
+            // A follower forwards `TransferLeader` and `ReadIndex` on behalf of other members, so
+            // their `from` may be a member on another host. These two messages therefore skip the
+            // `may_speak_for` check of the sender.
             Body::TransferLeader if self.is_leader() && !self.may_transfer_to(from, context) => {
                 self.wake(context);
                 return Ok(());
@@ -174,15 +182,17 @@ impl Running {
             // Drop the message. The leader sends the entries again after its next heartbeat.
             return Ok(());
         }
-        // The node counts the messages that it rejects. They need no response.
+        // Propagate only `Faulted`, which means that the Raft node has stopped. Ignore other
+        // errors: the node already counts refused messages in its metrics, and the sender needs no
+        // response.
         match self.node.step(message) {
             Err(error @ raftcore::Error::Faulted(_)) => Err(error.into()),
             _ => Ok(()),
         }
     }
 
-    /// Whether the sender may act as this member. Only a host on the member's own folder has the
-    /// member's votes and entries.
+    /// Whether the sending host may act as member `id`. The host must run on that member's data
+    /// folder, because only that folder has the member's votes and entries.
     pub(super) fn may_speak_for(
         &mut self,
         sender: Endpoint,
@@ -213,8 +223,9 @@ impl Running {
         true
     }
 
-    /// Called when the connection to an endpoint is replaced. A member that has lost its leader may
-    /// regain the same leader in the same term.
+    /// Called when the connection to an endpoint is replaced. If the endpoint is the leader,
+    /// forwards the pending commands again. It does so too if no leader is known, because the
+    /// endpoint may still be the leader of the current term.
     pub(crate) fn on_connected(&mut self, endpoint: Endpoint) {
         if self.leader().is_none_or(|leader| leader.leads_to(endpoint)) {
             self.calls.proposals.forward_again();

@@ -1,6 +1,6 @@
-//! Handles a member that was removed and added again while it was unreachable. It assumes its new
-//! member number and keeps its log and state: both are a prefix of the group's, as on any lagging
-//! member.
+//! Handles a member that was removed and added again while it was unreachable. The member switches
+//! to its new member number (Raft node id), but keeps its log and state. This is safe because the
+//! log and state reflect a prefix of the group's history, as on any lagging member.
 
 use raftcore::Message;
 
@@ -15,8 +15,9 @@ use crate::engine::ids::{Endpoint, GroupTag, MemberId};
 use crate::engine::state::members::Member;
 
 impl Running {
-    /// Whether this host and folder are about to be invited under a new member number, and can take
-    /// it without a restart. A notice of the old member's removal would stop the group there.
+    /// Whether the host at `endpoint` can rejoin the group without a restart. If so, the leader
+    /// will invite it under a new member number (Raft node id). Meanwhile the host must not be
+    /// notified that its old member was removed, because it would then stop running the group.
     pub(super) fn can_rejoin(&self, endpoint: Endpoint, context: &Context) -> bool {
         let is_free = |member: &Member| member.may_be_replaced || member.route().leads_to(endpoint);
         let link = context.peers.directory.link(endpoint.into());
@@ -24,7 +25,8 @@ impl Running {
             && link.is_some_and(|link| link.version >= Version::THREE)
     }
 
-    /// Accepts a leader's invitation to rejoin under a higher member number.
+    /// Accepts a leader's invitation to rejoin the group under a higher member number (Raft node
+    /// id).
     pub(super) fn claim(
         &self,
         leader: Endpoint,
@@ -41,9 +43,10 @@ impl Running {
         Ok(())
     }
 
-    /// Returns the group's stored records if a leader addresses the new member identity that this
-    /// folder has agreed to take, and the old member has no work in flight. Otherwise a later
-    /// message retries.
+    /// Returns the group's stored records if this host can rejoin the group as a new member now.
+    /// Two conditions must hold. The leader's `message` is addressed to the new member identity
+    /// that this host has agreed to take. This host's current member has no work in flight. After a
+    /// `None` result, a later message triggers the check again.
     pub(in crate::engine::group) fn records_to_rejoin(
         &self,
         tag: GroupTag,
@@ -63,8 +66,9 @@ impl Running {
         GroupRecords::read(&self.storage).ok().filter(|records| records.may_take(member_identity))
     }
 
-    /// Shuts down the old member. The new member continues from the current state, as if a durable
-    /// state machine had persisted it.
+    /// Shuts down this member so that the host can rejoin the group under a new Raft node id. The
+    /// new member takes over the state machine and its current state. It resumes from that state,
+    /// just as it would from the persisted state of a durable state machine.
     pub(in crate::engine::group) fn into_pending_member(
         self,
         records: GroupRecords,

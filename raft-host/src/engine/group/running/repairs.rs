@@ -1,4 +1,5 @@
-//! A running member's side of upgrade, verify and skip calls.
+//! How a running member handles the operator's calls to upgrade the state machine, verify the state
+//! and skip a failing command.
 
 use raftcore::{Body, Index, Message};
 
@@ -25,7 +26,8 @@ impl Running {
         self.health.keeps_up()
     }
 
-    /// Whether any member runs a release that does not support upgrade, verify and skip calls.
+    /// Whether any member runs a release that is too old for the `upgrade`, `verify` and `skip`
+    /// calls.
     pub(in crate::engine::group) fn has_old_release(&self) -> bool {
         self.applied.state.version < Version::TWO && self.is_staying_in_version_one()
     }
@@ -60,7 +62,10 @@ impl Running {
     /// Stores the state digest that a job has computed, for the `verify` calls that requested it.
     pub(super) fn on_digested(&mut self, made: Result<u128, Failure>, context: &mut Context) {
         let warn = |failure: &Failure| {
-            context.warn(self.tag.group, format!("the state has no digest: {failure}"));
+            context.warn(
+                self.tag.group,
+                format!("the digest of the state could not be computed: {failure}"),
+            );
         };
         let (entry, commands) = (self.applied.position.index.0, self.applied.state.commands);
         let digest = Digest { entry, commands, value: made.inspect_err(warn).ok() };
@@ -72,8 +77,9 @@ impl Running {
         self.check_snapshot(context);
     }
 
-    /// Records the command on which a job has failed, or clears the record once the member has
-    /// advanced past that command.
+    /// If the state machine has failed on a command, stores a `Failed` record for that command on
+    /// disk. If there is no such failure, deletes the existing `Failed` record once the member has
+    /// applied or skipped the command that it names.
     pub(super) fn note_failure(
         &mut self,
         application: &Application,
@@ -90,9 +96,11 @@ impl Running {
         Ok(())
     }
 
-    /// Removes commands that a quorum recovery has lost from the skip list, because new commands
-    /// will reuse their indexes. A sole voter has every command, so it knows which are lost once it
-    /// has applied its whole log.
+    /// Removes obsolete numbers from the list of commands that the operator has told the group to
+    /// skip. A quorum recovery can lose commands. New commands then reuse their numbers, and must
+    /// not be skipped. The removal happens only when this member is the sole voter and has applied
+    /// its whole log. At that point, any number above the last applied command belongs to a lost
+    /// command.
     pub(super) fn drop_lost_skips(&mut self, context: &mut Context) -> Result<(), Failure> {
         let Applied { position, state, configuration, .. } = &self.applied;
         if self.skips.commands().last().is_some_and(|command| *command > state.commands)
@@ -105,7 +113,8 @@ impl Running {
         Ok(())
     }
 
-    /// Builds what remains of this member after the state machine has failed on an entry.
+    /// Called after the state machine has failed on an entry. Builds the `Stopped` state that
+    /// replaces this member's `Running` state.
     pub(in crate::engine::group) fn make_stopped(
         &mut self,
         failed_command: Option<u64>,
@@ -122,8 +131,8 @@ impl Running {
         }
     }
 
-    /// Whether another member skips the same commands as this one. If that is unknown, the other
-    /// member is queried.
+    /// Whether `member` is known to have the same list of skipped commands as this member. If not,
+    /// this function also asks `member` for its list.
     pub(super) fn agrees_on_skips(
         &self,
         member: MemberId,
@@ -133,8 +142,9 @@ impl Running {
         if self.skips.commands().is_empty() {
             return true;
         }
-        // Check the protocol version each time: the member may have been downgraded since it sent a
-        // matching skip list.
+        // A host with protocol version 1 cannot skip commands, so it would apply those that this
+        // member skips. Check the version first, even if the two members have already agreed on
+        // what to skip. The other host may have been downgraded since then.
         if context.peers.directory.link(route).is_some_and(|link| link.version < Version::TWO) {
             let reason = "runs a release that cannot skip commands, so it is excluded: upgrade it";
             context.warn(self.tag.group, format!("host {} {reason}", route.host));
@@ -148,8 +158,10 @@ impl Running {
         is_agreed
     }
 
-    /// Compares the skip lists with all voters in advance, so that no vote request is dropped for
-    /// lack of a comparison.
+    /// Checks that every other voter has the same list of skipped commands (commands that an
+    /// operator chose not to apply). A member with a non-empty list sends vote requests only to
+    /// voters whose list is known to match. So the lists are compared in advance, before an
+    /// election is needed.
     pub(super) fn compare_skips(&mut self, context: &mut Context) {
         if !self.skips.commands().is_empty() && !self.is_muted(context) {
             for voter in self.voters().filter(|voter| voter.id != self.own) {
@@ -159,7 +171,9 @@ impl Running {
     }
 
     pub(super) fn may_send(&self, message: &Message, route: Route, context: &mut Context) -> bool {
-        // A new member can respond only after its first heartbeat has admitted it to the group.
+        // A message is normally sent only if the receiver has reported the same list of skipped
+        // commands as this member. A new learner cannot report its list until its first heartbeat
+        // has admitted it to the group. So that heartbeat is sent without the check.
         let is_first_heartbeat = || {
             matches!(&message.body, Body::Heartbeat(heartbeat) if heartbeat.commit == Index::ZERO)
                 && self.applied.configuration.is_learner(message.to)

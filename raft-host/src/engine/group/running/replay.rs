@@ -1,5 +1,6 @@
-//! After a crash of the host, a member records which commands it is applying until it has caught
-//! up. See [`crate::replay`].
+//! After its host has crashed, a member replays its log. Until it has caught up, it records which
+//! commands it is applying, so that a command that crashes the process can be identified. See
+//! [`crate::replay`].
 
 use std::sync::Arc;
 
@@ -20,12 +21,14 @@ pub(super) struct Replaying {
     last: Index,
     /// The latest commit index that is known to be stored.
     stored: Index,
-    /// The commit index that the next sync stores.
+    /// The commit index that the most recently requested disk sync makes durable.
     requested: Index,
 }
 
 impl Replaying {
-    /// `None` unless the last run crashed, and may have been applying entries of this log.
+    /// Starts tracking the replay of the log after a crash. Returns `None` if the host's previous
+    /// process did not crash. Also returns `None` if this group's log is empty, because then none
+    /// of its entries can have caused the crash.
     pub(super) fn after_start(
         storage: &GroupStorage,
         commit: Index,
@@ -40,8 +43,9 @@ impl Replaying {
             && !Repairs::read(storage)?.skipped.contains(&command)
         {
             let reason = format!(
-                "the process has ended {crashes} times in command {command}. If that command ends \
-                 it again or never returns, stop the host, and run `raftcore log show`"
+                "the process has ended {crashes} times while applying command {command}. If that \
+                 command crashes the process again or never returns, stop the host, and run \
+                 `raftcore log show`"
             );
             context.warn(GroupId(storage.id()), reason);
         }
@@ -59,11 +63,15 @@ fn last_of(batches: &[StorageApply]) -> Index {
 }
 
 impl Running {
-    /// Takes the batches of entries to apply now. The rest wait until their commit index is sent
-    /// and stored. So every member reaches a command that crashes the process at each start, even
-    /// without a quorum, and can report that command.
+    /// Takes the batches of entries to apply now. During log replay after a crash, a batch is held
+    /// back until a commit index that covers the batch has been sent to the other members and
+    /// stored. If a command in the batch then crashes the process, every member knows at its next
+    /// start that the command is committed. Each member can therefore replay and report the
+    /// command, even without a quorum.
     pub(super) fn take_batches(&mut self, context: &mut Context) -> Vec<StorageApply> {
-        // Do not wait on a full disk: only applying and taking a snapshot can free space.
+        // On a full disk, ignore `replaying` and release all batches at once. Holding them back
+        // until the commit index is stored could block forever. That write needs space, and space
+        // is freed only by applying entries and then taking a snapshot.
         let replaying = self.work.replaying.as_mut().filter(|_| !context.disk.is_space_short);
         let Some(replaying) = replaying else { return std::mem::take(&mut self.to_apply) };
         if !context.disk.needs_sync() {
@@ -81,15 +89,17 @@ impl Running {
         self.to_apply.drain(..count).collect()
     }
 
-    /// Creates the recorder with which a job notes the commands that it is applying, so that a
-    /// crash can be traced to one of them.
+    /// Creates the `Notes` in which a job records the commands that it is applying, so that a crash
+    /// can be traced to one of those commands.
     pub(super) fn notes(&self, batches: &[StorageApply]) -> Option<Notes> {
         let file = Arc::clone(&self.work.replaying.as_ref()?.file);
         Some(Notes::new(file, self.tag.group, self.node.hard_state().commit, last_of(batches)))
     }
 
-    /// Stops recording the commands being applied, but only after catching up: a command that
-    /// crashed another member may reach this member after startup.
+    /// Stops recording which commands this member is applying, once the member has caught up. The
+    /// recording runs after a crash, to identify a command that crashes the process. It must last
+    /// until the member has caught up, because a command that crashed another member may arrive
+    /// here only after startup.
     pub(super) fn end_replay_if_caught_up(&mut self) {
         let is_over = self.machine.is_some() && self.health.keeps_up();
         let applied = self.applied.position.index;

@@ -13,7 +13,7 @@ use crate::status::{MemberStatus, Status};
 /// The values that were last reported in events.
 #[derive(Default)]
 pub(super) struct Reported {
-    /// The leader and the term.
+    /// The leader and the term that were last reported in an event.
     leader: Option<(Option<HostId>, u64)>,
     /// The host ids of the voters and of the learners.
     members: (Vec<u64>, Vec<u64>),
@@ -25,8 +25,8 @@ impl Running {
         self.status_in(Vec::new(), context)
     }
 
-    /// Publishes the status, reusing the memory of an old status. Returns the last entry that is
-    /// applied and that all members have.
+    /// Publishes the group's status, reusing the memory of an old status. Returns the lower of two
+    /// indexes: this member's applied index, and the last index that all members have stored.
     pub(super) fn publish_again(&self, context: &mut Context) -> Index {
         let members = context.out.take_spare_members();
         let status = self.status_in(members, context);
@@ -86,8 +86,8 @@ impl Running {
         self.applied.state.members.is_shown_as_voter(member, &self.applied.configuration)
     }
 
-    /// Emits the event that names the leader. A member that is itself the leader emits it only once
-    /// it has caught up.
+    /// Emits `Event::Leader` if the leader or the term has changed. If this member is the leader,
+    /// it delays the event until it has applied an entry of its own term.
     pub(super) fn report_leader(&mut self, context: &mut Context) {
         let (host, term) = (self.leader().map(|leader| leader.host), self.term());
         let is_behind = self.is_leader() && self.applied.position.term != Term(term);
@@ -113,7 +113,7 @@ impl Running {
         self.reported.are_members_outdated = true;
     }
 
-    /// Registers the other members in the peer directory, so that they are dialed.
+    /// Registers the other members in the peer directory, so that this host dials their hosts.
     pub(super) fn list_members(&mut self, context: &mut Context) {
         let own = context.host();
         let others = self.others().filter(|(route, _)| route.host != own);
@@ -132,8 +132,8 @@ impl Running {
         self.routes.listed = listed;
     }
 
-    /// Reports the members after a batch of entries, and completes the calls that waited for a
-    /// change.
+    /// Reports any membership change after a batch of entries is applied, and completes the calls
+    /// that waited for the change.
     pub(super) fn report_members(&mut self, context: &mut Context) {
         if !std::mem::take(&mut self.reported.are_members_outdated) {
             return;

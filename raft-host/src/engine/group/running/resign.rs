@@ -1,9 +1,10 @@
-//! Ends a term in which the application's leader-only task has stopped, because the task failed or
-//! the host stalled.
+//! Makes the leader give up its term when the application's leader-only task has stopped. That task
+//! stops if it fails, or if the host stalls.
 //!
-//! A task starts once per term, so the group needs a new term. The leader offers leadership to the
-//! other voters in round-robin order of member numbers, so that each is tried if the task fails on
-//! several. If no voter takes over, the leader starts a new term itself.
+//! The application's leader-only task starts once per term, so restarting it needs a new term. The
+//! leader offers leadership to the other voters one at a time, in order of member id, starting
+//! after its own id. If the task keeps failing, leadership therefore rotates through all voters. If
+//! no voter takes over, the leader starts a new term itself.
 
 use std::time::Duration;
 
@@ -12,26 +13,29 @@ use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::ids::MemberId;
 
-/// The delay before ending a term doubles with each resignation, up to this many election timeouts.
-/// So leadership moves slowly if a task fails on every member.
+/// The longest pause between a leader's resignation and its first attempt to end its term, in
+/// election timeouts. The application's leader-only task may fail on every member. Without a pause,
+/// leadership would then change hands constantly. So a member that resigns repeatedly stays the
+/// Raft leader for a while first. The pause doubles each time, up to this limit.
 const MAX_PAUSE_ELECTION_TIMEOUTS: u32 = 30;
-/// The backoff is reset after this many election timeouts without a resignation.
+/// The backoff between a leader's resignations is reset after this many election timeouts without a
+/// resignation.
 const FORGET_ELECTION_TIMEOUTS: u32 = 300;
-/// The time that each voter gets to take over, in election timeouts.
+/// How long a resigning leader waits for each voter to take over leadership, in election timeouts.
 const OFFER_ELECTION_TIMEOUTS: u32 = 2;
 
-/// The last term from which this member has resigned.
+/// The state of this member's latest resignation as leader.
 pub(super) struct Resignation {
     term: u64,
     pause: Duration,
-    /// When the next attempt to end the term is due.
+    /// When the resigning leader next tries to end its term.
     next_attempt: Duration,
     /// The last voter that was offered leadership. Initially this member.
     offered: MemberId,
 }
 
 impl Running {
-    /// Resigns from this term, if this member is still its leader.
+    /// Resigns as leader of `term`, if this member still leads in that term.
     pub(crate) fn resign(&mut self, term: u64, context: &mut Context) {
         if term == 0 || term != self.watched_term() {
             return;
@@ -48,7 +52,7 @@ impl Running {
         self.finish_waits(context);
     }
 
-    /// Whether this member still leads in a term from which it has resigned.
+    /// Whether this member has asked to resign in the current term, but is still the leader.
     pub(super) fn has_resigned(&self) -> bool {
         self.resignation.as_ref().is_some_and(|it| it.term == self.term() && self.is_leader())
     }

@@ -1,16 +1,18 @@
-//! Lets an idle group rest (quiesce). Its node gets no ticks, so it sends no heartbeats and starts
-//! no election. The pings between hosts replace the heartbeats.
+//! Lets an idle group rest (quiesce). The group's Raft node gets no ticks, so it sends no
+//! heartbeats and starts no election. The pings between hosts replace the heartbeats.
 //!
-//! The leader decides to rest, and notifies its followers. Resting is always safe: no read or vote
-//! relies on it. For liveness, every follower must wake when its leader is gone:
+//! The leader decides when an idle group rests (stops ticking), and notifies its followers. Resting
+//! is always safe: no read or vote relies on it. For liveness, every follower must wake when it
+//! loses its leader:
 //!
-//! * If the leader's process exits, restarts, or hangs on its disk, the connection closes or goes
-//!   silent. Every change of a connection wakes the groups that rely on it.
-//! * If only the leader's group stops or steps down, it sends `Wake`. That frame is lost only
-//!   together with its connection.
-//! * An awake follower without heartbeats sends `Wake` on each tick, so a lost `Rest` does no harm.
-//! * A member that has just started may not know the leader. So the leader periodically sends a
-//!   heartbeat to each unresponsive member whose host is live.
+//! * If the leader's process exits, restarts, or hangs on its disk, the followers' connections to
+//!   it close or go silent. Any such change wakes the idle groups that use the connection.
+//! * If the leader steps down or its group stops while its host keeps running, the leader sends
+//!   `Wake` to its followers. That frame can be lost only if the connection is lost too.
+//! * A follower that still ticks but gets no heartbeats sends `Wake` to the leader on each tick. So
+//!   it does no harm if the leader's `Rest` frame, which announces that the group is idle, is lost.
+//! * A member that has just started may not know the leader. So even an idle leader periodically
+//!   sends a heartbeat to each unresponsive member whose host is live.
 
 use std::time::Duration;
 
@@ -26,46 +28,52 @@ use crate::engine::ids::{Endpoint, MemberId, Route, mix};
 use crate::engine::state::members::Member;
 use crate::status::Health;
 
-/// A leader rests after this many idle ticks. A follower asks for heartbeats after as many ticks
-/// without one.
+/// After this many idle ticks, a leader rests (stops sending heartbeats). Also used by followers:
+/// an awake follower that has received no heartbeat for this many ticks asks the leader for
+/// heartbeats.
 const QUIET_TICKS: u32 = 3;
 /// The stagger, in ticks, between the election timeouts of followers that lose their leader
 /// together.
 const TICKS_BETWEEN_CANDIDATES: u32 = 4;
-/// The interval of a resting leader's heartbeats to a member that is not running, in election
-/// timeouts.
+/// How often a resting (idle) leader checks whether an absent member has started, in election
+/// timeouts. Absent means that the member's host is connected, but the group is not running there.
+/// The leader checks by sending a heartbeat.
 const PROBE_ELECTION_TIMEOUTS: u32 = 5;
 
 #[derive(Default)]
 pub(super) struct Rest {
     pub(super) is_resting: bool,
-    /// While the group rests (is idle without heartbeats): when the rest began. Otherwise: when the
-    /// leader last had work, or when the follower last received a message from the leader.
+    /// The meaning depends on the state. While the group is resting (idle, without heartbeats):
+    /// when it began to rest. On an awake leader: when it last had work. On an awake follower: when
+    /// the leader's last message arrived.
     pub(super) since: Duration,
     /// On a follower: the ticks since the last message from the leader.
     silent_ticks: u32,
-    /// On a resting leader: when it next sends heartbeats to members that are not running.
+    /// The time of a resting (idle) leader's next check for members that have started. The leader
+    /// sends a heartbeat to each connected host where the group was not running. See `probe`.
     pub(super) next_probe: Option<Duration>,
 }
 
 impl Rest {
-    /// Whether a follower has gone so many ticks without a heartbeat that it should ask for one.
-    /// Wall time would mislead: with very many groups, ticks and heartbeats are late, and asking
-    /// for heartbeats would keep all groups awake.
+    /// Whether a follower has gone so many ticks without a heartbeat that it should request one.
+    /// The limit is in ticks rather than elapsed time. On a host with very many groups, ticks and
+    /// heartbeats are both late. With a time limit, followers would keep requesting heartbeats that
+    /// are merely late, and these requests would keep all groups awake.
     pub(super) const fn has_missed_heartbeats(&self) -> bool {
         self.silent_ticks >= QUIET_TICKS
     }
 
-    /// Whether a follower has had no message from its leader for an election timeout. A node that
-    /// cannot campaign, for example before it has applied a membership change, still reports that
-    /// leader.
+    /// Whether a follower has had no message from its leader for an election timeout. The Raft
+    /// node's own status is not enough to tell: a node that cannot campaign keeps reporting its old
+    /// leader. That happens, for example, while it has an unapplied membership change.
     pub(super) const fn has_lost_leader(&self) -> bool {
         self.silent_ticks >= TICKS_PER_ELECTION
     }
 }
 
 impl Running {
-    /// Wakes the group. On a leader it also postpones the next rest.
+    /// Wakes the group if it is resting (idle, not ticked). On a leader, also restarts the idle
+    /// period after which the group rests.
     pub(super) fn wake(&mut self, context: &Context) {
         if std::mem::take(&mut self.rest.is_resting) {
             self.timers.query_after = context.now() + context.election_timeout();
@@ -75,13 +83,15 @@ impl Running {
         self.rest.since = context.now();
     }
 
-    /// Wakes the group for a Raft message, unless the message can be handled while resting.
+    /// Wakes a resting (idle) group for a Raft message, unless the message can be handled without
+    /// waking.
     pub(super) fn wake_for(&mut self, from: MemberId, body: &Body, context: &Context) {
         match body {
-            // These may be responses to messages that the leader sent before it rested.
+            // Do not wake the group for a response. It may only be a late reply to a message that
+            // the leader sent before the group became idle.
             Body::AppendResponse(_) | Body::HeartbeatResponse { .. } => {}
-            // Keep resting: a member that is partitioned from the leader sends pre-votes
-            // repeatedly.
+            // Do not wake an idle follower for another follower's pre-vote: a member that is
+            // partitioned from the leader sends pre-votes repeatedly.
             Body::PreVote(_) if !self.is_leader() && !self.is_led_by(from) => {}
             Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_) => {
                 self.wake(context);
@@ -95,7 +105,9 @@ impl Running {
         self.node.soft_state().leader.map(MemberId::from) == Some(member)
     }
 
-    /// Handles `Wake`: another member has started, has stopped, or is missing heartbeats.
+    /// Handles a `Wake` frame, which asks this member to stop resting. A follower sends it when it
+    /// has received no heartbeats lately, for example after it has started. A member also sends it
+    /// when it stops, or when it stops leading.
     pub(super) fn on_wake(&mut self, sender: Endpoint, context: &Context) {
         match self.member_at(sender) {
             Some(_) if self.is_leader() => self.wake(context),
@@ -123,8 +135,10 @@ impl Running {
         }
     }
 
-    /// Wakes the group after a connection change, or starts resting. Returns whether the group
-    /// rests.
+    /// Decides on each tick of the host whether the group should be resting. A resting group wakes
+    /// up if one of its connections has changed. A leader with nothing to do puts its group to
+    /// rest. Returns true if the group is now resting. The caller then does not pass the tick on to
+    /// the Raft node.
     pub(super) fn tick_rest(&mut self, context: &mut Context) -> Result<bool, Failure> {
         match (self.rest.is_resting, self.is_leader()) {
             (true, true) => self.check_followers(context),
@@ -136,8 +150,9 @@ impl Running {
         Ok(self.rest.is_resting)
     }
 
-    /// On a resting leader: sends heartbeats to members that were not running, in case they have
-    /// started. Such a member then sends `Wake`. The other members keep resting.
+    /// On a resting (idle) leader: sends heartbeats only to the members that were last seen as not
+    /// running, in case they have started since. If such a member is running, it responds with
+    /// `Wake`. The members that get no heartbeat keep resting.
     fn probe(&mut self, context: &mut Context) -> Result<(), Failure> {
         let due = self.rest.next_probe.take();
         if !self.rest.is_resting || !self.is_leader() {
@@ -160,8 +175,11 @@ impl Running {
         Ok(())
     }
 
-    /// An awake follower asks a quiet leader for heartbeats. A learner never campaigns, so it must
-    /// forget a silent leader explicitly.
+    /// Called on each tick of a follower that expects heartbeats. An idle leader stops sending
+    /// heartbeats, and this follower may have missed the announcement. So after a short silence,
+    /// the follower asks the leader to resume them. After two election timeouts of silence, a
+    /// learner also forgets the leader. A learner never campaigns, so it would otherwise keep
+    /// treating the silent member as its leader.
     fn miss_leader(&mut self, context: &mut Context) {
         self.rest.silent_ticks = self.rest.silent_ticks.saturating_add(1);
         let quiet = context.now().saturating_sub(self.rest.since);
@@ -176,7 +194,8 @@ impl Running {
         }
     }
 
-    /// A resting leader wakes when a member reconnects, and when the leader loses its majority.
+    /// Wakes a resting (idle) leader if a member has reconnected, or if the running voters are no
+    /// longer a majority.
     fn check_followers(&mut self, context: &Context) {
         let directory = &context.peers.directory;
         let has_returned = |(route, _): (Route, _)| {
@@ -188,7 +207,7 @@ impl Running {
         }
     }
 
-    /// A resting follower wakes when the connection to its leader changes.
+    /// Wakes a resting (idle) follower if the connection to its leader has changed.
     fn check_leader(&mut self, context: &Context) {
         let directory = &context.peers.directory;
         let is_steady = |leader: Route| {
@@ -199,8 +218,10 @@ impl Running {
         }
     }
 
-    /// Restarts the election timer. Many groups lose their leader at once, and with random timeouts
-    /// a tenth of them would split their votes. So the voters' timeouts are staggered.
+    /// Wakes a resting (idle) follower that has lost its leader. Its election timeout is set from
+    /// its rank among the voters, so that the voters campaign at different times. Random timeouts
+    /// would be worse: many groups lose their leader at once, and a tenth of them would have a
+    /// split vote.
     fn wake_without_leader(&mut self, context: &Context) {
         self.wake(context);
         let link = self.leader().and_then(|leader| context.peers.directory.link(leader));
@@ -245,8 +266,11 @@ impl Running {
         self.forget_agreed_time();
     }
 
-    /// Whether the member has responded since the leader last had work, and has the whole log. It
-    /// must also have applied the log, or be known to lag: a resting leader does not measure lag.
+    /// Whether the state of `member` allows the leader to rest (stop heartbeats). The member must
+    /// have responded since the leader last had work, and must have the whole log. It must also
+    /// have applied the whole log, because a resting leader would not notice that the member is
+    /// falling behind. A member that is already known to be lagging is exempt from this last
+    /// condition.
     fn may_rest_with(&self, member: &Member, status: &Status, context: &Context) -> bool {
         let Some(contact) = self.contact(member.id) else { return member.id == self.own };
         let (health, peer) = (self.health_of(member, context), progress_of(status, member.id));
@@ -256,7 +280,7 @@ impl Running {
             && (contact.health_report.applied == status.last_index || !health.is_ready())
     }
 
-    /// Whether the leader must stay awake to invite, promote or remove the member.
+    /// Whether the leader must keep ticking in order to invite, promote or remove `member`.
     fn needs_step(&self, member: &Member, context: &Context) -> bool {
         let configuration = &self.applied.configuration;
         let has_role =
@@ -266,7 +290,8 @@ impl Running {
     }
 }
 
-/// Whether the host of a route is connected and responsive, whichever folder it runs on.
+/// Whether the host in `route` is connected and responsive. A route can also name a specific data
+/// folder, but this check does not require the host to run on that folder.
 fn is_host_live(route: Route, context: &Context) -> bool {
     let directory = &context.peers.directory;
     directory.is_live(route) || directory.is_live(Route { folder: None, ..route })

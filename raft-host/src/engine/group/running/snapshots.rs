@@ -22,10 +22,13 @@ use crate::error::{Error, ErrorKind};
 use crate::event::Event;
 use crate::state_machine::Frozen;
 
-/// A group with no command and fewer entries than this counts as new.
+/// A new group postpones snapshots until it has raised its format version (see
+/// `awaits_first_version`). A group is new until it applies its first command. Its log can also
+/// grow without commands, for example through elections. So a group also stops being new when its
+/// applied index reaches this limit.
 const NEW_GROUP_ENTRIES: u64 = 100;
-/// The maximum delay before retrying a failed snapshot, in election timeouts. A member may be
-/// waiting for the snapshot.
+/// The maximum delay before retrying a failed snapshot, in election timeouts. The delay is capped
+/// because a member may be waiting for the snapshot.
 const RETRY_ELECTION_TIMEOUTS: u32 = 5;
 
 pub(super) fn retry_pause(context: &Context) -> Duration {
@@ -63,7 +66,8 @@ impl Running {
 
     /// Restores a snapshot that the leader has sent, once the state machine is idle.
     pub(super) fn restore_new_snapshot(&mut self, context: &mut Context) -> Result<(), Failure> {
-        // A durable state machine must not get ahead of the log, so the snapshot is synced first.
+        // Restore only after the received snapshot is synced to the log, because a durable state
+        // machine must not get ahead of the log.
         let is_due = self.replication.has_new_snapshot
             && self.replication.is_synced()
             && self.machine.is_some();
@@ -83,8 +87,9 @@ impl Running {
         Ok(())
     }
 
-    /// Whether the group is new, and about to raise its format version. A snapshot would free
-    /// almost nothing, and the old version may encode the state less exactly.
+    /// Whether the group is new and about to raise the format version of its replicated data. Such
+    /// a group postpones snapshots until the version is raised. A snapshot taken before then would
+    /// free almost no log space, and its old format may encode the state less exactly.
     pub(super) fn awaits_first_version(&self) -> bool {
         let Applied { position, state, .. } = &self.applied;
         state.version < Version::LATEST_REPLICATED
@@ -101,16 +106,16 @@ impl Running {
             && !self.replication.has_new_snapshot
     }
 
-    /// Returns whether a snapshot starts now: it is due, the disk has room, and it is this group's
-    /// turn.
+    /// Returns whether the group starts a snapshot now. The snapshot must be due, the disk must
+    /// have room, and the group must not have to wait for other groups' snapshots.
     pub(super) fn begin_save(&mut self, context: &mut Context) -> bool {
         if !self.is_save_due(context) || self.is_within_batch() || self.awaits_later_entry() {
             return false;
         }
         let bytes = self.snapshots.expected_bytes();
         if !context.disk.space.may_claim(bytes) {
-            // Keep the snapshot requested, so that it is retried on each tick until the disk has
-            // room.
+            // The disk has no room for the snapshot. Leave the request pending, so that each tick
+            // retries it.
             self.snapshots.request();
             return false;
         }
@@ -173,12 +178,12 @@ impl Running {
             Ok((index, bytes)) => {
                 let peers = self.node.status().progress;
                 let last_dropped = self.snapshots.on_stored(index, bytes, &peers);
-                // Ignore the error: there may be nothing to compact.
+                // Ignore a compaction error: there may be nothing to compact.
                 let _ = self.storage.compact(last_dropped);
                 let what = format!("made, {bytes} bytes");
                 context.out.event(Event::Snapshot { group: group.0, index: index.0, what });
-                // The sync deletes the previous snapshot. Calls that wait for the new snapshot
-                // complete only after the sync.
+                // Request a sync of the log, because the previous snapshot is deleted only by a
+                // sync. Calls that wait for the new snapshot complete only after that sync.
                 context.disk.request_sync();
                 context.disk.space.on_freed();
             }
@@ -227,7 +232,8 @@ impl Running {
         let (route, snapshot) = (self.route_to(to.into()), &*snapshot);
         let route = route.filter(|_| self.skips.is_agreed_with(to.into()));
         if !configuration_of(&snapshot.conf_state)?.contains(message.to) {
-            // A new member accepts a snapshot only if the snapshot's configuration includes it.
+            // The stored snapshot's configuration does not include the new member, so the member
+            // would reject it. Request a newer snapshot.
             self.snapshots.request();
         } else if let Some(route) = route.filter(|_| !self.snapshots.is_unreadable()) {
             match self.storage.open_snapshot(snapshot) {

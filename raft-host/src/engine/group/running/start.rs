@@ -23,15 +23,16 @@ use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
 use crate::engine::snapshots::header::{Mark, Owner};
 
-/// How long a restarted member waits for the other members to accept its folder with a `Welcome`
-/// frame, in election timeouts.
+/// The number of election timeouts for which a restarted member waits for `Welcome` frames. With
+/// that frame, another member accepts the restarted member's data folder.
 const MUTED_ELECTION_TIMEOUTS: u32 = 2;
 
-/// The stagger, in ticks, between the founders' campaigns in the first election.
+/// The number of ticks between the campaigns of successive founders (initial members) in the first
+/// election.
 const TICKS_BETWEEN_FOUNDERS: u32 = 4;
 
-/// The metadata (mark) that a durable state machine has persisted, if its state is at least as new
-/// as the snapshot.
+/// A durable state machine persists a `Mark` (the host's metadata) together with its state. Returns
+/// that mark if the persisted state is at least as new as `snapshot`.
 fn usable_mark(
     machine: &mut Machine,
     (folder, member_identity): (FolderId, MemberIdentity),
@@ -46,8 +47,11 @@ fn usable_mark(
         return Err(Failure::StateOfGroup(group));
     }
     let is_own = mark.owner == Owner::new(folder, member_identity.member);
-    // State that was persisted under a former member number is valid only for a member that has
-    // kept its log. Any other new member has an empty log.
+    // Also accept state that this host persisted as an earlier member of the same group. A host
+    // gets a new member id when it rejoins, but its state machine may keep the old state. That
+    // state is valid only if the host also kept its log. The check of `storage.term` below ensures
+    // this: it looks for the state's last applied entry in the log. A host that lost its log starts
+    // with an empty one, and fails that check.
     let is_former = |old: &MemberIdentity| {
         old.identity == member_identity.identity && mark.owner == Owner::new(folder, old.member)
     };
@@ -71,8 +75,8 @@ fn usable_mark(
 }
 
 impl Running {
-    /// Starts from the latest stored state: the durable state machine's own, or the snapshot's. On
-    /// success it takes ownership of the state machine.
+    /// Starts a member from the newer of two stored states: the state that a durable state machine
+    /// has persisted, and the snapshot. On success, takes the state machine out of `machine`.
     pub(in crate::engine::group) fn start(
         storage: GroupStorage,
         member_identity: MemberIdentity,
@@ -81,7 +85,8 @@ impl Running {
         context: &mut Context,
     ) -> Result<Box<Self>, Failure> {
         let snapshot = storage.snapshot()?;
-        // Format version 1 could store a configuration that is older than the snapshot.
+        // Data written in format version 1 may have a stored Raft configuration that is older than
+        // the snapshot. Replace such a configuration with the snapshot's.
         if storage.membership_index()? < snapshot.index() {
             storage.set_conf_state(snapshot.index(), snapshot.conf_state.clone())?;
         }
@@ -95,7 +100,8 @@ impl Running {
         config.async_storage_writes = true;
         config.max_inflight_bytes = 32 << 20;
         config.forward_proposals = false;
-        // No timeout is needed, because the host reports the outcome of every snapshot transfer.
+        // The Raft node needs no snapshot timeout, because the host reports the outcome of every
+        // snapshot transfer.
         config.snapshot_timeout_ticks = 0;
         let mut node = Node::new(&config, NodeLog::new(&storage))?;
         if storage.last_index()?.0 == 0 && !founders.0.is_empty() {
@@ -152,7 +158,8 @@ impl Running {
         Ok(running)
     }
 
-    /// Continues after the last entry that a durable state machine has stored.
+    /// Resumes the member at `mark`, for a state machine that persists its own state. `mark` gives
+    /// the last entry that the persisted state includes.
     fn continue_from(
         &mut self,
         mark: Mark,
@@ -163,13 +170,15 @@ impl Running {
         self.work.has_former_mark = owner != Owner::new(context.disk.id(), self.own);
         let configuration: Membership = configuration_at(&self.storage, snapshot, position.index)?;
         let entries = position.index.since(snapshot.index());
-        // An unreadable snapshot does not matter until a member needs it.
+        // Ignore a failure to open the snapshot: it does not matter until a member needs the
+        // snapshot.
         let last_bytes = self
             .storage
             .open_snapshot(snapshot)
             .map_or(0, |reader| raftcore_log::SnapshotReader::bytes(&reader));
-        // The state machine may have persisted just before the snapshot, so the stored count of log
-        // bytes since the last snapshot may be stale.
+        // `log_bytes` says how much the log has grown since the last snapshot. The value was
+        // persisted together with the state machine's state, so it may predate the latest snapshot.
+        // If no entry follows that snapshot, the true value is certainly zero.
         let log_bytes = if entries > 0 { log_bytes } else { 0 };
         self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, log_bytes);
         self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));
@@ -191,7 +200,8 @@ impl Running {
         )
     }
 
-    /// Keeps the addresses of the group's own initial members while the member table lacks them.
+    /// Remembers the addresses of this group's initial members, for use until the replicated member
+    /// table has those addresses.
     pub(in crate::engine::group) fn keep_first_members(
         &mut self,
         first_members: Vec<Listing>,
@@ -201,8 +211,9 @@ impl Running {
         self.list_members(context);
     }
 
-    /// Called when this founder has become a member. The founder that campaigns first depends on
-    /// the group id, so that leaders are spread across hosts.
+    /// Called when this host has become a member. If it is an initial member, schedules its first
+    /// campaign. The group id decides which initial member campaigns first, so that leaders are
+    /// spread across hosts.
     pub(in crate::engine::group) fn on_founded(&mut self) {
         let founders = &self.routes.founders;
         let place = founders.hosts().position(|host| host.as_founder() == self.own);
@@ -212,7 +223,7 @@ impl Running {
         });
     }
 
-    /// Notifies the other founders that this host has completed the founding.
+    /// Notifies the other founders (initial members) that this host has started the new group.
     pub(in crate::engine::group) fn announce_first_start(&self, context: &mut Context) {
         for &(host, folder) in &self.routes.founders.0 {
             let Some(founder) = folder.map(|folder| Endpoint { host, folder }) else { continue };

@@ -18,7 +18,8 @@ impl Running {
     /// Starts a call that waits for a condition of the group.
     ///
     /// # Errors
-    /// Fails if the condition can never be met.
+    /// Fails at once if the group's current members rule out the awaited condition, `wait.until`.
+    /// For example, the call waits for another member to lead, but this member is the only voter.
     pub(crate) fn wait(&mut self, wait: Wait, context: &mut Context) -> Result<(), Error> {
         if let Until::Leads(host) = wait.until {
             let refuse =
@@ -30,7 +31,7 @@ impl Running {
                 .staying(host)
                 .ok_or_else(|| refuse("is not a member"))?;
             if member.never_votes {
-                return Err(refuse("is a learner: add_member lets it vote"));
+                return Err(refuse("is a learner: call add_member to make it a voter"));
             }
             if !member.votes_in(&self.applied.configuration) {
                 return Err(refuse("does not vote yet"));
@@ -54,29 +55,32 @@ impl Running {
             Until::Saved(index) if index > self.snapshots.last() => self.snapshots.request(),
             Until::Saved(_) => {
                 self.check_snapshot(context);
-                // The log record of an automatically taken snapshot may not be durable yet.
+                // A stored snapshot already covers the index. But if that snapshot was taken
+                // automatically, its record in the log may not be durable yet, so request a sync.
                 context.disk.request_sync();
             }
             _ => {}
         }
         self.calls.waits.push(wait);
-        // Skip the scan of all waiting calls for a leadership watch that stays pending: there may
-        // be very many watches.
+        // Check whether the new call can complete right away. That check scans all waiting calls,
+        // and many `watch_leadership` calls may be waiting. A new watch cannot complete yet if its
+        // caller already knows the current leadership state. So skip the scan in that case.
         if wait.until != Until::LeadershipChanges(self.watched_term()) {
             self.pursue_waits(context);
         }
         Ok(())
     }
 
-    /// The commit index and the applied index.
+    /// The highest commit index that this member knows of, and its applied index.
     pub(crate) fn indexes(&self) -> (Index, Index) {
         let commit =
             self.node.hard_state().commit.max(self.health.leader_commit.unwrap_or_default());
         (commit, self.applied.position.index)
     }
 
-    /// Completes the waiting calls whose condition is met, and sends the requests that the other
-    /// waiting calls need.
+    /// Completes the waiting calls whose condition is met, and sends the requests that the
+    /// remaining calls depend on. A call may need a leadership transfer, or confirmations from the
+    /// other voters.
     fn pursue_waits(&mut self, context: &mut Context) {
         self.finish_waits(context);
         self.ask_for_transfer(context);
@@ -86,8 +90,8 @@ impl Running {
         }
     }
 
-    /// Repeats the latest transfer request on each tick, because a leader aborts a transfer after
-    /// an election timeout, and the leader may not be known yet.
+    /// Repeats the latest request for a leadership transfer on each tick. One request is not
+    /// enough: the leader may not be known yet, and it aborts a transfer after an election timeout.
     fn ask_for_transfer(&mut self, context: &Context) {
         let latest = self.calls.waits.iter().rev().find_map(|wait| match wait.until {
             Until::Leads(host) => self.applied.state.members.staying(host).map(|member| member.id),
@@ -96,7 +100,7 @@ impl Running {
         let target =
             latest.filter(|target| !self.is_leader() || self.may_transfer_to(*target, context));
         if let Some(target) = target.and_then(MemberId::node) {
-            // The node rejects the request while it knows no leader.
+            // Ignore the error: the Raft node rejects a transfer request while it knows no leader.
             let _ = self.node.transfer_leader(target);
         }
     }
@@ -132,8 +136,9 @@ impl Running {
             Until::Removed(id) => match members.get(id) {
                 None => Some(number(id.0)),
                 Some(member) if member.leaving.is_some() => None,
-                // The leader has refused the removal, but the entry with its reason was covered by
-                // a snapshot.
+                // The member still exists and is not leaving, so the leader has refused to remove
+                // it. The leader's reason is in a log entry. This host cannot report that reason,
+                // because it caught up from a snapshot and never saw the entry.
                 Some(_) => {
                     Some(Err(Error::rejected(b"the leader has refused the removal".to_vec())))
                 }
@@ -144,7 +149,8 @@ impl Running {
         self.calls.finish_waits(&mut context.out, |_| answers.next().flatten());
     }
 
-    /// Whether the voters that still have their folders are fewer than a majority.
+    /// Whether so many voters have lost their data folders that the remaining voters are not a
+    /// majority.
     fn is_quorum_lost(&self, context: &Context) -> bool {
         let Applied { state, configuration, .. } = &self.applied;
         let voters = state.members.iter().filter(|member| member.votes_in(configuration));
@@ -152,7 +158,7 @@ impl Running {
         lost > 0 && 2 * lost >= configuration.voters().len()
     }
 
-    /// The advice for a member that has lost its folder.
+    /// The advice that an error message gives for a member that has lost its data folder.
     pub(super) fn cure_for_lost(&self) -> &'static str {
         if self.applied.state.version < Version::TWO {
             "remove it, then add it again with add_member"
@@ -161,8 +167,9 @@ impl Running {
         }
     }
 
-    /// Gives a specific error to timed-out calls that waited for a member to become a voter, if
-    /// that member has lost its data.
+    /// Fails each timed-out call that waits for a member to become a voter, if that member has lost
+    /// its data. The call gets an error that names the cause and the remedy, in place of the
+    /// generic timeout error.
     fn expire_waits_for_lost(&mut self, context: &mut Context) {
         let members = &self.applied.state.members;
         for place in (0..self.calls.waits.len()).rev() {
@@ -173,21 +180,27 @@ impl Running {
             let is_lost =
                 |member: &Member| self.is_lost(member, context) && !member.may_be_replaced;
             if deadline <= context.now() && members.staying(host).is_some_and(is_lost) {
-                let reason = format!("host {host} runs without its data: {}", self.cure_for_lost());
+                let reason = format!(
+                    "host {host} is running, but no longer has the group's data: {}",
+                    self.cure_for_lost()
+                );
                 context.out.answer(caller, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
                 self.calls.waits.remove(place);
             }
         }
     }
 
-    /// Drops timed-out commands from the flow control window, but not while they may still be in
-    /// the log waiting to be committed or applied.
+    /// Stops counting timed-out commands as in flight for flow control. A timed-out command is
+    /// still counted as long as its entry may be in the log, waiting to be committed or applied.
     fn forget_late_commands(&mut self, context: &Context) {
         if self.applied.position.index >= self.node.last_position().index {
             self.calls.proposals.forget_late(context.now());
         } else if self.health.keeps_up() && self.backlog.has_commit_advanced {
-            // A busy group always has unapplied entries. But a member that keeps up applies each
-            // entry within two catch-up rounds, and each round ends within an election timeout.
+            // A busy group always has unapplied entries, so the case above may never occur. Use the
+            // age of the commands instead. This member is keeping up: within one election timeout,
+            // it applies all entries that were committed at the start. `Lag` calls that a round. An
+            // entry that just misses one round is applied in the next, so within two election
+            // timeouts. Forget the commands that timed out at least that long ago.
             let applied_until = context.now().saturating_sub(context.election_timeout() * 2);
             self.calls.proposals.forget_late(applied_until);
         }
@@ -222,16 +235,22 @@ impl Running {
         let Context { peers, out, clocks, .. } = context;
         self.calls.expire(clocks.now, peers, out, |kind| {
             let reason = match kind {
-                _ if has_leader && is_disk_full => "not done in time: this host's disk is full",
+                _ if has_leader && is_disk_full => {
+                    "the call timed out because this host's disk is full"
+                }
                 _ if has_leader && is_machine_late => {
-                    "not done in time: earlier commands wait for this member's state machine"
+                    "the call timed out because earlier commands are still waiting for this \
+                     member's state machine"
                 }
                 _ if are_followers_unwell => {
-                    "not done in time: too few voters take entries, because their state machines \
-                     are too slow or their disks are full. See `health` in the leader's status"
+                    "the call timed out: too few voters take entries, because their state \
+                     machines are too slow or their disks are full. See each member's `health` \
+                     in the leader's status"
                 }
-                ErrorKind::OutcomeUnknown => "not confirmed in time",
-                _ if has_leader => "the leader did not answer in time",
+                ErrorKind::OutcomeUnknown => {
+                    "the call's outcome was not confirmed before the timeout"
+                }
+                _ if has_leader => "the leader did not respond before the timeout",
                 _ if is_quorum_lost => {
                     "no leader: too many voters run without their data. Start them on their \
                      folders, or else stop all hosts and call recover_lost_quorum"
