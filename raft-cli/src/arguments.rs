@@ -14,7 +14,8 @@ use crate::failure::MEANINGS;
 pub(crate) struct Arguments<'a>(pub(crate) &'a ArgMatches);
 
 impl Arguments<'_> {
-    /// An argument that is required or has a default.
+    /// Returns the value of an argument that is required or has a default, and so is always
+    /// present.
     pub(crate) fn value<T: Clone + Send + Sync + 'static>(&self, name: &str) -> T {
         self.0.get_one(name).cloned().expect("clap has checked the required argument")
     }
@@ -51,7 +52,7 @@ impl Arguments<'_> {
 pub(crate) fn command() -> Command {
     let codes = MEANINGS.iter().enumerate().map(|(code, text)| format!("\n  {code}  {text}"));
     let global = |arg: Arg| arg.global(true).display_order(100);
-    family("raftcore", "Operate the hosts of a replicated service, through their folders")
+    family("raftcore", "Operate the hosts of a replicated service, through their data folders")
         .bin_name("raftcore")
         .version(env!("CARGO_PKG_VERSION"))
         .after_help(format!("Exit codes:{}", codes.collect::<String>()))
@@ -76,7 +77,11 @@ fn probes() -> [Command; 4] {
         on_groups("ready", "Succeed if every group sees a leader and has caught up", "60")
             .arg(flag("wait", "Retry until the timeout, even if the host is not running yet")),
         on_groups("alive", "Succeed if the host responds and no group has stopped", "10"),
-        on_groups("wait-safe-to-stop", "Wait until stopping this host keeps every quorum", "60"),
+        on_groups(
+            "wait-safe-to-stop",
+            "Wait until this host can stop without losing a quorum",
+            "60",
+        ),
     ]
 }
 
@@ -110,7 +115,7 @@ fn leader() -> Command {
 fn maintenance() -> [Command; 3] {
     [
         on_groups("snapshot", "Store a snapshot on this host", "600"),
-        on_groups("upgrade", "Raise the state machine's version to this program's", "10"),
+        on_groups("upgrade", "Switch to the application's newest state machine version", "10"),
         on_groups("verify", "Compare the states of all members", "60"),
     ]
 }
@@ -132,7 +137,7 @@ fn restore() -> Command {
     let member = option("member", "HOST=ADDRESS", "A host of the new cluster; repeat for each");
     Command::new("restore")
         .about("Restore the first host of a new cluster from backups; the other hosts start empty")
-        .arg(needed(folder("The new folder of the host with the lowest id").required(false)))
+        .arg(needed(folder("The new data folder of the lowest-numbered host").required(false)))
         .arg(path("from", "PATH", "A backup, a folder of backups, or - for stdin").required(true))
         .arg(needed(option("id", "HOST", "The id of this host").value_parser(id)))
         .arg(needed(member.value_parser(assignment).action(ArgAction::Append)))
@@ -140,7 +145,7 @@ fn restore() -> Command {
 }
 
 fn recover() -> Command {
-    let reports = Arg::new("REPORT").help("Files with the reports of all survivors");
+    let reports = Arg::new("REPORT").help("The `recover inspect` reports of all survivors");
     family("recover", "Recover groups that have permanently lost their quorum").subcommands([
         on_host("inspect", "Print the report of a stopped survivor, for the other survivors"),
         on_host("continue", "Continue from the newest log; run on every stopped survivor")
@@ -152,7 +157,7 @@ fn log() -> Command {
     family("log", "List and check the log; show and skip a failing command").subcommands([
         on_groups("list", "List each group's term and indexes", "10"),
         on_host("check", "Verify the log and the snapshots of a stopped host"),
-        on_groups("show", "Show the command at which this member has stopped", "10")
+        on_groups("show", "Show the command whose failure stopped this member", "10")
             .arg(flag("raw", "Write only the command's raw bytes")),
         on_groups("skip", "Permanently skip a failing command on all members", "60")
             .arg(required("INDEX", "The index of the command").value_parser(id)),
@@ -167,7 +172,7 @@ fn certs() -> Command {
         option(name, "DAYS", help).value_parser(range).default_value(default)
     };
     let host_days = || days("days", "365", "How long a host's certificate is valid");
-    let authority_days = |name| days(name, "3650", "How long the authority is valid");
+    let authority_days = |name| days(name, "3650", "How long the CA certificate is valid");
     let hosts = |help| Arg::new("HOSTS").value_name("HOST=NAME,...").help(help).num_args(1..);
     let new_hosts = || hosts("A host's id, with its DNS names and IP addresses");
     let authority = family("authority", "Renew the authority of a live cluster, in three steps")
@@ -197,11 +202,11 @@ fn family(name: &'static str, about: &'static str) -> Command {
 }
 
 fn on_host(name: &'static str, about: &'static str) -> Command {
-    Command::new(name).about(about).arg(folder("The folder of the host"))
+    Command::new(name).about(about).arg(folder("The data folder of the host"))
 }
 
 fn on_groups(name: &'static str, about: &'static str, timeout: &'static str) -> Command {
-    let group = option("group", "ID,...", "The groups [default: all that apply]").short('g');
+    let group = option("group", "ID,...", "Group ids [default: all applicable groups]").short('g');
     let waits = option("timeout", "SECONDS", "How long to wait for each response");
     on_host(name, about)
         .arg(group.value_parser(id).value_delimiter(',').action(ArgAction::Append))
@@ -232,7 +237,9 @@ fn path(name: &'static str, value: &'static str, help: &'static str) -> Arg {
     option(name, value, help).value_parser(place(paths::other))
 }
 
-/// Resolves a path argument as a host does, so that the tool and the host agree on the location.
+/// Returns a parser for a path argument. `meaning` is the function that resolves the path. Hosts
+/// resolve their paths in the same way, so a path refers to the same location for the CLI and for a
+/// host.
 fn place(meaning: fn(&Path) -> Result<PathBuf, Error>) -> ValueParser {
     PathBufValueParser::new().try_map(move |path| meaning(&path).map_err(|it| it.reason)).into()
 }
@@ -249,7 +256,7 @@ fn seconds(text: &str) -> Result<Duration, &'static str> {
 }
 
 fn assignment(text: &str) -> Result<(u64, String), &'static str> {
-    let (host, address) = text.split_once('=').ok_or("expected HOST=ADDRESS, as 1=db1:7100")?;
+    let (host, address) = text.split_once('=').ok_or("expected a value like 1=db1:7100")?;
     Ok((id(host)?, address.to_owned()))
 }
 

@@ -1,7 +1,8 @@
-//! The connection to a running host.
+//! The tool's connection to the control socket of a running host.
 //!
-//! Any process can listen on a dead host's socket name. So every wait here has a deadline, whether
-//! the peer never accepts, never responds, sends slowly or sends without end.
+//! After a host dies, any process can listen on the name of its control socket. So every wait in
+//! this module has a deadline, in case the peer never accepts, never responds, sends slowly or
+//! never stops sending.
 
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -19,7 +20,7 @@ pub(crate) struct Stream {
     pub(crate) deadline: Option<Instant>,
 }
 
-/// The time until a deadline, or an error after it.
+/// Returns the time left until `deadline`, or an error if the deadline has passed.
 fn time_left(deadline: Instant) -> io::Result<Duration> {
     let left = deadline.saturating_duration_since(Instant::now());
     if left.is_zero() { Err(io::ErrorKind::TimedOut.into()) } else { Ok(left) }
@@ -28,8 +29,8 @@ fn time_left(deadline: Instant) -> io::Result<Duration> {
 impl Read for Stream {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
         let left = self.deadline.map(time_left).transpose()?;
-        // Ignore errors: macOS fails this call once the host has closed, but the response is
-        // readable.
+        // Ignore errors: on macOS, setting the timeout fails once the host has closed the
+        // connection, but its response can still be read.
         let _ = self.socket.set_read_timeout(left);
         self.socket.read(out)
     }
@@ -46,7 +47,8 @@ impl Write for Stream {
     }
 }
 
-/// Connects to the host that runs on this folder, and authenticates both sides by their secrets.
+/// Connects to the host that is running on the data folder `folder`. The tool and the host
+/// authenticate each other by exchanging secrets.
 #[cfg(unix)]
 pub(crate) fn connect(folder: &Path, deadline: Instant) -> io::Result<Stream> {
     use raftcore_host::control::{Contact, SECRET_BYTES};
@@ -72,10 +74,10 @@ pub(crate) fn is_timeout(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut)
 }
 
-/// The error message for a folder that is in use but whose host cannot be reached.
+/// Returns the error message for a data folder that is in use but whose host cannot be reached.
 pub(crate) fn explain(error: &io::Error) -> String {
     let cause = match error.kind() {
-        _ if is_timeout(error) => "it does not respond, and may be paused or overloaded",
+        _ if is_timeout(error) => "the host does not respond, and may be paused or overloaded",
         io::ErrorKind::PermissionDenied => "run the tool as a user who may write the folder",
         io::ErrorKind::Unsupported => "on Windows the tool works only on a stopped host",
         io::ErrorKind::NotFound => {

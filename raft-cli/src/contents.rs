@@ -1,7 +1,8 @@
 //! `contents.txt`: the list of the files that belong to a folder of backups.
 //!
-//! The list has a title, a line with the length and checksum of each file, and a last line with the
-//! number of files. The checksum is the backup's final one, which covers the whole file.
+//! `contents.txt` has a title line, then one line per backup file with its length and checksum, and
+//! a last line with the number of files. Each checksum is copied from the end of the backup file,
+//! and covers everything before it in that file.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -12,7 +13,9 @@ use std::path::Path;
 use crate::failure::{Failure, Result};
 use crate::output::all_named;
 
-/// The name sorts before the backups, so an interrupted copy is likely to include the list.
+/// The name of the file that lists the backups in a folder. This name sorts before the backups'
+/// names, so a tool that copies the folder usually copies the list first. Even an interrupted copy
+/// is then likely to include the list.
 pub(crate) const FILE: &str = "contents.txt";
 const TITLE: &str = "raftcore backups 1";
 
@@ -32,7 +35,7 @@ impl Fingerprint {
     }
 }
 
-/// The backups of a set, by file name.
+/// The length and checksum of each backup in a backup folder, by file name.
 #[derive(Default, PartialEq, Eq, Debug)]
 pub(crate) struct Contents(pub(crate) BTreeMap<String, Fingerprint>);
 
@@ -58,7 +61,8 @@ impl Contents {
         (count.parse() == Ok(files.len())).then_some(Self(files))
     }
 
-    /// Returns `None` if the folder has no list, which 0.1.2 did not write.
+    /// Reads the folder's `contents.txt`. Returns `None` if there is no such file, as in backups
+    /// made by release 0.1.2.
     pub(crate) fn read(folder: &Path) -> Result<Option<Self>> {
         let path = folder.join(FILE);
         if path.symlink_metadata().is_err_and(|it| it.kind() == io::ErrorKind::NotFound) {
@@ -70,7 +74,7 @@ impl Contents {
         contents.map(Some).ok_or_else(|| refusal(&path, cause))
     }
 
-    /// Fails unless a folder's backups have exactly the listed names.
+    /// Fails unless the backup files in `folder` are exactly those that `contents.txt` lists.
     pub(crate) fn check_names(&self, folder: &Path, sorted: &[String]) -> Result<()> {
         let missing: Vec<_> =
             self.0.keys().filter(|it| sorted.binary_search(it).is_err()).collect();
@@ -86,10 +90,11 @@ impl Contents {
     }
 }
 
-/// The error for a set of backups that does not match its list.
+/// Returns the error for a backup folder whose files do not match its `contents.txt`.
 pub(crate) fn refusal(path: &Path, cause: &str) -> Failure {
     let cure = format!(
-        "copy the backups again, or use another set. To take the files as they are, remove {FILE}"
+        "copy the backups again, or use another set. To use the files without this check, remove \
+         {FILE}"
     );
     Failure::at(path, format!("{cause}: {cure}"))
 }
@@ -99,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn list_round_trips_with_crlf_and_is_rejected_if_truncated() {
+    fn parsing_the_list_of_backups_tolerates_crlf_but_not_truncation() {
         let file = |id| (format!("group-{id}.backup"), Fingerprint { bytes: id, checksum: 0xabc });
         let contents = Contents((1..=12).map(file).collect());
         let text = contents.encode();

@@ -30,7 +30,8 @@ pub(crate) const MEANINGS: [&str; 6] = [
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     pub(crate) code: Code,
-    /// The cause and the remedy. Control characters are not escaped yet.
+    /// The cause of the failure and its remedy. Control characters in this text are escaped later,
+    /// when it is printed.
     pub(crate) message: String,
 }
 
@@ -58,7 +59,8 @@ impl Failure {
             ErrorKind::Misuse => Code::Usage,
             _ => Code::Failed,
         };
-        // Reword this kind: the library's message would seem to be about the tool's own process.
+        // Reword `CannotContinue` errors to name the host. The library's wording would suggest that
+        // the `raftcore` tool itself cannot continue.
         if error.kind == ErrorKind::CannotContinue {
             return Self::new(
                 code,
@@ -69,7 +71,8 @@ impl Failure {
     }
 }
 
-/// Replaces the API calls that a library message recommends with the tool's commands.
+/// Rewrites a library message for users of the tool: API names such as `add_member` are replaced
+/// with the matching `raftcore` commands.
 pub(crate) fn for_tool(text: &str) -> String {
     text.replace("call add_member", "run add_member")
         .replace("add_member", "`raftcore members add`")

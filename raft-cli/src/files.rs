@@ -1,4 +1,5 @@
-//! Atomic creation of files and folders: they are renamed only when complete and durable.
+//! Atomic creation of files and folders. Each is written under a temporary name, and renamed only
+//! when it is complete and durable.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -11,8 +12,9 @@ use crate::system;
 pub(crate) const PRIVATE: u32 = 0o600;
 pub(crate) const PUBLIC: u32 = 0o644;
 
-/// A temporary file or folder next to the final path. It is removed unless it is published. If the
-/// process is killed, the next run for the same path removes it.
+/// A temporary file or folder next to its final path. It is removed on drop, unless `publish` has
+/// renamed it. If the process is killed, the next command that writes the same final path removes
+/// it.
 pub(crate) struct Partial {
     pub(crate) path: PathBuf,
     target: PathBuf,
@@ -30,12 +32,13 @@ impl Partial {
     }
 
     fn new<T>(target: &Path, make: impl FnOnce(&Path) -> io::Result<T>) -> Result<(Self, T)> {
-        let name =
-            target.file_name().ok_or_else(|| Failure::at(target, "name a new file or folder"))?;
+        let name = target.file_name().ok_or_else(|| {
+            Failure::at(target, "the path has no file name: name a new file or folder")
+        })?;
         let start = format!(".{:.50}.", name.to_string_lossy());
         remove_leftovers(parent(target), &start);
-        // Add the time to the name: in containers, a killed process may have had the same process
-        // id.
+        // Add the time to the name, because the process id alone is not unique. In a container, a
+        // killed process with the same id may have left its file behind.
         let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_nanos();
         let path = target.with_file_name(format!("{start}{}-{now}.partial", std::process::id()));
         let made = make(&path).map_err(|error| Failure::at(target, error))?;
@@ -58,12 +61,14 @@ impl Drop for Partial {
     }
 }
 
-/// Removes a file or folder, ignoring errors: a leftover is hidden, and the next run tries again.
+/// Removes a temporary file or folder. Errors are ignored, because a leftover has a hidden name,
+/// and a later command tries again to remove it.
 fn remove(path: &Path) {
     let _ = fs::remove_file(path).or_else(|_| fs::remove_dir_all(path));
 }
 
-/// Removes each [`Partial`] that a killed process left behind: it may be large, or a private key.
+/// Removes the temporary files and folders (see [`Partial`]) that killed processes left behind.
+/// They may be large or contain a private key.
 fn remove_leftovers(folder: &Path, start: &str) {
     let is_partial = |name: &str| {
         let numbers = name.strip_prefix(start)?.strip_suffix(".partial")?.split_once('-')?;
@@ -84,8 +89,8 @@ pub(crate) fn parent(path: &Path) -> &Path {
     path.parent().filter(|it| *it != Path::new("")).unwrap_or(Path::new("."))
 }
 
-/// Syncs a folder and its ancestors, which the user or an interrupted command may just have
-/// changed.
+/// Syncs a folder and its ancestors to disk, because the user or an interrupted command may have
+/// changed them without syncing.
 pub(crate) fn settle(folder: &Path) -> Result<()> {
     let synced = raftcore_log::sync_path(folder).and_then(|()| sync_folder(folder));
     synced.map_err(|error| Failure::at(folder, error))

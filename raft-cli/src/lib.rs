@@ -1,9 +1,9 @@
-//! The tool `raftcore`, which operates the hosts of a replicated service. It is a library only so
-//! that the Python package can contain it.
+//! The command-line tool `raftcore`, which operates the hosts of a replicated service. This crate
+//! is a library only because the Python package embeds the tool.
 //!
-//! `arguments` defines the command line, and `commands` and `certs` execute it. They reach a
-//! running host through `running`, and a stopped host's folder through `stopped`. Each command
-//! returns an `Output`, which has a text form and a JSON form.
+//! The module `arguments` defines the command line, and the modules `commands` and `certs` execute
+//! it. They reach a running host through `running`, and a stopped host's data folder through
+//! `stopped`. Each command returns an `Output`, which has a text form and a JSON form.
 #![deny(unsafe_code)]
 
 mod arguments;
@@ -32,7 +32,8 @@ use output::Output;
 
 /// Runs a command line, whose first word is the program's name. Returns the exit code.
 ///
-/// The process must exit afterwards, because a command may have changed its user id.
+/// The process must exit after `run` returns, because a command may have changed the process's user
+/// id.
 #[must_use]
 pub fn run(words: Vec<OsString>) -> u8 {
     let is_json = words.iter().take_while(|word| *word != "--").any(|word| word == "--json");

@@ -1,4 +1,5 @@
-//! The result of a command, as text and as JSON. All output is escaped here.
+//! The result of a command, as text and as JSON. This module also escapes control characters in all
+//! output.
 
 use std::fmt::Display;
 use std::io::{self, Write};
@@ -15,7 +16,8 @@ pub(crate) struct Output {
     text: String,
     /// Raw bytes that are written instead of the text or JSON.
     raw: Option<Vec<u8>>,
-    /// A command can fail and still have results, for example for the groups that succeeded.
+    /// The command's failure, if any. A failed command can still have results, for example for the
+    /// groups that succeeded.
     failure: Option<Failure>,
 }
 
@@ -83,7 +85,8 @@ impl Output {
         if let Some(Failure { code, message }) = &self.failure {
             json["error"] = json!({ "code": *code as u8, "message": message });
         }
-        // JSON allows some control characters in strings, but a terminal may act on them.
+        // Escape the control characters that JSON allows in strings, because a terminal may
+        // interpret them.
         replace_unsafe(&json.to_string(), |it| format!("\\u{:04x}", it as u32)) + "\n"
     }
 }

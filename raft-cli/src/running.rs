@@ -16,18 +16,20 @@ use crate::terminal::Progress;
 
 /// How much longer than a call's timeout the tool waits for the host's response.
 const GRACE: Duration = Duration::from_secs(30);
-/// The batch size for calls in which each group reads or sends its whole state.
+/// The number of groups per request, for expensive calls in which each group reads or sends its
+/// whole state.
 const HEAVY_BATCH: usize = 16;
 
 pub(crate) struct Running {
     folder: PathBuf,
     timeout: Duration,
-    /// The host's id and address, and the status of each chosen group.
+    /// The host's id and address, and the status of each group that the command applies to.
     pub(crate) status: Value,
 }
 
 impl Running {
-    /// Requests the host's status. The outer error is a connection error.
+    /// Requests the host's status. The outer `Result` reports connection errors and a response that
+    /// cannot be decoded. The inner one reports all other failures.
     pub(crate) fn new(mut stream: Stream, arguments: &Arguments<'_>) -> io::Result<Result<Self>> {
         let (wanted, timeout) = (arguments.groups(), arguments.timeout());
         let groups = if wanted.len() <= MAX_GROUPS { wanted.clone() } else { Vec::new() };
@@ -53,7 +55,7 @@ impl Running {
         items(&self.status["groups"])
     }
 
-    /// The ids of the chosen groups. Fails if there is none.
+    /// Returns the ids of the groups that the command applies to. Fails if there are none.
     pub(crate) fn ids(&self) -> Result<Vec<u64>> {
         if self.groups().is_empty() {
             return Err(Failure::failed("the host has not opened any group yet"));
@@ -92,7 +94,8 @@ impl Running {
             .next(&mut io::sink())
     }
 
-    /// Streams a backup to `out` and returns its index. It waits for `save` without a timeout.
+    /// Streams a backup to `out`, and returns the backup's index. There is no timeout on the wait
+    /// for the state machine's `save`.
     pub(crate) fn backup(&self, group: u64, is_local: bool, out: &mut dyn Write) -> Result<u64> {
         let index = self.begin(&Call::Backup { is_local }, &[group], None)?.next(out)?;
         Ok(parse(&index)?.as_u64().unwrap_or(0))
@@ -109,8 +112,8 @@ impl Running {
         let mut stream = channel::connect(&self.folder, deadline).map_err(lost)?;
         let request =
             Request { call: call.clone(), groups: groups.to_vec(), timeout: self.timeout };
-        // Ignore a write error: a busy host has already responded and closed, as the read will
-        // show.
+        // Ignore a write error. A busy host sends its refusal and closes the connection early, and
+        // the following read reports that refusal.
         let _ = request.write(&mut stream);
         Ok(Answers { stream, patience, broken: None })
     }
@@ -133,9 +136,10 @@ pub(crate) fn id_of(group: &Value) -> u64 {
 /// The responses to one request.
 struct Answers {
     stream: Stream,
-    /// The timeout for each response. The peer has already authenticated as the host.
+    /// The timeout for each response, or `None` for no limit. Waiting without a limit is safe,
+    /// because the process at the other end has already proved that it is the raftcore host.
     patience: Option<Duration>,
-    /// The connection's failure, which is also returned for all later responses.
+    /// The error that broke the connection, if any. Every later call of `next` returns it again.
     broken: Option<Failure>,
 }
 
@@ -158,7 +162,8 @@ impl Answers {
                         true => "the host has not responded in time",
                         false => "the host has closed the connection",
                     };
-                    let message = format!("the outcome is unknown: {cause}: check its status");
+                    let message =
+                        format!("the outcome is unknown: {cause}: check the host's status");
                     self.broken = Some(Failure::new(Code::Unknown, message));
                 }
             }
@@ -175,13 +180,14 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    /// The first failure, with the highest exit code of all failures.
+    /// Returns a failure that has the message of the first failed group, and the highest exit code
+    /// of all failed groups.
     pub(crate) fn failure(&self) -> Option<Failure> {
         let (group, first) = self.failed.first()?;
         let mut message = format!("group {group}: {}", first.message);
         let others: Vec<u64> = self.failed[1..].iter().map(|(group, _)| *group).collect();
         if !others.is_empty() {
-            message += &format!("; it has also failed in {}", named("group", &others));
+            message += &format!("; the call has also failed in {}", named("group", &others));
         }
         if self.untried > 0 {
             message += &format!("; {} groups were not tried", self.untried);
@@ -190,7 +196,9 @@ impl Results {
         Some(Failure::new(code, message))
     }
 
-    /// Builds the JSON output, with each group's result under `field`, and attaches the failure.
+    /// Builds the JSON output, which lists the groups that succeeded and those that failed. If
+    /// `field` is given, each group's result is stored under that key. If a group failed, the
+    /// output also carries the failure from `Self::failure`.
     pub(crate) fn output(&self, field: Option<&str>) -> Output {
         let done = self.done.iter().map(|(group, result)| {
             let mut entry = field.map_or_else(|| result.clone(), |it| json!({ it: result }));
@@ -207,7 +215,8 @@ impl Results {
         Output::new(json!({ "groups": done, "failed": failed })).failing(self.failure())
     }
 
-    /// Like `output`, with a sentence that lists the groups in which the call succeeded.
+    /// Like `output`, but adds a line of text: `what`, followed by the groups in which the call
+    /// succeeded.
     pub(crate) fn report(&self, field: Option<&str>, what: &str) -> Output {
         let groups: Vec<u64> = self.done.iter().map(|(group, _)| *group).collect();
         let line = (!groups.is_empty()).then(|| format!("{what} {}.", named("group", &groups)));

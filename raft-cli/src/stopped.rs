@@ -1,6 +1,7 @@
-//! The folder of a stopped host.
+//! Access to the data folder of a host that is not running.
 //!
-//! Reading the folder writes nothing and takes no lock, so its host can start meanwhile.
+//! The tool reads a data folder without writing to it or locking it, so the host can start while
+//! the tool is reading.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -28,7 +29,8 @@ impl Stopped {
         Self { path, wanted }
     }
 
-    /// Verifies the log, and lists the chosen groups. Group 0 holds the host's own records.
+    /// Verifies the log, and lists the selected groups. Group 0 is not an application group: it
+    /// holds the host's own metadata.
     pub(crate) fn report(&self, reads_snapshots: bool) -> Result<Report> {
         let _progress = Progress::start("reading the log", 0);
         let report = raftcore_log::inspect_disk(&ReadOnly(self.path.clone()), reads_snapshots);
@@ -38,7 +40,8 @@ impl Stopped {
         Ok(report)
     }
 
-    /// Opens the folder read-only. Repairs that the log makes while opening are discarded.
+    /// Opens the data folder read-only. Any repairs that opening the log would make are not written
+    /// to disk.
     pub(crate) fn read(&self) -> Result<Folder> {
         let _progress = Progress::start("reading the log", 0);
         let opened = Folder::open_on(Arc::new(ReadOnly(self.path.clone())), &Options::default());
@@ -53,8 +56,8 @@ impl Stopped {
         let mut options = Options::default();
         options.allows_lost_snapshots = true;
         Folder::open_on(Arc::new(ReadOnly(self.path.clone())), &options).map_err(|error| {
-            let cure = "Recover the other survivors without this folder: it counts as lost. If \
-                        there are none, use `raftcore restore`";
+            let cure = "Treat this folder as lost, and recover with the other surviving hosts. \
+                        If there are none, use `raftcore restore`";
             match error.kind {
                 ErrorKind::Damaged | ErrorKind::MissingFile if check_unused(&self.path).is_ok() => {
                     Failure::at(&self.path, format!("{error}. {cure}"))
@@ -64,32 +67,38 @@ impl Stopped {
         })
     }
 
-    /// The chosen groups of a folder that [`read`](Self::read) has opened.
+    /// Returns the selected groups that are stored in `folder`, which [`read`](Self::read) has
+    /// opened.
     pub(crate) fn groups(&self, folder: &Folder) -> Vec<u64> {
         folder.groups().into_iter().filter(|group| *group != 0 && self.is_wanted(*group)).collect()
     }
 
-    /// The commands of the chosen groups during which the host's last runs crashed.
+    /// Returns the commands that were being applied when the host's process last ended, at most one
+    /// per group. Includes only the groups selected on the command line.
     pub(crate) fn crashes(&self, folder: &Folder) -> Result<Vec<Crash>> {
         let mut crashes = Crash::find_all(folder, &self.path)?;
         crashes.retain(|crash| self.is_wanted(crash.group));
         Ok(crashes)
     }
 
-    /// The command at which each chosen group fails, by crashing the host or with an error.
+    /// Returns the failing command of each selected group that has one. A command fails by crashing
+    /// the host or by returning an error.
     pub(crate) fn failed_commands(&self, folder: &Folder) -> Result<BTreeMap<u64, FailedCommand>> {
         let mut all = BTreeMap::new();
         for group in self.groups(folder) {
             all.extend(repair::failed_command(folder, group)?.map(|failed| (group, failed)));
         }
-        // A recorded crash overrides an error: the host clears it when a command returns an error.
+        // A group may have records of two failed commands: one that crashed the process, and one
+        // that returned an error. Report the crash. It must be the later failure, because the host
+        // clears the crash record whenever a command returns an error.
         for crash in self.crashes(folder)?.iter().filter(|crash| crash.is_blamed) {
             all.insert(crash.group, crash.read(folder)?);
         }
         Ok(all)
     }
 
-    /// Switches the process to the folder's owner before a change, and returns the folder's path.
+    /// Prepares to modify the data folder: switches the process to the user who owns the folder,
+    /// and returns the folder's path.
     pub(crate) fn for_writing(&self) -> Result<&Path> {
         check_unused(&self.path)?;
         system::become_owner(&self.path)?;
@@ -105,7 +114,8 @@ impl Stopped {
                                 quorum, use `raftcore recover` on them. If they are lost, too, \
                                 use `raftcore restore`";
         }
-        // If a host has started meanwhile, report that: its writes make the files look damaged.
+        // If a host has started on the folder while the tool was reading, report that instead of
+        // damage: the host's writes can make the files look corrupt.
         check_unused(&self.path).err().unwrap_or(failure)
     }
 
@@ -137,7 +147,8 @@ impl Disk for ReadOnly {
     }
 
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
-        // Convert a permission error, which the log would report as an unwritable folder.
+        // Convert a `PermissionDenied` error to the kind `Other`. The log crate would report it as
+        // "folder not writable", which is misleading because the tool only reads.
         let file = File::open(self.0.join(name)).map_err(|error| match error.kind() {
             io::ErrorKind::PermissionDenied => io::Error::other(error),
             _ => error,
@@ -161,7 +172,8 @@ impl Disk for ReadOnly {
         Ok(())
     }
 
-    /// Only creating a log needs a random number, and this disk never creates one.
+    /// Returns a constant. The log needs a random number only when a new log is created, and no log
+    /// is ever created on this read-only disk.
     fn random(&self) -> u64 {
         0
     }

@@ -1,5 +1,8 @@
 //! System calls: switching the user, file locks, resource limits, and connecting with a timeout.
-#![cfg_attr(unix, allow(unsafe_code, reason = "the standard library lacks these calls of libc"))]
+#![cfg_attr(
+    unix,
+    allow(unsafe_code, reason = "the standard library has no wrappers for these libc calls")
+)]
 
 use std::fs::File;
 #[cfg(unix)]
@@ -8,8 +11,9 @@ use std::path::Path;
 
 use crate::failure::Result;
 
-/// If the process is root, switches permanently to the host's user. Root-owned files in the folder
-/// would keep the host from starting, and symbolic links in it could redirect root's writes.
+/// If the process runs as root, switches permanently to the user who owns the host's data folder.
+/// Root-owned files in that folder would keep the host from starting, and symbolic links in it
+/// could redirect root's writes.
 #[cfg(unix)]
 pub(crate) fn become_owner(folder: &Path) -> Result<()> {
     use std::os::unix::fs::MetadataExt;
@@ -23,7 +27,10 @@ pub(crate) fn become_owner(folder: &Path) -> Result<()> {
     let failed = |error| Failure::at(folder, error);
     let path = std::path::absolute(folder).map_err(failed)?;
     let Some(nearest) = path.ancestors().find(|it| it.exists()) else { return Ok(()) };
-    // Prefer the log's owner: in a container, root may own the folder and share it with a group.
+    // Switch to the user that the host runs as. That user does not always own the folder. For
+    // example, in a container root may own it, and give the host access through a Unix group. So
+    // use the owner of the log's identity file. Use the folder's owner only if that file cannot be
+    // found.
     let log = path.join(crate::target::IDENTITY_FILE).symlink_metadata();
     let owner = log.or_else(|_| nearest.metadata()).map_err(failed)?;
     let is_shared = owner.is_dir() && owner.mode() & 0o1000 != 0;
@@ -48,7 +55,8 @@ pub(crate) const fn become_owner(_: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Raises the limit on open files to its maximum. Errors are ignored: a later `open` reports them.
+/// Raises the limit on open files to its maximum. Errors are ignored: if the limit stays too low,
+/// opening a file fails later and reports that.
 pub(crate) fn allow_many_files() {
     // SAFETY: both calls get a valid `rlimit`.
     #[cfg(unix)]
@@ -61,8 +69,8 @@ pub(crate) fn allow_many_files() {
     }
 }
 
-/// Locks a file or folder until the result is dropped. `None` if another process has the lock, or
-/// the system has no such locks.
+/// Locks a file or folder until the returned `File` is dropped. Returns `None` if another process
+/// holds the lock, or the system does not support file locks.
 #[cfg(unix)]
 pub(crate) fn lock(path: &Path) -> Option<File> {
     use std::os::fd::AsRawFd;
@@ -78,8 +86,9 @@ pub(crate) const fn lock(_: &Path) -> Option<File> {
     None
 }
 
-/// Connects to a Unix socket with a timeout. While the listener's backlog is full, Linux blocks for
-/// the send timeout, which the standard library can set only after connecting.
+/// Connects to a Unix socket with a timeout. While the listener's backlog is full, `connect` on
+/// Linux blocks until the socket's send timeout expires. This function uses libc, because the
+/// standard library can set that timeout only after connecting.
 #[cfg(target_os = "linux")]
 pub(crate) fn connect(
     address: &SocketAddr,
@@ -112,7 +121,8 @@ pub(crate) fn connect(
     if result == 0 { Ok(stream) } else { Err(Error::last_os_error()) }
 }
 
-/// Other systems refuse the connection when the listener's backlog is full, so need no timeout.
+/// Connects without a timeout. Systems other than Linux refuse the connection when the listener's
+/// backlog is full, so the call does not block.
 #[cfg(all(unix, not(target_os = "linux")))]
 pub(crate) fn connect(address: &SocketAddr, _: std::time::Duration) -> std::io::Result<UnixStream> {
     UnixStream::connect_addr(address)

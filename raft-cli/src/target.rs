@@ -1,4 +1,4 @@
-//! Finding out whether a host runs on a folder.
+//! Determines whether a host is running on a data folder.
 
 use std::io;
 use std::path::Path;
@@ -10,14 +10,16 @@ use crate::failure::{Code, Failure, Result};
 use crate::running::Running;
 use crate::stopped::Stopped;
 
-/// The file that marks a folder as a log.
+/// The file whose presence identifies a folder as a raftcore log.
 pub(crate) const IDENTITY_FILE: &str = "raftcore-log";
-/// How long to wait for a host that holds the folder's lock to open its socket or release the lock.
+/// If the data folder is locked but its host cannot be reached, how long to wait for the host to
+/// open its control socket or release the lock.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// The maximum wait for a status, which a healthy host returns immediately.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(60);
-/// The wait for a status if the folder is not locked. A host can be running there only if its lock
-/// file was removed.
+/// How long to wait for a host's status if the data folder is not locked. The wait is short,
+/// because an unlocked folder almost always means that no host is running. But a host may still
+/// respond, if its lock file was removed while it was running.
 const UNLOCKED_TIMEOUT: Duration = Duration::from_millis(500);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
@@ -27,7 +29,8 @@ pub(crate) enum Target {
 }
 
 impl Target {
-    /// Finds the running or stopped host for a command that has `--group` and `--timeout`.
+    /// Finds the host of the data folder in `arguments`, whether it is running or stopped. Only for
+    /// CLI commands that accept the options `--group` and `--timeout`.
     pub(crate) fn find(arguments: &Arguments<'_>) -> Result<Self> {
         Self::find_within(arguments, arguments.timeout())
     }
@@ -49,8 +52,8 @@ impl Target {
                 return Ok(Self::Stopped(Stopped::new(folder, arguments.groups())));
             }
             let is_final = error.kind() == io::ErrorKind::PermissionDenied;
-            // Stop retrying before the deadline: a last attempt would report a timeout instead of
-            // the cause.
+            // Stop retrying shortly before the deadline. An attempt with almost no time left would
+            // report a timeout, and hide the real error.
             if is_final || began.elapsed() + 2 * RETRY_PAUSE >= SETTLE_TIME.min(timeout) {
                 return Err(unreachable(&folder, &channel::explain(&error)));
             }
@@ -96,8 +99,8 @@ fn is_in_use(folder: &Path) -> Result<bool> {
     raftcore_log::is_in_use(folder).map_err(|error| unreachable(folder, &error.to_string()))
 }
 
-/// Fails if the folder is not a log. A log without its identity file passes, so that it is later
-/// reported as damaged.
+/// Fails if the folder contains neither `IDENTITY_FILE` nor a numbered log file. A folder with only
+/// log files passes, so that a later step reports it as damaged rather than unused.
 fn check_folder(folder: &Path) -> Result<()> {
     let entries = folder.read_dir().map_err(|error| unreachable(folder, &error.to_string()))?;
     let is_of_log = |path: &Path| {

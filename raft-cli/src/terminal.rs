@@ -16,7 +16,8 @@ pub(crate) fn tell(line: &str) {
     let _ = writeln!(io::stderr(), "{}", escaped(line));
 }
 
-/// Prints the action and what it would lose, and fails unless the user confirms.
+/// Prints `lines`, which describe an action and the data that it would destroy, and fails unless
+/// the user confirms.
 pub(crate) fn confirm(arguments: &Arguments<'_>, lines: &[String]) -> Result<()> {
     lines.iter().for_each(|line| tell(line));
     if arguments.flag("yes") {
@@ -36,11 +37,12 @@ pub(crate) fn confirm(arguments: &Arguments<'_>, lines: &[String]) -> Result<()>
     Err(Failure::new(Code::Declined, "nothing was changed"))
 }
 
-/// A progress indicator that runs until it is dropped. Quick work shows nothing. On a terminal it
-/// updates one line; otherwise it prints a new line at intervals.
+/// A progress indicator that runs until it is dropped. It prints nothing if the work finishes
+/// quickly. On a terminal it updates one line in place. On other outputs it prints a new line at
+/// intervals.
 pub(crate) struct Progress {
     counts: Arc<Counts>,
-    /// The thread ends when the sender is dropped.
+    /// The thread that prints the progress, and a sender whose drop ends that thread.
     ticker: Option<(Sender<()>, JoinHandle<()>)>,
 }
 
@@ -51,7 +53,8 @@ struct Counts {
 }
 
 impl Progress {
-    /// Starts the indicator for work on this number of groups.
+    /// Starts the progress indicator. `work` is its label, and `groups` is the number of groups to
+    /// process.
     pub(crate) fn start(work: &'static str, groups: usize) -> Self {
         let (counts, (sender, receiver)) = (Arc::<Counts>::default(), channel());
         let (shared, began) = (Arc::clone(&counts), Instant::now());
@@ -79,7 +82,8 @@ impl Progress {
         self.counts.groups.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A reader or writer whose bytes count as progress.
+    /// Wraps a reader or writer, so that the bytes passing through it are added to the progress
+    /// display.
     pub(crate) const fn counting<T>(&self, inner: T) -> Counting<'_, T> {
         Counting { inner, progress: self }
     }

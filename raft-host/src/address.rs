@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv6Addr};
 
 const FORM: &str = "write it as name:port, such as db1.example:7100, 10.0.0.1:7100 or [::1]:7100";
 
-/// A syntactically valid address. Its name has not been resolved.
+/// A syntactically valid network address. Its host name has not been resolved.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Address<'a> {
     /// The name or IP address, without brackets.
@@ -91,8 +91,8 @@ fn without_zone(host: &str) -> &str {
     host.split_once('%').map_or(host, |(ip, _)| ip)
 }
 
-/// Parses the address of another member. It must be a loopback address unless `is_network_allowed`
-/// is set.
+/// Parses the address of another member. An IP address must be a loopback address unless
+/// `is_network_allowed` is set. A host name is not resolved here.
 pub(crate) fn parse_peer(text: &str, is_network_allowed: bool) -> Result<Address<'_>, String> {
     let address = Address::parse_reachable(text)?;
     address.ip().map_or(Ok(()), |ip| check_network(ip, is_network_allowed))?;

@@ -12,13 +12,15 @@ use crate::options::Options;
 use crate::pending::Pending;
 
 impl Host {
-    /// As [`open`](Self::open), on another thread. If the future is dropped, the host is closed.
+    /// Like [`open`](Self::open), but runs on another thread. If the future is dropped, the host is
+    /// closed.
     pub fn open_async(path: impl AsRef<Path>, options: &Options) -> Pending<Self> {
         let (path, options) = (path.as_ref().to_owned(), options.clone());
         on_thread("raftcore-open", move || Self::open(path, &options))
     }
 
-    /// As [`try_close`](Self::try_close), on another thread. It may be called inside a callback.
+    /// Like [`try_close`](Self::try_close), but runs on another thread. This method may be called
+    /// inside a callback.
     pub fn close_async(&self) -> Pending<()> {
         let runtime = Arc::clone(&self.runtime);
         on_thread("raftcore-close", move || runtime.close())
@@ -32,7 +34,7 @@ fn on_thread<T: Send + 'static>(
     let (pending, callback) = Pending::new();
     let run = move || {
         // Convert a panic to an error, or the future would never complete. The panic hook has
-        // already reported it.
+        // already reported the panic.
         let answer = catch_unwind(AssertUnwindSafe(work));
         callback(answer.unwrap_or_else(|_| Err(Error::stopped("a thread of the host panicked"))));
     };

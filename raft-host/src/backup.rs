@@ -23,13 +23,14 @@ impl Group {
     /// last command in the backup. [`restore_backup`](crate::restore_backup) creates a new cluster
     /// from it.
     ///
-    /// Any member can take a backup. It contains every command that was acknowledged before this
-    /// call. On a [`local`](Self::local) handle it needs no quorum, and contains the commands that
-    /// this member has applied.
+    /// Any member can take a backup. The backup contains every command that was acknowledged before
+    /// this call. On a [`local`](Self::local) handle, the call needs no quorum, and the backup
+    /// contains the commands that this member has applied.
     ///
-    /// The member stores a [`snapshot`](Self::snapshot), and the calling thread copies it while the
-    /// group keeps running. The timeout limits the wait for the quorum, but not the snapshot or the
-    /// copy. Closing the host aborts the backup with an error.
+    /// To take a backup, the member stores a [`snapshot`](Self::snapshot), and the calling thread
+    /// copies that snapshot while the group keeps running. The timeout limits only the wait for a
+    /// quorum, not storing or copying the snapshot. Closing the host aborts the backup with an
+    /// error.
     ///
     /// ```no_run
     /// # fn back_up(group: &raftcore_host::Group) -> Result<(), Box<dyn std::error::Error>> {
@@ -40,23 +41,26 @@ impl Group {
     /// ```
     ///
     /// # Errors
-    /// As [`read`](Self::read); [`ErrorKind::NotAccepted`] when `save`, the disk or `out` fails.
-    /// Discard the partial output after an error. The call can always be retried.
+    /// Returns the same errors as [`read`](Self::read), and [`ErrorKind::NotAccepted`] when `save`,
+    /// the disk or `out` fails. Discard the partial output after an error. The call can always be
+    /// retried.
     pub fn backup(&self, out: &mut dyn Write) -> Result<u64, Error> {
         check_may_wait()?;
         let source = Pending::of(|callback| self.open_source(callback)).wait()?;
         copy(source, out, &self.link)
     }
 
-    /// As [`backup`](Self::backup), without waiting. A separate thread writes the backup, even if
-    /// the future is dropped. `out` is dropped before the future completes.
+    /// Like [`backup`](Self::backup), but returns a future instead of blocking. A separate thread
+    /// writes the backup, even if the future is dropped. `out` is dropped before the future
+    /// completes.
     pub fn backup_async(&self, out: Box<dyn Write + Send>) -> Pending<u64> {
         Pending::of(|callback| self.start_backup(Backup { out, callback }))
     }
 
-    /// As [`backup_async`](Self::backup_async), with a callback for the result. Without
+    /// Like [`backup_async`](Self::backup_async), but passes the result to a callback. Without
     /// [`single_thread`](crate::Options::single_thread) the callback may run concurrently with
-    /// other callbacks of the group. Like a callback, `out` must not make blocking calls on a host.
+    /// other callbacks of the group. Neither the callback nor `out` may make blocking calls on a
+    /// host.
     pub fn backup_with(&self, out: Box<dyn Write + Send>, callback: Callback<u64>) {
         self.start_backup(Backup { out, callback: self.link.callback_on_single_thread(callback) });
     }
@@ -83,7 +87,8 @@ impl Group {
         });
     }
 
-    /// Starts one operation of a backup, and runs the next step if that operation succeeds.
+    /// Starts the operation `kind` as one step of a backup. If the operation succeeds, calls
+    /// `next`. If it fails, passes the error to `callback`.
     fn then(
         &self,
         kind: OperationKind,
@@ -99,7 +104,8 @@ impl Group {
     }
 }
 
-/// Writes the backup. If the snapshot is unreadable, asks the engine to replace it.
+/// Writes the snapshot in `source` to `out` as a backup. If the snapshot is unreadable, asks the
+/// engine to replace it with a new one.
 fn copy(source: Source, out: &mut dyn Write, link: &Arc<Link>) -> Result<u64, Error> {
     source.write_or_report(&mut UntilClosed { out, link }, &|group| {
         let group = Group::new(group.0, Arc::clone(link), SAVE_TIMEOUT);
@@ -115,7 +121,8 @@ struct Backup {
 
 impl Backup {
     fn begin(self, source: Source, link: &Arc<Link>) {
-        // Shared, so that the callback can still be called if the thread fails to start.
+        // Share the backup with the new thread instead of moving it, so that its callback can still
+        // be called if the thread fails to start.
         let shared = Arc::new(Mutex::new(Some(self)));
         let for_thread = Arc::clone(&shared);
         let started = link.spawn_for_backup(move |link| {
@@ -141,7 +148,8 @@ impl Backup {
     }
 }
 
-/// A writer that fails once the host is closing, so that closing need not wait for a long copy.
+/// A writer that fails once the host is closing, so that closing the host need not wait until a
+/// large backup is written.
 struct UntilClosed<'a> {
     out: &'a mut dyn Write,
     link: &'a Link,
@@ -168,12 +176,13 @@ pub struct BackupInfo {
     pub group: u64,
     /// The [`At::index`](crate::At::index) of the last command in the backup.
     pub index: u64,
-    /// The state machine version that was active. The restoring program must support it.
+    /// The state machine version that was active when the backup was taken. The application that
+    /// restores the backup must support this version.
     pub machine_version: u32,
     /// The term of the member that took the backup.
     pub term: u64,
-    /// The Unix time of the backup, by that member's clock. A backup of a stopped host's last
-    /// snapshot has the time of its last command.
+    /// The Unix time of the backup, by the clock of the member that took it. For a backup made from
+    /// a stopped host's last snapshot, this is the time of the snapshot's last command.
     pub time: Duration,
     /// The size of the state, as the state machine's `save` wrote it.
     pub state_bytes: u64,
@@ -183,8 +192,8 @@ pub struct BackupInfo {
 /// [`restore_backup`](crate::restore_backup) does. It does not call a state machine.
 ///
 /// # Errors
-/// [`ErrorKind::Misuse`] when the backup is corrupt, truncated, followed by other bytes or in a
-/// newer format; [`ErrorKind::NotAccepted`] when `from` fails.
+/// Returns [`ErrorKind::Misuse`] when the backup is corrupt, truncated, followed by other bytes or
+/// in a newer format. Returns [`ErrorKind::NotAccepted`] when reading `from` fails.
 pub fn check_backup(from: &mut dyn Read) -> Result<BackupInfo, Error> {
     let (mut backup, mut state_bytes) = (Unread::new(from)?.open()?, 0);
     backup.copy(|block| {
@@ -209,12 +218,12 @@ pub fn has_snapshot(folder: &Folder, group: u64) -> bool {
     folder.group(group).is_ok_and(|it| it.snapshot().is_ok_and(|stored| !stored.is_empty()))
 }
 
-/// For the CLI: writes a backup of the last snapshot in a stopped host's folder, and returns its
-/// index and time. The backup lacks the commands after that snapshot.
+/// For the CLI: writes a backup of the last snapshot in a stopped host's data folder, and returns
+/// the backup's index and time. Commands after that snapshot are not in the backup.
 ///
 /// # Errors
-/// [`ErrorKind::CannotContinue`] when the folder lacks the group;
-/// [`ErrorKind::NotAccepted`] when the group has no snapshot, or the disk or `out` fails.
+/// Returns [`ErrorKind::CannotContinue`] when the data folder does not contain the group. Returns
+/// [`ErrorKind::NotAccepted`] when the group has no snapshot, or when the disk or `out` fails.
 #[doc(hidden)]
 pub fn backup_stored_snapshot(
     folder: &Folder,

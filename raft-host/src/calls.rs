@@ -1,5 +1,6 @@
-//! The table of pending calls. Application threads add calls, and the engine completes them. While
-//! the engine hangs, the watchdog thread completes timed-out calls and leadership watches.
+//! The table of pending calls. Application threads add calls, and the engine completes them. If the
+//! engine hangs, the watchdog thread completes the calls that have timed out and the calls that
+//! wait for a leadership change.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -20,20 +21,23 @@ pub type Callback<T = Vec<u8>> = Box<dyn FnOnce(Answer<T>) + Send>;
 thread_local! {
     static IS_HOST_THREAD: Cell<bool> = const { Cell::new(false) };
     static IS_FOR_PENDING: Cell<bool> = const { Cell::new(false) };
-    /// The number of this thread's last call that was not a write.
+    /// The number of the last cancellable call that this thread started. Proposals cannot be
+    /// cancelled, so they are not recorded here.
     static LAST_CALL: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Returns the number of the single call that `start` makes; zero if that call is a write, or was
-/// not started.
+/// Runs the closure `start`, which must make one call on a host. Returns a number with which the
+/// call can be cancelled. Zero means that there is nothing to cancel. Either no call was started,
+/// or the call is a write, which cannot be cancelled.
 pub fn number_of(start: impl FnOnce()) -> u64 {
     LAST_CALL.set(0);
     start();
     LAST_CALL.take()
 }
 
-/// Marks the calls that `start` makes as having internal callbacks, which only complete a
-/// [`Pending`](crate::Pending).
+/// Runs `start`. Any host call made inside `start` has its callback marked as internal. An internal
+/// callback only completes a [`Pending`](crate::Pending) future. The host queues such callbacks
+/// separately, so they do not wait behind the application's callbacks.
 pub(crate) fn for_pending<T>(start: impl FnOnce() -> T) -> T {
     struct Restore(bool);
     impl Drop for Restore {
@@ -58,7 +62,8 @@ pub(crate) fn is_host_thread() -> bool {
 pub(crate) const FORKED: &str =
     "the host was opened before this process was forked: open a new host in this process";
 
-/// Fails in a forked child of `process`, where a thread of the parent may have left any lock held.
+/// Returns an error if the current process is a forked child of `process`. A child must not use the
+/// host: any of the host's locks may be held by a thread that exists only in the parent.
 pub(crate) fn check_process(process: u32) -> Result<(), Error> {
     if process == raftcore_log::this_process() { Ok(()) } else { Err(Error::misuse(FORKED)) }
 }
@@ -77,17 +82,19 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A call in one of the forms that the engine accepts.
+/// A call that waits for the engine. A `Request` holds the calls that `Ask` can express, and an
+/// `Operation` holds all others.
 pub(crate) enum Call {
     Request(Request),
     Operation(Operation),
 }
 
-/// The kind of a call, which is still needed after the engine has dequeued the call.
+/// The kind of a call. It is stored apart from the `Call` itself, because the kind is still needed
+/// after the engine has taken the `Call` from the queue.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 enum Kind {
     Write,
-    /// A leadership watch, with the term that the caller already knows.
+    /// A call that waits for a leadership change. The value is the term that the caller last saw.
     LeadershipWatch(u64),
     #[default]
     Other,
@@ -108,11 +115,11 @@ impl Call {
     }
 }
 
-/// The program's calls on a host, such as proposals and reads, that have not completed yet.
+/// The application's calls on a host, such as proposals and reads, that have not completed yet.
 #[derive(Default)]
 pub(crate) struct Calls {
     inner: Mutex<Inner>,
-    /// Notified when all expected writes have arrived.
+    /// Notified when all the writes that [`Calls::wait_for_writes`] expects have arrived.
     has_writes: Condvar,
 }
 
@@ -123,24 +130,28 @@ struct Inner {
     /// The calls that the engine's thread has not dequeued yet.
     requests: Vec<Request>,
     operations: Vec<Operation>,
-    /// How many operations were queued when the engine's thread last dequeued the requests.
+    /// How many of the queued `operations` the engine may dequeue. Set to the length of
+    /// `operations` each time the engine dequeues `requests`. Operations queued after that must
+    /// wait, or they could overtake a request that is still queued.
     due_operations: usize,
     /// Whether the engine's thread sleeps and must be woken.
     is_asleep: bool,
-    /// The number of writes completed since the last [`Calls::wait_for_writes`], and how many of
-    /// them have not been followed by a new write yet.
+    /// `answered_writes` counts the writes completed since the last [`Calls::wait_for_writes`]. The
+    /// caller of each completed write is expected to submit another one. `expected_writes` counts
+    /// those follow-up writes that have not arrived yet.
     answered_writes: usize,
     expected_writes: usize,
     waits_for_writes: bool,
     closed: Option<Error>,
 }
 
-/// Invariant: a slot without a callback is free. The fields of [`Receiver`] are inlined here,
-/// because moving an `Option<Receiver>` is a noticeable part of the cost of a read.
+/// Holds one pending call. A slot without a callback is free. The fields of [`Receiver`] are
+/// inlined in this struct, because moving an `Option<Receiver>` is a noticeable part of the cost of
+/// a read.
 #[derive(Default)]
 struct Slot {
-    /// The generation of this slot, raised each time a call uses it. It is the upper half of that
-    /// call's number.
+    /// A counter that is incremented each time a call uses this slot. It forms the upper 32 bits of
+    /// that call's number.
     uses: u32,
     kind: Kind,
     deadline: Duration,
@@ -155,7 +166,7 @@ struct Receiver {
     callback: Callback,
 }
 
-/// A result together with the callback that is to receive it.
+/// The result of a call, together with the callback that will receive it.
 pub(crate) struct Reply(Receiver, Answer);
 
 impl Reply {
@@ -171,8 +182,9 @@ impl Reply {
     pub(crate) fn deliver(self) {
         let Self(Receiver { is_for_pending, callback, .. }, answer) = self;
         let run = || drop(catch_unwind(AssertUnwindSafe(|| callback(answer))));
-        // The callback of a multi-step call starts the next step, which must also be marked as only
-        // completing a `Pending`.
+        // Internal callbacks only serve a `Pending` future, and are queued apart from the
+        // application's callbacks. An internal callback may start the next step of a multi-step
+        // call. That step's callback must be internal too, and `for_pending` marks it so.
         if is_for_pending { for_pending(run) } else { run() }
     }
 }
@@ -193,9 +205,9 @@ impl Inner {
         self.operations.push(Operation { requests_before: self.requests.len(), ..operation });
     }
 
-    /// Removes queued commands, reads and watches whose deadline is earlier than `before`.
-    /// Otherwise the queue would grow for as long as the engine hangs. Returns the removed
-    /// operations, because they may own application closures.
+    /// Removes queued commands, reads and watches whose deadline is earlier than `before`, so that
+    /// the queue does not keep growing while the engine hangs. Returns the removed operations
+    /// instead of dropping them, because they may own application closures.
     fn dequeue_late(&mut self, before: Duration) -> Vec<Operation> {
         use OperationKind::{Cancel, ProposeOnce, Read, WaitForNewer, WatchLeadership};
         let (mut kept, mut new_places) = (0, vec![0]);
@@ -206,7 +218,9 @@ impl Inner {
             new_places.push(kept);
             stays
         });
-        // The first `due` operations refer to requests that the engine has already dequeued.
+        // Each operation counts the requests that were queued before it, to preserve the order of
+        // calls. Removing requests makes these counts wrong, so correct them below. Leave the first
+        // `due` operations alone: their counts refer to requests that the engine has already taken.
         let due = self.due_operations.min(self.operations.len());
         let is_late = |it: &mut Operation| {
             it.requests_before = new_places.get(it.requests_before).copied().unwrap_or(kept);
@@ -254,7 +268,7 @@ impl Calls {
             inner.slots.len() as u32 - 1
         });
         let slot = &mut inner.slots[place as usize];
-        // Skip generation zero, so that no call has the number zero.
+        // Skip zero when `uses` wraps around, so that no call has the number zero.
         slot.uses = slot.uses.wrapping_add(1).max(1);
         (slot.deadline, slot.group, slot.is_for_pending) = (deadline, group, is_for_pending);
         slot.callback = Some(callback);
@@ -295,8 +309,10 @@ impl Calls {
         std::mem::swap(&mut inner.requests, out);
     }
 
-    /// Dequeues the operations that belong to the last batch of requests. Later operations stay
-    /// queued, so that they do not overtake a queued request.
+    /// Dequeues the operations that were already queued when `take_requests` last ran. Calls wait
+    /// in two queues, one for `Request` and one for `Operation`, but must keep their order. A newer
+    /// operation may have been made after a request that is still queued. So newer operations wait
+    /// for the next round.
     pub(crate) fn take_operations(&self, out: &mut Vec<Operation>) {
         let mut inner = lock(&self.inner);
         let due = std::mem::take(&mut inner.due_operations).min(inner.operations.len());
@@ -304,15 +320,18 @@ impl Calls {
         inner.operations.shrink_to(KEPT_ITEMS);
     }
 
-    /// Returns whether the engine's thread may sleep. If so, the next call wakes it.
+    /// Returns whether the engine's thread may sleep. If it may, the next call from the application
+    /// wakes the thread.
     pub(crate) fn fall_asleep(&self) -> bool {
         let mut inner = lock(&self.inner);
         inner.is_asleep = inner.requests.is_empty() && inner.operations.is_empty();
         inner.is_asleep
     }
 
-    /// If at least `min` writes have completed since the last call, waits until as many new writes
-    /// have arrived. Returns whether they arrived within `limit`; `None` if no wait was needed.
+    /// Waits for callers whose writes have completed to submit their next writes. Each write that
+    /// has completed since this method last ran is expected to be followed by a new one. Returns
+    /// whether all expected writes arrived within `limit`. Returns `None` without waiting if fewer
+    /// than `min` writes have completed, or if all expected writes have already arrived.
     pub(crate) fn wait_for_writes(&self, min: usize, limit: Duration) -> Option<bool> {
         let mut inner = lock(&self.inner);
         let must_wait = inner.answered_writes >= min && inner.expected_writes > 0;
@@ -327,7 +346,8 @@ impl Calls {
         must_wait.then_some(have_come)
     }
 
-    /// Pairs results with their callbacks, and skips calls that have already completed.
+    /// Drains `answers`, and passes each result to `found` together with its call's callback.
+    /// Results for calls that have already completed are dropped.
     pub(crate) fn answer(&self, answers: &mut Vec<(u64, Answer)>, mut found: impl FnMut(Reply)) {
         let mut inner = lock(&self.inner);
         for (call, answer) in answers.drain(..) {
@@ -343,7 +363,9 @@ impl Calls {
         let mut inner = lock(&self.inner);
         let late = inner.find(|slot| slot.deadline < before);
         let fail = |(call, kind)| {
-            // A leader task keeps running after `NotAccepted`. Only `end_terms` may stop it early.
+            // The application's leader-only task uses a watch to learn when it must stop.
+            // `OutcomeUnknown` would stop the task, but a mere timeout must not do that. So a watch
+            // fails with `NotAccepted`. Only `end_terms` stops the task when the engine stalls.
             let is_watch = matches!(kind, Kind::LeadershipWatch(_));
             let kind = if is_watch { ErrorKind::NotAccepted } else { ErrorKind::OutcomeUnknown };
             Some(Reply(inner.take(call)?, Err(Error::new(kind, reason))))
@@ -351,8 +373,9 @@ impl Calls {
         let mut replies: Vec<Reply> = late.into_iter().filter_map(fail).collect();
         let dequeued = inner.dequeue_late(before);
         if let Some(&Operation { group, .. }) = dequeued.first() {
-            // Drop them in a callback: the watchdog thread must not run application code, not even
-            // destructors.
+            // Dropping the dequeued operations can run the application's destructors, and the
+            // watchdog thread must not run application code. So move the operations into a
+            // callback, which drops them.
             let callback = Box::new(move |_| drop(dequeued));
             replies
                 .push(Reply(Receiver { group, is_for_pending: false, callback }, Ok(Vec::new())));
@@ -360,8 +383,11 @@ impl Calls {
         replies
     }
 
-    /// Tells the leadership watches that know a term that this member is not the leader. The engine
-    /// resigns those terms before it sees a later call, so no leader task starts twice in a term.
+    /// Called when the engine has stalled, to tell the application that this member is not the
+    /// leader. Completes with term 0 every leadership watch whose caller believes that this member
+    /// leads. For each such watch, also queues a `Resign` operation, which the engine handles
+    /// before any later call. Without resigning, the member could continue to lead in the same
+    /// term, and a leader-only task could start twice in that term.
     pub(crate) fn end_terms(&self) -> Vec<Reply> {
         let (mut inner, mut replies) = (lock(&self.inner), Vec::new());
         for (call, kind) in inner.find(|slot| matches!(slot.kind, Kind::LeadershipWatch(1..))) {
@@ -385,7 +411,8 @@ impl Calls {
         inner.free.clear();
         let slots = std::mem::take(&mut inner.slots);
         drop(inner);
-        // The queued calls may own state machines and read functions, whose destructors may panic.
+        // Dropping the queued calls may drop state machines and read functions of the application.
+        // Catch any panic from their destructors.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(queued)));
         let unknown = Error { kind: ErrorKind::OutcomeUnknown, ..error.clone() };
         let seen =
@@ -422,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn overdue_calls_leave_the_queue_and_the_others_keep_their_order() {
+    fn overdue_calls_are_dequeued_and_remaining_calls_keep_their_order() {
         let calls = Calls::default();
         for deadline in [1, 3, 1, 3].map(Duration::from_secs) {
             let request = |call| Request { group: 1, call, deadline, what: Ask::Read(Vec::new()) };

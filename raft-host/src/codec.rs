@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_round_trip_and_truncated_input_is_none() {
+    fn values_round_trip_and_truncated_input_decodes_to_none() {
         let mut bytes = Vec::new();
         bytes.put_u8(1);
         bytes.put_u32(2);

@@ -1,8 +1,10 @@
 //! The protocol between a running host and the `raftcore` CLI on the same machine. It is not a
 //! public API. The host's side is in `runtime::control`.
 //!
-//! 1. The CLI reads the [`Contact`] in the host's folder, and connects to the socket named there.
-//! 2. The CLI sends its secret, and the host responds with the host's secret.
+//! 1. The CLI reads the [`Contact`] file in the host's data folder, and connects to the socket that
+//!    the file names.
+//! 2. The CLI sends the `tool_secret` from the contact file, and the host responds with the
+//!    `host_secret`.
 //! 3. The CLI sends one [`Request`]. The host sends [`Reply`]s, and closes the connection.
 //!
 //! Requests and replies are frames: a length of four bytes, a tag, and the fields.
@@ -24,18 +26,21 @@ const MAX_REPLY_BYTES: u32 = 1 << 30;
 #[cfg(unix)]
 const FORMAT: &str = "raftcore-control 1";
 
-/// The socket and secrets for reaching the host that runs on a folder. Only users with write access
-/// to the folder can read this file.
+/// The contents of the contact file: the socket and the secrets for reaching the host that runs on
+/// a data folder. Only users with write access to the folder can read the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Contact {
-    /// The device and inode of the folder. They differ in a copy of the folder.
+    /// The device and inode numbers of the data folder. A copy of the folder has different numbers,
+    /// so a contact file that was copied with the folder can be recognised.
     pub folder: String,
-    /// `@` and a name in Linux's abstract namespace, or a path.
+    /// The host's control socket: either a file path, or `@` followed by a name in Linux's abstract
+    /// namespace.
     pub socket: String,
-    /// Proves that the CLI has read the contact file.
+    /// The CLI sends this secret to the host, to prove that the CLI has read access to the contact
+    /// file.
     pub tool_secret: String,
-    /// Proves that the server wrote the contact file. Any process can reuse a dead host's socket
-    /// name.
+    /// Proves that the process behind the socket is the host that wrote the contact file. The proof
+    /// is needed because any process can reuse a dead host's socket name.
     pub host_secret: String,
 }
 
@@ -86,12 +91,14 @@ impl Contact {
     }
 }
 
-/// A request of the CLI. Except for `Status`, each variant is the `Group` method of that name.
+/// A request from the CLI to a running host. Each variant except `Status` calls the `Group` method
+/// of the same name.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(missing_docs, reason = "the calls of `Group` document them")]
+#[allow(missing_docs, reason = "the methods of `Group` document these variants")]
 pub enum Call {
-    /// Has one result: the host's status with those of the given groups that are open, or with all
-    /// groups if none is given.
+    /// Requests the host's status. Unlike the other calls, it has a single result, not one per
+    /// group. The status covers those requested groups that are open. If the request names no
+    /// group, it covers all groups.
     Status,
     AddMember(u64, String),
     AddLearner(u64, String),
@@ -104,10 +111,10 @@ pub enum Call {
     WaitUntilSafeToStop,
     Upgrade,
     Verify,
-    /// The result is the bytes of the failed command.
+    /// Returns the bytes of the command on which the state machine failed.
     FailedCommand,
     SkipCommand(u64),
-    /// The backup arrives as [`Reply::Data`].
+    /// Takes a backup, which the host sends in [`Reply::Data`] chunks.
     Backup {
         is_local: bool,
     },

@@ -1,4 +1,4 @@
-//! The host's error type. Its kind tells whether the command may have been applied.
+//! The host's error type. An error's kind shows whether the command may have been applied.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -15,8 +15,8 @@ pub enum ErrorKind {
     /// [`Group::propose_once`](crate::Group::propose_once) and the same request id, within
     /// [`Options::request_window`](crate::Options::request_window).
     OutcomeUnknown = 2,
-    /// The call had no effect, and this process cannot continue, either in this group alone or in
-    /// all groups. Fix the cause, and restart the process.
+    /// The call had no effect, because this process cannot continue to run this group, or cannot
+    /// run any group. Fix the cause, and restart the process.
     CannotContinue = 3,
     /// The state machine rejected the command, before it changed anything.
     Rejected = 4,
@@ -24,7 +24,8 @@ pub enum ErrorKind {
     Misuse = 5,
 }
 
-/// A cause that a program can react to, within its [`ErrorKind`].
+/// A specific cause of an error that the application can react to. It refines the error's
+/// [`ErrorKind`].
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum ErrorDetail {

@@ -6,8 +6,8 @@ use std::fmt::{self, Write};
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Event {
-    /// The group's leader or term has changed. The leader itself reports this once it has caught
-    /// up.
+    /// The group's leader or term has changed. On the new leader, this event is reported only once
+    /// that member has caught up.
     Leader {
         /// The id of the group.
         group: u64,
@@ -34,11 +34,11 @@ pub enum Event {
         /// A description of what happened, with sizes and hosts.
         what: String,
     },
-    /// A group waits for these hosts before its first start.
+    /// A new group cannot start yet, because it is waiting for some of its initial members.
     WaitsForFounders {
         /// The id of the group.
         group: u64,
-        /// The ids of the initial members' hosts that the group waits for.
+        /// The ids of the hosts that the new group waits for. All are initial members.
         hosts: Vec<u64>,
     },
     /// The connection to a host was lost or established.
@@ -48,7 +48,7 @@ pub enum Event {
         /// Why the host is unreachable; `None` when it is connected.
         error: Option<String>,
     },
-    /// Something went wrong, and the host continues.
+    /// Something went wrong, but the host keeps running.
     Warning {
         /// The id of the affected group, or zero if all groups are affected.
         group: u64,
@@ -64,7 +64,8 @@ pub enum Event {
     },
 }
 
-/// The group or host whose current state an event describes.
+/// Identifies the piece of state that an event reports, such as one group's leader or the
+/// connection to one host.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
     Leader(u64),
@@ -75,7 +76,9 @@ pub(crate) enum Subject {
 }
 
 impl Event {
-    /// The event's subject. A slow receiver gets only the latest event for each subject.
+    /// The piece of state that this event reports, such as one group's leader or the connection to
+    /// one host. If the receiver is slow, it gets only the latest event for each subject. `None`
+    /// for snapshot and warning events.
     pub(crate) const fn subject(&self) -> Option<Subject> {
         Some(match *self {
             Self::Leader { group, .. } => Subject::Leader(group),

@@ -14,19 +14,21 @@ use crate::status::Status;
 
 /// A replicated state machine. A clone is another handle of the same group; any thread may use it.
 ///
-/// Each call has three forms: blocking, returning a [`Pending`] future, and taking a callback. The
-/// blocking form fails inside a state machine or a callback.
+/// Each call on a group has three forms: blocking, returning a [`Pending`] future, and taking a
+/// callback. The blocking form fails if it is called from a state machine or a callback.
 #[derive(Clone, Debug)]
 pub struct Group {
     pub(crate) id: u64,
     pub(crate) link: Arc<Link>,
     pub(crate) timeout: Duration,
-    /// Set if this handle's reads are served locally, without the leader: the index of the command
-    /// that must be applied before they run.
+    /// `Some` if this handle serves reads locally, without the leader. A read then waits until the
+    /// command with this index is applied. `None` if reads are linearizable.
     pub(crate) min_index: Option<u64>,
-    /// Set when the group was closed and reopened. This handle must not reach the reopened group.
+    /// Set once the group has been closed and reopened, which makes this handle outdated. Calls on
+    /// an outdated handle must fail, so that they do not reach the reopened group.
     pub(crate) is_outdated: Arc<AtomicBool>,
-    /// Set when a close starts. It stays set while the group is being reopened.
+    /// Set when a call to close the group starts, and never cleared. Reopening the group returns a
+    /// new handle with a flag of its own.
     pub(crate) is_closed: Arc<AtomicBool>,
 }
 
@@ -75,17 +77,18 @@ impl Group {
         self.ask(Ask::Propose(kind, command), callback);
     }
 
-    /// As [`propose`](Self::propose), but the command is applied once for this id, no matter how
-    /// often and on which member it is proposed. A retry within
+    /// As [`propose`](Self::propose), but the command is applied once per `request_id`, no matter
+    /// how often and on which member it is proposed. A retry within
     /// [`Options::request_window`](crate::Options::request_window) gets the first result or
     /// rejection. The id has 1 to 128 bytes; a client chooses it, for example at random.
     ///
     /// # Errors
-    /// As [`propose`](Self::propose), but an error describes only this attempt: an earlier attempt
-    /// may have been applied. [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) with the detail
-    /// [`RequestIdReused`](crate::ErrorDetail::RequestIdReused) when the id was used for another
-    /// command; [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when the table of ids is
-    /// full.
+    /// Fails with the same errors as [`propose`](Self::propose), but an error describes only this
+    /// attempt: an earlier attempt may have been applied. Returns
+    /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) with the detail
+    /// [`RequestIdReused`](crate::ErrorDetail::RequestIdReused) if the request id was used for
+    /// another command. Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the
+    /// table of request ids is full.
     pub fn propose_once(&self, request_id: impl AsRef<[u8]>, command: impl AsRef<[u8]>) -> Answer {
         check_may_wait()?;
         self.propose_once_async(request_id, command).wait()
@@ -123,7 +126,8 @@ impl Group {
     }
 
     pub(crate) fn start(&self, kind: OperationKind, callback: Callback) {
-        // A closed group still accepts another close, or a delete.
+        // Close and delete calls are allowed on a group that is already closed. All other calls
+        // need an open group.
         let checked = if matches!(kind, OperationKind::Close { .. }) {
             self.is_closed.store(true, Ordering::Relaxed);
             self.check_current()

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-/// The upper bounds of the buckets in microseconds: from a quick `apply` to a disk that hangs.
+/// The upper bounds of the buckets, in microseconds. They range from the duration of a quick
+/// `apply` call to that of a hung disk write.
 const BOUNDS: [u64; 17] = [
     10, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000,
     1_000_000, 2_500_000, 10_000_000,

@@ -11,24 +11,26 @@ use crate::options::Options;
 use crate::paths;
 use crate::runtime::{Link, LogWarnings, Runtime, Setup};
 
-/// A process of a replicated service: one folder, one address, any number of groups.
+/// One process of a replicated service. It has one data folder, one address, and any number of
+/// groups.
 ///
 /// Dropping the host closes it. Calls on its groups then fail.
 #[derive(Debug)]
 pub struct Host {
-    /// Shared with the thread of `close_async`.
+    /// The host's runtime. It is shared with the thread that `close_async` starts.
     pub(crate) runtime: Arc<Runtime>,
 }
 
 impl Host {
-    /// Opens a host on a folder, which is created if it does not exist, and starts its threads. A
-    /// leading `~` in the path is the home folder.
+    /// Opens a host on a data folder, and starts the host's threads. The folder is created if it
+    /// does not exist. A leading `~` in the path is the user's home directory.
     ///
     /// # Errors
-    /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the folder cannot be
-    /// used or the address is in use; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the
-    /// options are invalid. Some wrong addresses and certificates can work by luck: they are errors
-    /// for a new folder, and warnings for a folder that a host has used before.
+    /// Returns [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) if the data folder
+    /// cannot be used or the address is in use, and [`ErrorKind::Misuse`](crate::ErrorKind::Misuse)
+    /// if the options are invalid. Some mistakes in addresses and certificates do not always
+    /// prevent a host from working. These are errors for a new folder, but only warnings for a
+    /// folder that a host has used before.
     pub fn open(path: impl AsRef<Path>, options: &Options) -> Result<Self, Error> {
         let mut log = options.log.clone();
         (log.blocking_reads, log.keeps_snapshot_room) = (true, true);
@@ -38,7 +40,7 @@ impl Host {
         let setup = Setup::check(options, !paths::has_log(&path))?;
         let folder = Folder::open(&path, &log).map_err(|error| match error.kind {
             raftcore_log::ErrorKind::ForeignFolder => Error::stopped(format!(
-                "{error}: give the host a folder of its own, such as a new one inside this one"
+                "{error}: give the host a folder of its own, such as a new subfolder"
             )),
             _ => error.into(),
         })?;
@@ -64,25 +66,27 @@ impl Host {
         self.runtime.link().metrics()
     }
 
-    /// As [`try_close`](Self::try_close), for a program that does not need the result. Inside a
-    /// state machine or a callback it closes the host without a hand-over and without waiting.
+    /// As [`try_close`](Self::try_close), for an application that does not need the result. If
+    /// called from a state machine or a callback, it closes the host without transferring
+    /// leadership and without waiting.
     pub fn close(self) {
         let _ = self.try_close();
     }
 
-    /// Hands leadership over to other members, for two election timeouts at most, and closes the
-    /// host. Pending calls fail. Snapshots that have not started are skipped.
+    /// Transfers leadership to other members, waiting at most two election timeouts, and then
+    /// closes the host. Pending calls fail. Snapshots that have not started are skipped.
     ///
-    /// After `Ok`, no state machine or callback of this host runs or begins, all have been dropped,
-    /// and the folder and the port are free. Any thread may call it, any number of times. In a
-    /// forked process it does nothing.
+    /// Once this method returns `Ok`, the host's state machines and callbacks have all finished and
+    /// been dropped, and the data folder and the port are free. Any thread may call the method, any
+    /// number of times. In a forked process it does nothing.
     ///
     /// # Errors
-    /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) inside a state machine or a callback: the
-    /// host stays open. [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when a
-    /// state machine, a callback or the disk has not returned after five seconds: the host finishes
-    /// closing when it returns. Keep the data that the callbacks use alive, and call this again to
-    /// wait longer.
+    /// Returns [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if called from a state machine or a
+    /// callback; the host then stays open. Returns
+    /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) if a state machine, a
+    /// callback or a disk operation is still running after five seconds; the host finishes closing
+    /// once that work ends. In that case, keep the data that the callbacks use alive, and call this
+    /// method again to wait longer.
     pub fn try_close(&self) -> Result<(), Error> {
         self.runtime.close()
     }

@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_string_has_no_raw_quotes_or_control_characters() {
+    fn quotes_and_control_characters_are_escaped_in_json() {
         assert_eq!(string("a\"\\\n\u{9b}é"), r#""a\"\\\u000a\u009bé""#);
     }
 }

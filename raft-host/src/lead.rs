@@ -15,12 +15,13 @@ use crate::group::Group;
 use crate::pending::Pending;
 use crate::stack::thread_for_program;
 
-/// The timeout of one `watch_leadership` call. An error that comes before half of this time is not
-/// treated as a timeout.
+/// The timeout of one `watch_leadership` call. The call returns `NotAccepted` both for a timeout
+/// and for other failures. To distinguish them, `NotAccepted` is treated as a timeout only if the
+/// call took more than half of `WATCH_TIMEOUT`.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// One term in which this member leads. The task of [`Group::lead`] must return when the term has
-/// ended. Other threads may use a clone.
+/// One term in which this member leads. The task passed to [`Group::lead`] must return when the
+/// term has ended. Other threads may use a clone of this value.
 #[derive(Clone, Debug)]
 pub struct Leadership {
     term: u64,
@@ -28,8 +29,8 @@ pub struct Leadership {
 }
 
 impl Leadership {
-    /// The Raft term of this leadership. Every later leader has a higher term, so it serves as a
-    /// fencing token.
+    /// The Raft term of this leadership. Every later leader has a higher term, so the term serves
+    /// as a fencing token.
     #[must_use]
     pub const fn term(&self) -> u64 {
         self.term
@@ -60,14 +61,14 @@ impl Group {
     /// task must return when its [`Leadership`] has ended; the next task starts only then. A task
     /// that returns earlier is not restarted in that term.
     ///
-    /// If the task panics, this member warns and hands over, and the panic continues in the caller.
-    /// Call this again or end the process: otherwise the group has no task when this member leads.
+    /// If the task panics, this member reports a warning and hands over leadership, and the panic
+    /// propagates to the caller. The caller must then call `lead` again or end the process.
+    /// Otherwise no task runs when this member next leads.
     ///
-    /// The call blocks until the group is closed or has stopped on this host, and returns the
-    /// reason.
+    /// `lead` blocks until the group is closed or has stopped on this host, and returns the reason.
     ///
-    /// A partitioned leader notices late that it was replaced, so the tasks of two members may
-    /// briefly overlap. Pass the term to other systems as a fencing token, and let them reject
+    /// A partitioned leader notices late that it was replaced, so the leader tasks of two members
+    /// may briefly overlap. Pass the term to other systems as a fencing token, and let them reject
     /// lower terms.
     pub fn lead(&self, mut task: impl FnMut(&Leadership) + Send) -> Error {
         loop {
@@ -78,9 +79,9 @@ impl Group {
         }
     }
 
-    /// As [`lead`](Self::lead), for any executor. `task` gets the term, and its future is dropped
-    /// when the leadership ends. Nothing runs unless the returned future is polled, and dropping it
-    /// stops the work.
+    /// As [`lead`](Self::lead), for any async executor. `task` is called with the term, and the
+    /// future that it returns is dropped when the leadership ends. Nothing runs unless the future
+    /// that `lead_async` returns is polled, and dropping that future stops the work.
     pub fn lead_async<T, F>(&self, mut task: T) -> impl Future<Output = Error> + use<T, F>
     where
         T: FnMut(u64) -> F,
@@ -163,7 +164,9 @@ impl Group {
         self.leadership_other_than(term).await.map(drop)
     }
 
-    /// Repeats the watch until the term changes. A closing host counts as not leading.
+    /// Waits until this member's leadership term differs from `known_term`, and returns the new
+    /// value. The leadership term is the Raft term while this member leads. It is zero otherwise,
+    /// or if the host is closing. If `watch_leadership` times out, it is called again.
     async fn leadership_other_than(&self, known_term: u64) -> Result<u64, Error> {
         let group = self.with_timeout(WATCH_TIMEOUT);
         loop {

@@ -1,7 +1,7 @@
-//! A replicated service from a state machine, on [`raftcore`].
+//! Turns a state machine into a replicated service, built on [`raftcore`].
 //!
-//! A program provides a state machine, a folder, its id and the initial members. The host does the
-//! rest: the log on disk, the network, elections, snapshots, restarts.
+//! The application provides a state machine, a data folder, a host id and the initial members. The
+//! host does the rest: the log on disk, the network, elections, snapshots, restarts.
 //!
 //! ```
 //! use raftcore_host::{ApplyError, At, Host, Options, StateMachine};
@@ -40,54 +40,58 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! With the feature `serde`, the module `typed` gives commands, results and the state the program's
-//! own types. The feature `tracing` adds `Options::trace_events`.
+//! With the feature `serde`, the module `typed` lets the application use its own types for
+//! commands, results and the state. The feature `tracing` adds `Options::trace_events`.
 //!
 //! # Results and errors
 //!
-//! A result means that the command is durable on a quorum and applied on this member. An error has
-//! an [`ErrorKind`], which says whether the command was not accepted, whether its outcome is
-//! unknown, or whether this process cannot continue. The host retries a command only if it was
-//! certainly not accepted, or if it belongs to a [`Session`].
+//! A successful result means that the command is durable on a quorum and applied on this member. An
+//! error's [`ErrorKind`] shows whether the command was not accepted, its outcome is unknown, or
+//! this process cannot continue. The host retries a command only if it was certainly not accepted,
+//! or if it belongs to a [`Session`].
 //!
 //! # Parts
 //!
-//! * The engine is a deterministic state machine for all groups of a process. It has no sockets,
-//!   threads or clock. It takes inputs (received bytes, finished jobs), and processes them in
-//!   turns. It writes and syncs the log itself, through a [`raftcore_log::Folder`], and sends new
-//!   entries before it syncs, so that all members sync in parallel. The simulator runs the same
-//!   engine on a simulated disk and network.
+//! * The engine holds the logic for all groups of a process. It is deterministic, and has no
+//!   sockets, threads or clock. It takes inputs (received bytes, finished jobs), and processes them
+//!   in an event loop. It writes and syncs the log itself, through a [`raftcore_log::Folder`]. It
+//!   sends new entries before it syncs, so that all members sync in parallel. The simulator runs
+//!   the same engine on a simulated disk and network.
 //! * The runtime connects the engine to real threads, sockets, TLS and name resolution.
-//! * [`testing`] runs a program's state machine on simulated hosts.
+//! * [`testing`] runs the application's state machine on simulated hosts.
 //! * [`Host`], [`Group`] and [`Session`] are handles that queue calls for the engine.
 //!
-//! Each host has these threads from [`Host::open`] on:
+//! [`Host::open`] starts these threads for each host:
 //!
-//! * `raftcore-host` is a pool of 1 to 64. One of them waits for sockets and calls, runs the engine
-//!   and syncs the log. It also calls state machines and callbacks, until one takes more than a few
-//!   milliseconds: then another thread takes over the engine. Snapshots are saved and restored on
-//!   other threads of the pool. A thread ends after ten seconds without work;
-//! * `raftcore-single`, only with [`Options::single_thread`], calls all state machines and
-//!   callbacks in the place of the pool;
-//! * `raftcore-watch` is the watchdog. It arranges these takeovers, and stands in for an engine
-//!   that hangs on the disk: it fails calls that time out, ends leader tasks, and reports the host
-//!   as not ready. Such a host sends no heartbeats, so another member takes over;
+//! * `raftcore-host` is a pool of 1 to 64 threads. One thread waits for sockets and calls, runs the
+//!   engine and syncs the log. That thread also calls state machines and callbacks; if such a call
+//!   takes more than a few milliseconds, another thread takes over the engine. Snapshots are saved
+//!   and restored on other threads of the pool. A thread ends after ten seconds without work;
+//! * `raftcore-single` exists only with [`Options::single_thread`], and then calls all state
+//!   machines and callbacks instead of the thread pool;
+//! * `raftcore-watch` is the watchdog. It moves the engine to another thread when a state machine
+//!   or callback is slow. If the engine hangs on the disk, the watchdog fails calls that time out,
+//!   ends leader tasks, and reports the host as not ready. A hung host sends no heartbeats, so
+//!   another member takes over leadership;
 //! * `raftcore-files` reads old entries, and reads and writes the chunks of snapshot transfers;
 //! * `raftcore-events` calls [`Options::on_event`];
-//! * `raftcore-control` sleeps until the tool `raftcore` connects, unless [`Options::control`] is
-//!   off. Each command of the tool then has a thread `raftcore-tool`.
+//! * `raftcore-control` sleeps until the `raftcore` command-line tool connects, unless
+//!   [`Options::control`] is off. Each command of the tool then runs on a thread named
+//!   `raftcore-tool`.
 //!
-//! In addition, `raftcore-names` runs for each host name that is being resolved, `raftcore-log`
-//! while the log prepares a new file, and `raftcore-backup` for each asynchronous backup.
+//! Some threads are temporary: `raftcore-names` runs for each host name that is being resolved,
+//! `raftcore-log` while the log prepares a new file, and `raftcore-backup` for each asynchronous
+//! backup.
 //!
 //! # What is in a folder
 //!
-//! One log of [`raftcore_log`] holds all groups. Group 0 holds the records of the host itself: its
-//! id, its incarnation (folder, start count and epoch), the last known incarnations of the other
-//! hosts, and whether one of them has refused this folder as an old copy. Each other group has its
-//! Raft log, its snapshot, and small records: its member number and identity, the state of its
-//! founding, the memberships that this folder has agreed to or has left, and its failed and skipped
-//! commands.
+//! One [`raftcore_log`] log holds all groups. Group 0 holds the records of the host itself: its id,
+//! its incarnation (data folder id, start count and sync count), and the last known incarnations of
+//! the other hosts. Group 0 also records whether another host has refused this data folder as an
+//! outdated copy. Every other group has its Raft log, its snapshot, and a few small records. These
+//! records hold this host's member id, the group's identity, the progress of creating the group,
+//! and the failed and skipped commands. They also list the member ids that this host has used
+//! before, or has agreed to use next.
 #![forbid(unsafe_code)]
 
 mod address;

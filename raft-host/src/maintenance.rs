@@ -9,15 +9,15 @@ use crate::pending::Pending;
 use crate::verification::Verification;
 
 impl Group {
-    /// Raises the group's version to this program's
+    /// Raises the group's state machine version to this application's
     /// [`machine_version`](crate::StateMachine::machine_version), at the same log position on all
-    /// members. Returns the active version. No member can be downgraded to an older program
-    /// afterwards.
+    /// members. Returns the active version. Afterwards, no member can be downgraded to an older
+    /// version of the application.
     ///
     /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when a member supports only an
-    /// older version, or does not respond. Otherwise as [`propose`](Self::propose); the call can
-    /// always be retried.
+    /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if a member supports only
+    /// an older version, or does not respond. Other errors are as for [`propose`](Self::propose).
+    /// The call can always be retried.
     pub fn upgrade(&self) -> Result<u32, Error> {
         check_may_wait()?;
         self.upgrade_async().wait()
@@ -38,8 +38,8 @@ impl Group {
     /// its digest. Members that have returned no digest by the timeout are listed as silent.
     ///
     /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when there is no leader, or this
-    /// member's digest takes longer than the timeout.
+    /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if there is no leader, or
+    /// if this member does not compute its digest before the timeout.
     pub fn verify(&self) -> Result<Verification, Error> {
         check_may_wait()?;
         self.verify_async().wait()
@@ -56,12 +56,13 @@ impl Group {
         self.start(OperationKind::Verify, converting(callback, decode));
     }
 
-    /// Returns the bytes of the command at which this member has stopped. Its index is
-    /// [`Status::failed_command`](crate::Status::failed_command). The bytes are empty if
-    /// `on_deadline` has failed.
+    /// Returns the bytes of the failed command that has stopped this member. The command's index is
+    /// [`Status::failed_command`](crate::Status::failed_command). The bytes are empty if the
+    /// failure was in `on_deadline`.
     ///
     /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when there is no such command.
+    /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if no failed command has
+    /// stopped this member.
     pub fn failed_command(&self) -> Answer {
         check_may_wait()?;
         self.failed_command_async().wait()
@@ -77,17 +78,19 @@ impl Group {
         self.start(OperationKind::FailedCommand, callback);
     }
 
-    /// Skips the command at which this member has stopped, permanently and on all members. The
-    /// command keeps its index, and counts as rejected. Afterwards restart the members that have
-    /// stopped, or close and reopen their groups: their states are rebuilt without the command.
+    /// Permanently skips, on all members, the failed command that has stopped this member. The
+    /// command keeps its index, and counts as rejected. Afterwards, restart each stopped member, or
+    /// close and reopen the group on its host. The member then rebuilds its state without the
+    /// command.
     ///
-    /// Unreachable members learn of the skip when they return. A member that has applied the
-    /// command and the members that have skipped it ignore each other.
+    /// An unreachable member learns that the command was skipped when it reconnects. If that member
+    /// has already applied the command, its state has diverged. The diverged member and the members
+    /// that skipped the command then ignore each other.
     ///
     /// # Errors
-    /// [`ErrorKind::Rejected`](crate::ErrorKind::Rejected) when another member has applied the
-    /// command; [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when this member has not
-    /// stopped at it, or a connected member has not responded.
+    /// Returns [`ErrorKind::Rejected`](crate::ErrorKind::Rejected) if another member has applied
+    /// the command. Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if this
+    /// member has not stopped at that command, or a connected member has not responded.
     pub fn skip_command(&self, index: u64) -> Result<(), Error> {
         check_may_wait()?;
         self.skip_command_async(index).wait()

@@ -12,17 +12,20 @@ use crate::pending::Pending;
 use crate::status::MemberStatus;
 
 impl Group {
-    /// Adds a host to the group, and returns its member number. The host receives the state, and
-    /// becomes a voter when it has caught up; until then it is a learner, and does not count for
-    /// the quorum. Its program may be started before or after this call.
+    /// Adds a host to the group, and returns its member number (Raft node id). The host receives
+    /// the state, and becomes a voter when it has caught up. Until then it is a learner, and does
+    /// not count for the quorum. The new host's process may be started before or after this call.
     ///
-    /// For a host that is a member, the call corrects the address. If that host runs on an empty
-    /// folder because its disk was lost, the group then replaces the member: the call returns the
-    /// old number, and status shows the new one. In a group of format 1, remove the host first.
+    /// If `host` is already a member, this call updates its address. If that member has lost its
+    /// disk and runs on an empty data folder, the group also replaces it with a new member on the
+    /// same host. The call then returns the old member number, and the status shows the new number.
+    /// A group that still uses format version 1 for its replicated data cannot replace a member in
+    /// this way: remove the host first.
     ///
     /// # Errors
-    /// As [`propose`](Self::propose); [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the
-    /// address is not `name:port`, or belongs to another member.
+    /// Fails with the same errors as [`propose`](Self::propose). Also returns
+    /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if the address is not `name:port`, or
+    /// belongs to another member.
     pub fn add_member(&self, host: u64, address: &str) -> Result<u64, Error> {
         check_may_wait()?;
         self.add_member_async(host, address).wait()
@@ -42,7 +45,8 @@ impl Group {
     /// whole state, and serves all calls. A later [`add_member`](Self::add_member) promotes it.
     ///
     /// # Errors
-    /// As [`add_member`](Self::add_member). It is rejected for a host that was added as a voter.
+    /// Fails with the same errors as [`add_member`](Self::add_member). The call is also rejected if
+    /// the host was added as a voter.
     pub fn add_learner(&self, host: u64, address: &str) -> Result<u64, Error> {
         check_may_wait()?;
         self.add_learner_async(host, address).wait()
@@ -66,7 +70,9 @@ impl Group {
         if self.check_address(host, address).is_ok() {
             return self.send_addition(host, address, role, callback);
         }
-        // Catch up first: the member with this address may have been removed through another host.
+        // According to this host's status, a member already has the address. But the status may be
+        // stale: a call on another host may have removed that member. So catch up with the group
+        // and check again.
         let address = address.to_owned();
         self.catch_up(Box::new(move |group| {
             match group.and_then(|group| group.check_address(host, &address).map(|()| group)) {
@@ -92,8 +98,9 @@ impl Group {
         }
     }
 
-    /// Waits until the status shows every membership change that any member has acknowledged. The
-    /// callback gets a handle whose timeout is the remaining time.
+    /// Waits until this member's status reflects all membership changes that have been acknowledged
+    /// so far, on any host. Then passes the callback a copy of this group handle, whose timeout is
+    /// reduced by the time spent waiting.
     fn catch_up(&self, callback: Callback<Self>) {
         let (group, began) = (self.clone(), self.link.now());
         self.barrier_with(Box::new(move |answer| {
@@ -107,8 +114,8 @@ impl Group {
         parsed.map_err(|cause| wrong_address(host, text, &cause))
     }
 
-    /// The members' host ids and addresses. For a new group, missing addresses come from the
-    /// options.
+    /// Returns each member's host id and address. The status of a new group may not list its
+    /// members or their addresses yet. The gaps are filled from `Options::members`.
     fn addresses(&self) -> Vec<(u64, String)> {
         let (members, first) = (self.status().members, &self.link.first_addresses);
         if members.is_empty() {
@@ -124,7 +131,8 @@ impl Group {
     /// Fails if another member has this address.
     fn check_address(&self, host: u64, text: &str) -> Result<(), Error> {
         let address = self.parse_address(host, text)?;
-        // The status still lists a member briefly after its removal has returned.
+        // Ignore members that this host has asked to remove: the status still lists a member
+        // briefly after `remove_member` has returned.
         let is_leaving =
             |other| self.link.removals().is_some_and(|it| it.contains(&(self.id(), other)));
         let owner = self.addresses().into_iter().find(|(other, known)| {
@@ -134,18 +142,20 @@ impl Group {
         owner.map_or(Ok(()), |(other, _)| {
             let cause = format!(
                 "host {other} already has this address: use another address, or remove that \
-                     host first"
+                 host first"
             );
             Err(wrong_address(host, text, &cause))
         })
     }
 
-    /// Removes a host from the group, even one that is permanently gone. When this has returned,
-    /// the host may be shut down. Removals take effect in the order of the calls.
+    /// Removes a host from the group, even one that is permanently down. Once the call has
+    /// returned, the removed host may be shut down. Removals take effect in the order of the calls.
     ///
     /// # Errors
-    /// As [`propose`](Self::propose). The call is rejected if the host is not a member, or if the
-    /// live voters would not be a majority without it.
+    /// Fails with the same errors as [`propose`](Self::propose). The call is also rejected if
+    /// `host` is not a member, or if a majority of the remaining voters would not be live. If the
+    /// member is ready (see `is_ready` in its status), a majority of the remaining voters must also
+    /// be ready.
     pub fn remove_member(&self, host: u64) -> Result<(), Error> {
         check_may_wait()?;
         self.remove_member_async(host).wait()
@@ -161,7 +171,9 @@ impl Group {
         let (link, removal) = (Arc::clone(&self.link), (self.id(), host));
         let is_first = link.removals().is_some_and(|mut removals| removals.insert(removal));
         let callback = move |answer: Answer| {
-            // A member whose removal was refused keeps its address.
+            // While a member is listed in `removals`, `check_address` treats its address as free. A
+            // refused removal leaves the member in the group, so its entry in `removals` must be
+            // deleted.
             let is_refused = answer.as_ref().is_err_and(|it| it.kind != ErrorKind::OutcomeUnknown);
             if is_first
                 && is_refused
@@ -199,13 +211,14 @@ impl Group {
     }
 
     /// Replaces the member `old` with the host `new`: adds `new`, waits until it votes, and removes
-    /// `old`. If `new` takes over the address of `old`, the removal comes first. Both may be the
-    /// same host, after its disk was lost. The timeout covers all steps, so allow time for
+    /// `old`. If `new` takes over the address of `old`, the removal comes first. `old` and `new`
+    /// may be the same host, if its disk was lost. The timeout covers all steps, so allow time for
     /// transferring a large state.
     ///
     /// # Errors
-    /// As [`add_member`](Self::add_member) and [`remove_member`](Self::remove_member). After an
-    /// unknown outcome the call can be retried; it resumes where it stopped.
+    /// Fails with the same errors as [`add_member`](Self::add_member) and
+    /// [`remove_member`](Self::remove_member). After an unknown outcome the call can be retried; it
+    /// resumes where it stopped.
     pub fn replace_member(&self, old: u64, new: u64, address: &str) -> Result<(), Error> {
         check_may_wait()?;
         self.replace_member_async(old, new, address).wait()
@@ -222,7 +235,8 @@ impl Group {
         if let Err(error) = self.check_replacement(old, new, &address) {
             return callback(Err(error));
         }
-        // Catch up first: a plan based on a stale status could leave `old` in the group.
+        // Bring the status up to date before planning the replacement: a plan based on a stale
+        // status could leave `old` in the group.
         self.catch_up(Box::new(move |group| {
             match group.and_then(|group| Ok((group.plan_replacement(old, new, &address)?, group))) {
                 Ok((steps, group)) => {
@@ -259,7 +273,8 @@ impl Group {
                 let takes_address = parsed.is_some_and(|(new, old)| new.is_same(&old));
                 steps.insert(if takes_address { 0 } else { steps.len() }, Step::Remove(old));
             }
-            // Either nothing is to be removed, or an earlier call has removed it.
+            // No removal step is needed. Either the new host has the same id as `old`, or an
+            // earlier call has already removed `old`.
             _ => {}
         }
         Ok(steps)
@@ -322,8 +337,8 @@ impl Replacement {
                 self.run();
             }
             Err(error) if self.done == 0 => (self.callback)(Err(error)),
-            // Report an unknown outcome, because the other error kinds promise that nothing has
-            // changed.
+            // An earlier step of the member replacement has succeeded, so report `OutcomeUnknown`.
+            // Any other error kind would tell the caller that nothing has changed.
             Err(error) => {
                 let reason =
                     format!("the replacement has begun but is not complete: {}", error.reason);

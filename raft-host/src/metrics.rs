@@ -11,11 +11,11 @@ const SECONDS_PER_DAY: f64 = 86_400.0;
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Metrics {
-    /// The state of each group, sorted by their ids.
+    /// The status of each group, sorted by group id.
     pub groups: Vec<Status>,
     /// The metrics of the log.
     pub log: raftcore_log::Metrics,
-    /// Whether only the disk reserve is left, so that writes are refused.
+    /// Whether only the log's emergency reserve of disk space is left, so that writes are refused.
     pub is_space_short: bool,
     /// Calls that succeeded.
     pub answered: u64,
@@ -27,8 +27,8 @@ pub struct Metrics {
     pub rejected: u64,
     /// Other hosts that are connected.
     pub connections: u64,
-    /// For each batch of this host's commands: from proposing it until it is committed and
-    /// applied here.
+    /// The time from proposing each batch of this host's commands until the batch is committed and
+    /// applied on this host.
     pub commit_times: Histogram,
     /// For each sync of the log: how long the write and the sync took.
     pub sync_times: Histogram,
@@ -53,14 +53,16 @@ impl Display for Metrics {
         put_histogram(f, "commit_seconds", help, &self.commit_times)?;
         let help = "Time to write and sync the log.";
         put_histogram(f, "sync_seconds", help, &self.sync_times)?;
-        let help = "Time that a state machine takes for a batch of entries.";
+        let help = "Time that a state machine takes to apply a batch of entries.";
         put_histogram(f, "apply_seconds", help, &self.apply_times)?;
-        // Prometheus expects base units: promtool rejects a name with "days".
+        // Export the certificate lifetimes in seconds, because Prometheus expects base units:
+        // promtool rejects a metric name with "days".
         let files = [("certificate", self.certificate_days), ("authority", self.authority_days)];
         let left = files.into_iter().filter_map(|(file, days)| {
             Some((format!("{{file=\"{file}\"}}"), (days? * SECONDS_PER_DAY).floor()))
         });
-        let help = "Time until the first certificate of a TLS file in use expires.";
+        let help =
+            "For each TLS file in use, the time until the first of its certificates expires.";
         put(f, "certificate_remaining_seconds", "gauge", help, left)
     }
 }
@@ -72,14 +74,22 @@ impl Metrics {
             put(f, name, "gauge", help, self.groups.iter().map(line))
         };
         gauge("term", "The current term.", |it| it.term)?;
-        gauge("is_leader", "1 if this host leads.", |it| (it.leader == Some(it.host)).into())?;
+        gauge("is_leader", "1 if this host leads the group.", |it| {
+            (it.leader == Some(it.host)).into()
+        })?;
         gauge("has_leader", "1 if this host knows a leader.", |it| it.leader.is_some().into())?;
-        gauge("is_ready", "1 if this member has a leader and keeps up.", |it| it.is_ready.into())?;
-        gauge("has_stopped", "1 if the group has stopped here.", |it| it.stopped.is_some().into())?;
-        gauge("commit_index", "The last committed entry.", |it| it.commit)?;
-        gauge("applied_index", "The last applied entry.", |it| it.applied)?;
-        gauge("last_index", "The last entry of the log.", |it| it.last)?;
-        gauge("commands", "Commands applied since the group was founded.", |it| it.commands)?;
+        gauge(
+            "is_ready",
+            "1 if this member has a leader and keeps up with the committed entries.",
+            |it| it.is_ready.into(),
+        )?;
+        gauge("has_stopped", "1 if the group has stopped on this host.", |it| {
+            it.stopped.is_some().into()
+        })?;
+        gauge("commit_index", "Index of the last committed entry.", |it| it.commit)?;
+        gauge("applied_index", "Index of the last applied entry.", |it| it.applied)?;
+        gauge("last_index", "Index of the last entry in the log.", |it| it.last)?;
+        gauge("commands", "Commands applied since the group was created.", |it| it.commands)?;
         gauge("lost_members", "Members that have lost their disk.", |it| {
             it.members.iter().filter(|member| member.is_lost).count() as u64
         })
@@ -101,7 +111,8 @@ impl Metrics {
         put(f, "member_last_contact_seconds", "gauge", help, seconds)
     }
 
-    /// The labels and the value for each member that has a value.
+    /// Returns a metric's samples: the labels and the value of each member for which the metric has
+    /// a value.
     fn of_members<T>(
         &self,
         value: fn(&MemberStatus) -> Option<T>,
@@ -125,7 +136,11 @@ impl Metrics {
         let mut gauge = |name, help, value| put(f, name, "gauge", help, [("", value)]);
         gauge("log_files", "Number of log files.", self.log.segments)?;
         gauge("log_memory_bytes", "Size of the entries in memory.", self.log.bytes_in_memory)?;
-        gauge("is_space_short", "1 if only the disk reserve is left.", self.is_space_short.into())?;
+        gauge(
+            "is_space_short",
+            "1 if only the log's emergency reserve of disk space is left.",
+            self.is_space_short.into(),
+        )?;
         gauge("connections", "Other hosts that are connected.", self.connections)
     }
 }

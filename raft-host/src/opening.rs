@@ -13,7 +13,7 @@ use crate::host::Host;
 use crate::pending::Pending;
 use crate::state_machine::StateMachine;
 
-/// No timeout: `restore` may take arbitrarily long for a large state.
+/// Opening a group has no timeout, because `restore` may take arbitrarily long for a large state.
 const OPEN_TIMEOUT: Duration = Duration::MAX;
 
 /// A group to open with [`Host::groups`].
@@ -31,7 +31,7 @@ impl NewGroup {
     }
 
     /// Gives the group its own initial members, with their addresses. The list must be the same on
-    /// all these hosts. A host that is not listed waits until a member adds it.
+    /// all listed hosts. A host that is not listed waits until a member adds it.
     #[must_use]
     pub fn with_members<A: Into<String>>(
         mut self,
@@ -83,9 +83,9 @@ impl std::fmt::Debug for NewGroup {
 }
 
 impl Host {
-    /// Opens a group with its state machine. The state is restored first, and the call waits for
-    /// that. It does not wait for a leader. A group that this host was removed from opens too, and
-    /// its [`status`](Group::status) then shows that it has stopped.
+    /// Opens a group with its state machine. The call waits until the state is restored, but does
+    /// not wait for a leader. A group can be opened even if this host was removed from it: its
+    /// [`status`](Group::status) then shows that it has stopped.
     ///
     /// # Errors
     /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the stored data cannot
@@ -111,8 +111,8 @@ impl Host {
     /// given.
     ///
     /// # Errors
-    /// As [`group`](Self::group), for the first group that fails. The other groups are then closed
-    /// again.
+    /// Returns the error of the first group that fails to open, as for [`group`](Self::group). The
+    /// other groups are then closed again.
     pub fn groups(&self, groups: impl IntoIterator<Item = NewGroup>) -> Result<Vec<Group>, Error> {
         check_may_wait()?;
         self.groups_async(groups).wait()
@@ -158,7 +158,9 @@ impl Host {
         let link = self.link();
         let group = Group::new(id, Arc::clone(link), link.timeout);
         let open = OperationKind::Open { machine: link.confine_machine(machine), members };
-        // If the call fails, the state machine must be dropped before the callback runs.
+        // If opening fails, the state machine must be dropped before the callback runs. With the
+        // option `single_thread`, the state machine is dropped on a dedicated thread. Queue the
+        // callback on the same thread, so that it runs after the drop.
         let callback = link.on_single_thread(callback);
         let on_opened = |_| {
             group.link.on_opened(group.id, Arc::clone(&group.is_outdated));
@@ -168,7 +170,8 @@ impl Host {
     }
 }
 
-/// Closes a group whose handle never reached the program, so that it can be opened again.
+/// Closes a group whose handle never reached the application, so that the group can be opened
+/// again.
 fn abandon(group: Group) {
     drop(group.close_async());
 }

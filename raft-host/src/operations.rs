@@ -27,12 +27,12 @@ impl Group {
         self.ask(Ask::Transfer(host), converting(callback, drop));
     }
 
-    /// Returns when another member leads. If this member leads, it hands over to the healthiest
-    /// other voter, preferably one that is not being removed.
+    /// Waits until another member is the leader. If this member leads, it transfers leadership to
+    /// the healthiest other voter, preferably one that is not being removed.
     ///
     /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when this member is the only
-    /// voter, or no other voter has taken over in time.
+    /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if this member is the only
+    /// voter, or if no other voter becomes leader before the timeout.
     pub fn hand_over(&self) -> Result<(), Error> {
         check_may_wait()?;
         self.hand_over_async().wait()
@@ -48,15 +48,18 @@ impl Group {
         self.start(OperationKind::HandOver, converting(callback, drop));
     }
 
-    /// Waits until this member's leader term differs from `known_term`, and returns it. The leader
-    /// term is the current term if this member leads and has caught up, and zero otherwise. Terms
-    /// only increase, so a term is a fencing token.
+    /// Waits until this member's leader term differs from `known_term`, and returns the new value.
+    /// The leader term is the current term if this member leads and has caught up, and zero
+    /// otherwise. Terms only increase, so a term can serve as a fencing token.
     ///
-    /// Watches see a term end early when a leader task fails, or the host stalls on its disk. That
-    /// term never resumes: the member hands over, or starts a new term.
+    /// The returned value drops to zero at once if a leader task fails or the disk stalls. Raft's
+    /// own term is unaffected, and the member may not have stepped down yet. The member then either
+    /// hands over leadership or starts a new term. For example, if the value drops from 5 to zero,
+    /// it never becomes 5 again.
     ///
     /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) at the timeout: call it again.
+    /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the timeout expires.
+    /// Repeat the call to keep watching.
     pub fn watch_leadership(&self, known_term: u64) -> Result<u64, Error> {
         check_may_wait()?;
         self.watch_leadership_async(known_term).wait()
@@ -74,13 +77,13 @@ impl Group {
         self.start(OperationKind::WatchLeadership(known_term), converting(callback, number));
     }
 
-    /// Waits until this member can stop without costing the group its quorum: enough other voters
-    /// have responded, and have applied up to the commit index that this member had when the call
-    /// started.
+    /// Waits until this member can stop without the group losing its quorum. Enough other voters
+    /// must have responded, and have applied every entry that this member knew to be committed when
+    /// the call started.
     ///
     /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) at the timeout, and at once if the
-    /// other voters are too few to be a majority.
+    /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the timeout expires, or
+    /// immediately if the other voters are too few to be a majority.
     pub fn wait_until_safe_to_stop(&self) -> Result<(), Error> {
         check_may_wait()?;
         self.wait_until_safe_to_stop_async().wait()
@@ -118,14 +121,15 @@ impl Group {
         self.start(OperationKind::Snapshot, converting(callback, number));
     }
 
-    /// Closes the group on this host, for all its handles. It hands leadership over first, for two
-    /// election timeouts at most, and lets a durable state machine persist. Pending calls fail.
-    /// After `Ok` the state machine is dropped, and the group can be opened again, with a new state
-    /// machine and new handles.
+    /// Closes the group on this host, for all its handles. The member first transfers leadership,
+    /// waiting at most two election timeouts, and lets a durable state machine persist its state.
+    /// Pending calls fail. Once the call returns `Ok`, the state machine has been dropped, and the
+    /// group can be opened again with a new state machine and new handles.
     ///
     /// # Errors
-    /// [`ErrorKind::OutcomeUnknown`](crate::ErrorKind::OutcomeUnknown) at the timeout: the group
-    /// closes when its state machine returns. The call can be repeated.
+    /// Returns [`ErrorKind::OutcomeUnknown`](crate::ErrorKind::OutcomeUnknown) if the timeout
+    /// expires. The group then closes once its state machine's current call returns. `close` can be
+    /// called again.
     pub fn close(&self) -> Result<(), Error> {
         check_may_wait()?;
         self.close_async().wait()
@@ -142,10 +146,11 @@ impl Group {
     }
 
     /// As [`close`](Self::close), and permanently deletes this host's log and snapshot of the
-    /// group. The other members keep their data. If they should continue, remove this host first.
+    /// group. The other members keep their data. If the group should continue on them, remove this
+    /// host from the group first.
     ///
-    /// This host never creates a group with this id again. If it opens such a group, it waits to be
-    /// added as a member.
+    /// After the deletion, this host never bootstraps a group with the same id again. If the
+    /// application opens that id again, the host waits until it is added to the group as a member.
     ///
     /// # Errors
     /// Fails with the same errors as [`close`](Self::close).

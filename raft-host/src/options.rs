@@ -12,21 +12,22 @@ use crate::runtime::{ForBinding, Tls};
 /// Receives the host's events. `Display` formats an event as one log line.
 pub type OnEvent = Arc<dyn Fn(&Event) + Send + Sync>;
 
-/// Whether a host creates or joins a group that its folder has never been a member of. Later starts
-/// ignore this option.
+/// Whether a host creates or joins a group when its data folder has never held a member of that
+/// group. Later starts ignore this option.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum FirstStart {
-    /// The host founds the group if `members` lists it, and otherwise waits to be added. A founder
-    /// first waits 2.5 election timeouts for members of an existing group to connect, in case it
-    /// has lost its disk.
+    /// The host creates the group if `members` lists the host, and otherwise waits to be added. A
+    /// host that has lost its disk looks like a new host, although its group already exists. So
+    /// before creating the group, the host waits 2.5 election timeouts for members of an existing
+    /// group to connect.
     #[default]
     Auto,
-    /// The host founds the group without first waiting, as `Auto` does, for members of an existing
-    /// group to connect. Pass this for the cluster's very first start only.
+    /// The host creates the group immediately. Unlike with `Auto`, it does not wait for members of
+    /// an existing group to connect. Use this only for the cluster's very first start.
     Found,
-    /// The host never founds a group, and waits to be added. This is the safe choice after the
-    /// cluster's first start, unless the program opens new groups later.
+    /// The host never creates a group, and waits to be added. This is the safe choice after the
+    /// cluster's first start, unless the application creates new groups later.
     Join,
 }
 
@@ -37,49 +38,54 @@ pub struct Options {
     /// The id of this host: a number above zero that no other host of its groups has.
     pub id: u64,
     /// The initial members and their addresses, the same on all hosts. A host that is not listed
-    /// waits until a member adds it. Hosts dial these addresses as well as those that the groups
-    /// have replicated. An address is `name:port`, `1.2.3.4:port` or `[::1]:port`; spaces around it
-    /// are ignored.
+    /// waits until a member adds it. To reach a member, a host dials both the address given here
+    /// and the addresses that its groups have stored for that member. An address is `name:port`,
+    /// `1.2.3.4:port` or `[::1]:port`; spaces around it are ignored.
     pub members: BTreeMap<u64, String>,
-    /// Whether this host founds its groups or joins them. Default [`FirstStart::Auto`].
+    /// Whether this host creates its groups or joins existing ones. Default [`FirstStart::Auto`].
     pub first_start: FirstStart,
-    /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other; a
-    /// host without a name skips this check. The name is not stored. Default none.
+    /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other. The
+    /// check is skipped if either host has no name. The name is not stored. Default none.
     pub cluster: Option<String>,
-    /// The address to listen on. `None`: this host's address in `members`.
+    /// The address to listen on. If `None`, the host listens on its own address in `members`.
     pub listen: Option<String>,
-    /// The address at which other hosts reach this host. `None`: the listen address; if that is all
-    /// interfaces, this host's address in `members` or the address that it was added with.
+    /// The address at which other hosts reach this host. If `None`, the listen address is used. If
+    /// the listen address is a wildcard (all interfaces), the host uses its address in `members`,
+    /// or the address that it was added with.
     pub address: Option<String>,
     /// The timeout of a call. Default 10 s.
     pub timeout: Duration,
     /// The minimum time without a leader before an election begins. Default 1 s.
     pub election_timeout: Duration,
-    /// A snapshot is made when the log has grown by this size, or by the size of the last snapshot
-    /// if that is larger. All groups share this size, and a disk with little room lowers it.
-    /// Default 64 MiB.
+    /// How much the log may grow before the host makes snapshots. A group's log counts only as far
+    /// as it exceeds the size of that group's last snapshot. The host adds up these amounts for all
+    /// its groups. When the sum reaches this limit, the groups with the largest amounts make
+    /// snapshots. The host lowers the limit if the disk has little room. Default 64 MiB.
     pub snapshot_bytes: u64,
-    /// A snapshot is also made after this number of entries. Default 1,000,000.
+    /// A snapshot is made after this many entries, even if `snapshot_bytes` is not reached. Default
+    /// 1,000,000.
     pub snapshot_entries: u64,
-    /// The rate limit for sending a snapshot. Default 256 MiB.
+    /// The rate limit for sending a snapshot. Default 256 MiB per second.
     pub snapshot_bytes_per_second: u64,
     /// The memory limit for the pending calls of each group. Further calls are not accepted.
     /// Default 64 MiB.
     pub max_waiting_bytes: usize,
-    /// Whether this host hands groups over to hosts that lead fewer, until leaders are evenly
-    /// spread. Only hosts that are up and have this option take part. Default off.
+    /// Whether this host transfers leadership of groups to hosts that lead fewer groups, until
+    /// leaders are evenly spread. Only hosts that are up and have this option on take part. Default
+    /// off.
     pub balance_leaders: bool,
-    /// Bytes that every member sees in this member's status, such as its HTTP address. At most
-    /// 1,024. Default none.
+    /// Application data that every member sees in this member's status, such as its HTTP address.
+    /// At most 1,024 bytes. Default none.
     pub metadata: Vec<u8>,
     /// The maximum time between a command and the next `persist` of a durable state machine.
     /// Default `None`: it persists only before a snapshot, and when it is closed.
     pub persist_interval: Option<Duration>,
-    /// How long, in [`At::time`](crate::At::time), a group remembers a request id that this host
-    /// proposes. Default 10 minutes.
+    /// How long a group remembers the request id of a command that was proposed on this host. The
+    /// time is measured by the group's clock ([`At::time`](crate::At::time)). Default 10 minutes.
     pub request_window: Duration,
-    /// The size limit of a group's table of request ids and their results. Once the table reaches
-    /// it, the group refuses new ids from this host. Default 64 MiB, at most 1 GiB.
+    /// The size limit of a group's table of request ids and their results. Each host sends its own
+    /// limit along with its requests, so hosts may use different limits. The group refuses a new id
+    /// if the table has reached the limit in that request. Default 64 MiB, at most 1 GiB.
     pub max_request_bytes: u64,
     /// Mutual TLS for all connections. Default none: then this host uses only loopback addresses,
     /// unless `allow_unencrypted_network` is set.
@@ -87,8 +93,9 @@ pub struct Options {
     /// Whether to use a network without encryption and authentication. If this is off, a host
     /// without TLS uses only loopback addresses. Default off.
     pub allow_unencrypted_network: bool,
-    /// Whether the tool `raftcore` can reach this host. It does so through a local socket, and only
-    /// for users who may write the folder. Without effect on Windows. Default on.
+    /// Whether the `raftcore` command-line tool can reach this host. The tool connects through a
+    /// local socket, and only for users who may write to the data folder. Has no effect on Windows.
+    /// Default on.
     pub control: bool,
     /// Whether a single thread runs all state machines, their read functions and destructors, and
     /// the result callbacks, for the lifetime of the host. A slow state machine then delays all
@@ -96,11 +103,12 @@ pub struct Options {
     /// their own threads. Default off: a thread pool runs them, and different groups run
     /// concurrently.
     pub single_thread: bool,
-    /// The options of the log. Its `blocking_reads` are always on. If its `log` is `None`, its
-    /// lines go to `on_event` as warnings.
+    /// The options of the on-disk log. The host always turns `blocking_reads` on. If the logging
+    /// callback `log.log` is `None`, the log's diagnostic messages go to `on_event` as warnings.
     pub log: raftcore_log::Options,
-    /// Receives events about leaders, members, snapshots and faults. The default writes warnings,
-    /// stops and missing founders to standard error. `None` reports nothing.
+    /// Receives events about leaders, members, snapshots and faults. The default callback writes
+    /// three kinds of event to standard error: a warning, a group that has stopped, and a new group
+    /// that is waiting for some initial members. `None` reports nothing.
     pub on_event: Option<OnEvent>,
     pub(crate) for_binding: ForBinding,
 }
@@ -146,7 +154,8 @@ impl Options {
         self.tls.is_some() || self.allow_unencrypted_network
     }
 
-    /// The address that the host advertises. If it is empty, the groups keep their stored address.
+    /// Returns the address that this host advertises to other hosts. An empty string means that
+    /// each group keeps the address that it has already stored for this host.
     pub(crate) fn address_for_others(&self, listener: SocketAddr) -> String {
         if let Some(address) = &self.address {
             return address.clone();
@@ -179,7 +188,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_advertised_address_keeps_its_name_and_is_never_a_wildcard() {
+    fn the_advertised_address_keeps_host_names_unresolved_and_omits_wildcards() {
         for (own, listen, listener, expected) in [
             (Some("db1:7"), None, "127.0.0.1:7", "db1:7"),
             (Some("[::1]:0"), None, "[::1]:9", "[::1]:9"),

@@ -6,8 +6,9 @@ use std::path::{Component, Path, PathBuf};
 
 use crate::error::Error;
 
-/// Resolves the path of a host's folder. Earlier releases took `~` literally, so a folder with that
-/// literal name is still used if it has the data.
+/// Resolves the path of a host's data folder, expanding a leading `~` to the home directory.
+/// Earlier releases did not expand it, and stored the data in a directory literally named `~`. If
+/// the host's data is in such a directory, the path is not expanded.
 pub fn folder(path: &Path) -> Result<PathBuf, Error> {
     if path.as_os_str().is_empty() {
         return Err(Error::misuse("the path of the host's folder is empty: name a folder"));
@@ -15,7 +16,7 @@ pub fn folder(path: &Path) -> Result<PathBuf, Error> {
     expand_home(path, has_log)
 }
 
-/// Resolves the path of a file, or of a folder that is not a host's folder.
+/// Expands a leading `~` in a path. For the path of a host's data folder, use [`folder`].
 pub fn other(path: &Path) -> Result<PathBuf, Error> {
     expand_home(path, Path::exists)
 }
@@ -26,7 +27,7 @@ pub(crate) fn file(path: &Path) -> Result<PathBuf, Error> {
     Ok(std::path::absolute(&path).unwrap_or(path))
 }
 
-/// Whether a host has used the folder: it has the log's identity file or a segment.
+/// Whether a host has used this data folder: it contains the log's identity file or a log segment.
 pub(crate) fn has_log(path: &Path) -> bool {
     let mut entries = fs::read_dir(path).into_iter().flatten().flatten();
     entries.any(|entry| {

@@ -9,16 +9,18 @@ use std::time::Duration;
 use crate::calls::{Answer, Callback, check_may_wait, check_process, for_pending, lock, number_of};
 use crate::runtime::Link;
 
-/// The result of a call that has not completed yet: wait for it, or await it.
+/// The future result of a call. Block on it with [`wait`](Self::wait), or use `.await` in async
+/// code.
 ///
-/// Dropping it cancels a call that only reads or waits, which frees the call's slot. Calls with
-/// side effects continue, and so does the function of a linearizable read.
+/// Dropping a `Pending` cancels a call that only reads or waits, so that the call stops counting
+/// against the limits on pending calls. Calls with side effects continue, and the function passed
+/// to a linearizable `read_fn` still runs.
 pub struct Pending<T = Vec<u8>> {
     shared: Arc<Shared<T>>,
     cancel_guard: CancelGuard,
 }
 
-/// Holds a call's host and number, and cancels the call when dropped.
+/// Cancels a pending call when dropped. Holds the link to the call's host, and the call's id.
 struct CancelGuard(AssertUnwindSafe<Option<(Arc<Link>, u64)>>);
 
 impl CancelGuard {
@@ -46,7 +48,7 @@ struct Shared<T> {
 struct State<T> {
     answer: Option<Answer<T>>,
     waker: Option<Waker>,
-    /// Undoes a call whose result the program never takes.
+    /// The function that undoes the call if the application never takes its result.
     undo: Option<fn(T)>,
 }
 
@@ -79,14 +81,16 @@ impl<T: Send + 'static> Pending<T> {
         (pending, Box::new(callback))
     }
 
-    /// Returns the future for the call that `start` makes with a callback.
+    /// Turns a callback-based call into a future. `start` must start the call with the callback
+    /// that it is given, and that callback completes the returned future.
     pub(crate) fn of(start: impl FnOnce(Callback<T>)) -> Self {
         let (pending, callback) = Self::new();
         for_pending(|| start(callback));
         pending
     }
 
-    /// As [`of`](Self::of), for one call that only reads or waits. Dropping the result cancels it.
+    /// As [`of`](Self::of), for one call that only reads or waits. Dropping the returned future
+    /// cancels the call.
     pub(crate) fn cancellable(link: &Arc<Link>, start: impl FnOnce(Callback<T>)) -> Self {
         let (mut pending, callback) = Self::new();
         let call = number_of(|| for_pending(|| start(callback)));
@@ -94,7 +98,8 @@ impl<T: Send + 'static> Pending<T> {
         pending
     }
 
-    /// Passes the result to `undo` if the program drops this future without taking the result.
+    /// Registers the cleanup function `undo`. If the application drops this future without taking
+    /// the call's result, `undo` is called with that result.
     pub(crate) fn undone_by(self, undo: fn(T)) -> Self {
         lock(&self.shared.state).undo = Some(undo);
         self
@@ -103,8 +108,9 @@ impl<T: Send + 'static> Pending<T> {
     /// Blocks until the call completes, which it does within its timeout.
     ///
     /// # Errors
-    /// The call's error; [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) inside a state machine or
-    /// a callback, and in a process that was forked after the call.
+    /// Returns the call's error if it failed. Returns
+    /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if `wait` is called from a state machine or
+    /// a callback, or in a process that was forked after the call was made.
     pub fn wait(mut self) -> Answer<T> {
         check_process(self.shared.process)?;
         let mut state = lock(&self.shared.state);

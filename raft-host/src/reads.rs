@@ -28,19 +28,21 @@ impl Group {
     pub fn read_with(&self, query: impl Into<Vec<u8>>, callback: Callback) {
         let (query, min_index) = (query.into(), self.min_index);
         if min_index.is_none() {
-            // Fast path: a `Request` is cheaper than an `Operation`.
+            // Without a minimum index, send the read as a plain `Request`, which is cheaper than
+            // the general `Operation` below.
             return self.ask(Ask::Read(query), callback);
         }
         self.start(OperationKind::Read { reader: Reader::Query(query), min_index }, callback);
     }
 
     /// As [`read`](Self::read), with a function instead of a query. The function runs on a thread
-    /// of the host, never concurrently with a method of the state machine, so it can read state
-    /// that it shares with the state machine. It may still run, or be dropped, after the call has
-    /// timed out.
+    /// of the host, never concurrently with a method of the state machine. So it can read state
+    /// that it shares with the state machine. The function may still run, or be dropped, after the
+    /// call has timed out.
     ///
     /// # Errors
-    /// As [`read`](Self::read); [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if it panics.
+    /// Fails with the same errors as [`read`](Self::read). Also returns
+    /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if the function panics.
     pub fn read_fn<T: Send + 'static>(
         &self,
         read: impl FnOnce() -> T + Send + 'static,
@@ -55,8 +57,8 @@ impl Group {
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Pending<T> {
         let start = |callback| self.read_fn_with(read, callback);
-        // Only local reads are cancellable: a program may drop the future of a linearizable read,
-        // and still rely on its function being run.
+        // Dropping the future cancels a local read, but not a linearizable read. The application
+        // may rely on a linearizable read's closure being run, even after it drops the future.
         if self.min_index.is_some() {
             Pending::cancellable(&self.link, start)
         } else {
@@ -86,22 +88,25 @@ impl Group {
     }
 
     /// Returns a handle of the same group whose reads are local: they need no message and no
-    /// quorum, and may see an old state. They wait until this member has applied the command
-    /// `min_index`, which may come from [`index`](Self::index) on any member. Zero never waits.
+    /// quorum, and may see an old state. Each read waits until this member has applied the command
+    /// with index `min_index`. That index may come from [`index`](Self::index) on any member. With
+    /// zero, reads never wait.
     #[must_use]
     pub fn local(&self, min_index: u64) -> Self {
         Self { min_index: Some(min_index), ..self.clone() }
     }
 
-    /// The [`At::index`](crate::At::index) of the last command that this member has applied. It
-    /// covers every result that this member has returned. It never blocks.
+    /// The [`At::index`](crate::At::index) of the last command that this member has applied. It is
+    /// at least the index of every command whose result this member has returned. The call never
+    /// blocks.
     #[must_use]
     pub fn index(&self) -> u64 {
         self.link.index(self.id())
     }
 
     /// Waits until this member has applied every command that any member has acknowledged before
-    /// this call, and returns the [`index`](Self::index). A program can then read its own database.
+    /// this call, and returns the [`index`](Self::index). The application can then read its own
+    /// database directly, and see all those commands.
     ///
     /// # Errors
     /// Fails with the same errors as [`read`](Self::read).
@@ -122,11 +127,12 @@ impl Group {
     }
 
     /// Waits until this member has applied a command after `index`, and returns the new
-    /// [`index`](Self::index). To watch the state: take the index, read, and wait for a newer one.
+    /// [`index`](Self::index). To watch the state, repeat these steps: get the index, read the
+    /// state, and wait for a newer index.
     ///
     /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) at the timeout, and when 65,536
-    /// such calls wait in this group already.
+    /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the timeout expires, or
+    /// if 65,536 `wait_for_newer` calls are already pending in this group.
     pub fn wait_for_newer(&self, index: u64) -> Result<u64, Error> {
         check_may_wait()?;
         self.wait_for_newer_async(index).wait()

@@ -1,6 +1,6 @@
-//! Inspects and repairs the folder of a stopped host: its owner, and its failed and skipped
-//! commands. The `raftcore` CLI uses this module; programs use the methods of
-//! [`Group`](crate::Group).
+//! Inspects and repairs the data folder of a stopped host: which host owns the folder, and which
+//! commands have failed or are skipped. The `raftcore` CLI uses this module; applications use the
+//! methods of [`Group`](crate::Group).
 
 use std::path::Path;
 
@@ -23,7 +23,8 @@ pub fn owner(folder: &Folder) -> Result<(Option<u64>, Option<String>), Error> {
     Ok((owner.map(|owner| owner.0), refusal))
 }
 
-/// Returns the folder's member number in a group, if it is a member.
+/// Returns the member number (Raft node id) of the data folder's member in a group, or `None` if
+/// the folder holds no member of the group.
 ///
 /// # Errors
 /// Fails if the log cannot be read.
@@ -45,7 +46,8 @@ pub struct FailedCommand {
     pub command: Vec<u8>,
 }
 
-/// Returns the command at which the member has stopped, unless it has advanced past it since.
+/// Returns the failed command that stopped the member, or `None` if there is none or the member has
+/// since advanced past that command.
 ///
 /// # Errors
 /// Fails if the log cannot be read.
@@ -56,7 +58,7 @@ pub fn failed_command(folder: &Folder, group: u64) -> Result<Option<FailedComman
     Ok(Some(FailedCommand { index: failed.command, reason: failed.reason, command }))
 }
 
-/// Returns the indexes of the commands that the member skips.
+/// Returns the indexes of the commands that this member is set to skip instead of applying them.
 ///
 /// # Errors
 /// Fails if the log cannot be read.
@@ -64,11 +66,14 @@ pub fn skipped_commands(folder: &Folder, group: u64) -> Result<Vec<u64>, Error> 
     Ok(Repairs::read(&folder.group(group)?)?.skipped)
 }
 
-/// Skips the command at which the member has stopped. This cannot query the other members: if one
-/// has applied the command, the two will ignore each other.
+/// Skips the failed command that stopped the member. Skip a command only if no member has applied
+/// it. This function sees only one data folder, so it cannot check that. If one member applies a
+/// command and another skips it, their states may differ. The two then ignore each other's Raft
+/// messages.
 ///
 /// # Errors
-/// Errors of the log; [`ErrorKind::NotAccepted`] when the member has not stopped at this command.
+/// Fails if the log cannot be read or written. Fails with [`ErrorKind::NotAccepted`] if the member
+/// has not stopped at the command with this index.
 pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error> {
     let storage = folder.group(group)?;
     let Repairs { skipped, failed } = Repairs::read(&storage)?;
@@ -85,20 +90,22 @@ pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error
     Err(Error::new(ErrorKind::NotAccepted, reason))
 }
 
-/// A command that the host was applying when its process last ended, one or more times: the command
-/// crashed the process, or never returned.
+/// A command that the host was applying when its process last ended. The command may have crashed
+/// the process, or may have hung. The same command may have been running at several such process
+/// exits.
 #[derive(Clone, Debug)]
 pub struct Crash {
     /// The id of the group.
     pub group: u64,
-    /// Whether the process has ended during this command often enough to rule out an unrelated
-    /// crash.
+    /// Whether the command is considered the cause of the crash. True if the process has died
+    /// repeatedly while applying this command, often enough to rule out a coincidence.
     pub is_blamed: bool,
     failed: Failed,
 }
 
 impl Crash {
-    /// Returns at most one crash for each group of the folder at this path.
+    /// Returns the commands that were being applied when the host's process last ended, at most one
+    /// per group. `path` is the path of the data folder `folder`.
     ///
     /// # Errors
     /// Fails if the log cannot be read.
@@ -109,13 +116,16 @@ impl Crash {
         for (group, Suspect { span, crashes }) in suspects.unwrap_or_default() {
             let Span::Command { command, entry, place } = span else { continue };
             let Ok(storage) = folder.group(group) else { continue };
-            // A snapshot, a recovery or a skipped command may have made the crash record obsolete.
+            // Report the crashing command only if it will be applied again. It will not be if a
+            // recovery has replaced its entry, a snapshot covers the entry, or an operator has
+            // skipped the command.
             let is_pending = storage.term(entry.index) == Ok(entry.term)
                 && storage.snapshot().is_ok_and(|snapshot| snapshot.index() < entry.index)
                 && !Repairs::read(&storage)?.skipped.contains(&command);
             let reason = format!(
-                "the process has ended {crashes} times in this command: it crashes, or it was \
-                 killed before the command returned"
+                "the process has ended {crashes} times while applying this command: either the \
+                 command crashes the process, or the process was killed before the command \
+                 returned"
             );
             let failed = Failed { command, entry: entry.index, place, reason };
             all.extend(is_pending.then_some(Self {
@@ -142,7 +152,8 @@ impl Crash {
         Ok(FailedCommand { index: self.index(), reason: self.failed.reason.clone(), command })
     }
 
-    /// Records this as the command at which the member has stopped, for [`skip_command`].
+    /// Stores this crash in the log as a failed command, as if the state machine had reported a
+    /// failure. [`skip_command`] can then skip the command.
     ///
     /// # Errors
     /// Fails if the log cannot be read or written.

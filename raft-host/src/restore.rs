@@ -1,5 +1,5 @@
-//! Restores a backup into a folder: validates the arguments, and manages the folder's files.
-//! `engine::backups` creates the group.
+//! Restores a backup into a data folder. This module validates the arguments and manages the
+//! folder's files, and `engine::backups` creates the group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -29,16 +29,18 @@ pub struct Restored {
 /// Creates the first member of a new cluster from the output of
 /// [`Group::backup`](crate::Group::backup). It reads `from` to its end.
 ///
-/// 1. Call it on the host with the lowest id in `members`, while that host does not run. For more
-///    groups, repeat it on the same folder.
-/// 2. Start this host on the folder, and the other `members` on empty ones, in any order. They join
-///    by themselves. A durable state machine starts with an empty database on every host.
+/// 1. Call this function on the host with the lowest id in `members`, while that host is stopped.
+///    To restore more groups, call it again with the same data folder.
+/// 2. Start the restored host on its data folder, and the other `members` on empty data folders, in
+///    any order. The other members join automatically. A durable state machine starts with an empty
+///    database on every host.
 ///
-/// The group has a new identity, so it never mixes with the old one, and a much higher term. Its
-/// sessions and request ids are those of the backup.
+/// The restored group has a much higher term than the original group, and a new identity, so the
+/// two groups never mix. Sessions and request ids are restored from the backup.
 ///
-/// After a crash in this call, repeat it. That succeeds also if the first call was complete, as
-/// long as the group has not run. With several groups, start the host only after the last call.
+/// If the process crashes during this call, repeat the call. This works even if the first call had
+/// completed, provided that no host has run the restored group yet. When restoring several groups,
+/// start the host only after the last call.
 ///
 /// ```no_run
 /// let members = [(1, "db1:7100"), (2, "db2:7100"), (3, "db3:7100")];
@@ -48,12 +50,13 @@ pub struct Restored {
 /// ```
 ///
 /// # Errors
-/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the backup is corrupt, truncated, followed
-/// by other bytes or in a newer format, when `id` or `members` are wrong, and when the folder has
-/// the group or belongs to another host. [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted)
-/// when `from` fails. [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the
-/// folder is in use or its disk fails. A rejected restore changes nothing, and removes a folder
-/// that the call created.
+/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if the backup is corrupt, truncated, followed by
+/// other bytes or in a newer format. The same error is returned if `id` or `members` is invalid, or
+/// if the data folder already contains the group or belongs to another host.
+/// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if reading from `from` fails.
+/// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) if the data folder is in use or
+/// its disk fails. A rejected restore changes nothing: if the call created the data folder, it
+/// removes the folder again.
 pub fn restore_backup<A: Into<String>>(
     from: &mut dyn Read,
     folder: &Path,
@@ -64,8 +67,10 @@ pub fn restore_backup<A: Into<String>>(
     restore_backups(&mut [from], folder, (id, &members)).map(only)
 }
 
-/// For the CLI: [`restore_backup`] for a set of groups. A host finds all of them or none, and
-/// founds none of them after an interruption. The results have the order of `backups`.
+/// For the CLI: runs [`restore_backup`] for several groups atomically. A host that later starts on
+/// the data folder finds either all of these groups or none. After an interrupted restore, that
+/// host does not create the missing groups as new, empty groups. The results are in the order of
+/// `backups`.
 ///
 /// # Errors
 /// Fails with the same errors as [`restore_backup`].
@@ -86,14 +91,16 @@ pub fn restore_backups(
         }
         needs_stopped_host(error)
     })?;
-    // Another process may have created the log between the check and taking the lock.
+    // `before.has_log` was determined before the data folder was locked, so another process may
+    // have created a log in the meantime. Count the folder as new only if it also has no groups
+    // now.
     let is_new = !before.has_log && folder.groups().is_empty();
     let identity = GroupIdentity(random().max(1));
     let target = Target { host: HostId(id), members: &members, identity, time: unix_micros() };
     let restored = target.restore(backups, &folder);
     if restored.is_err() && is_new {
-        // Remove the files while the lock is held, and the folder after closing: some systems
-        // cannot remove a folder with open files.
+        // Remove the new files while the data folder is still locked. Remove the folder itself only
+        // after closing it, because some systems cannot remove a folder with open files.
         before.remove_new_files(&path);
         drop(folder);
         before.remove_new_folders();
@@ -117,7 +124,7 @@ pub fn restore_backups_on(
     target.restore(read_headers(backups)?, folder)
 }
 
-/// [`restore_backups_on`] for one backup.
+/// Like [`restore_backups_on`], but for a single backup.
 ///
 /// # Errors
 /// Fails with the same errors as [`restore_backup`].
@@ -149,18 +156,20 @@ pub fn check_restored_members(id: u64, members: &[(u64, String)]) -> Result<(), 
 }
 
 fn checked_members(id: u64, given: &[(u64, String)]) -> Result<BTreeMap<u64, String>, Error> {
-    let wrong = |cause: String| Error::misuse(format!("the members of the new cluster: {cause}"));
+    let wrong =
+        |cause: String| Error::misuse(format!("invalid members for the new cluster: {cause}"));
     let mut members = BTreeMap::new();
     for (host, address) in given {
         if members.insert(*host, address.trim().to_owned()).is_some() {
             return Err(wrong(format!("host {host} is named twice")));
         }
     }
-    // Allow network addresses here. The hosts' options decide about them later.
+    // Allow non-local addresses in this check. Each host's own options decide later whether it may
+    // use them.
     check_members(&members, id, true).map_err(wrong)?;
     match members.keys().next() {
         _ if !members.contains_key(&id) => {
-            Err(wrong(format!("this host, {id}, is missing: add it")))
+            Err(wrong(format!("this host, {id}, is missing from the list: add it")))
         }
         Some(&lowest) if lowest != id => Err(Error::misuse(format!(
             "restore the backup only on host {lowest}, which has the lowest id. Start host {id} \
@@ -175,7 +184,8 @@ struct Contents {
     has_log: bool,
     /// The file names in the folder; `None` if the folder exists and cannot be listed.
     names: Option<BTreeSet<OsString>>,
-    /// The folder and its ancestors that did not exist.
+    /// The directories on the path to the data folder, including the folder itself, that did not
+    /// exist before the restore.
     missing: Vec<PathBuf>,
 }
 

@@ -1,4 +1,4 @@
-//! The handle of a session.
+//! The handle of a client session, in which retried commands are applied only once.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -9,16 +9,16 @@ use crate::error::{Error, ErrorKind};
 use crate::group::Group;
 use crate::pending::Pending;
 
-/// A failed command can be repeated until its session has sent this number of new commands. The
-/// limit bounds the results that the group must keep meanwhile.
+/// A failed command can be retried until its session has sent this many new commands since the
+/// failure. The limit bounds the number of results that the group must keep for retries.
 const REPEAT_WITHIN: u64 = 100_000;
 
 /// A client session, whose commands are applied once even if they are retried.
 ///
-/// The host retries a command until it has a result or the timeout expires. After an unknown
-/// outcome, [`repeat`](Self::repeat) sends it once more, with the same effect as if it had been
-/// sent once. A session expires after about a million entries without use; its commands then fail
-/// with [`ErrorKind::Misuse`], and are not applied: stop repeating them.
+/// The host retries a session's command until there is a result or the timeout expires. If the
+/// outcome is unknown, [`repeat`](Self::repeat) sends the command again, and it is still applied at
+/// most once. A session expires if it is unused for about a million log entries. Its commands then
+/// fail with [`ErrorKind::Misuse`] and are not applied, so stop repeating them.
 #[derive(Clone, Debug)]
 pub struct Session {
     group: Group,
@@ -27,17 +27,20 @@ pub struct Session {
     sent: Arc<Mutex<Sent>>,
 }
 
-/// The session's commands whose results are still needed.
+/// Tracks the session's commands that may still be retried. The group must keep their results.
 #[derive(Debug, Default)]
 struct Sent {
     last: u64,
-    /// The commands without a known outcome. For a failed command, the value is the command number
-    /// at which the session abandons it.
+    /// The commands with an unknown outcome, keyed by command number. The value is `None` while an
+    /// attempt is in flight. If the attempt ends without a definite outcome, the value becomes
+    /// `last + REPEAT_WITHIN`. The command can be retried until `last` reaches that value. After
+    /// that, the group may discard the command's result.
     open: BTreeMap<u64, Option<u64>>,
 }
 
 impl Sent {
-    /// Marks a command as in flight. Returns the first command whose result the group must keep.
+    /// Marks command `number` as in flight. Returns the number of the oldest command that may still
+    /// be retried. The group must keep that command's result.
     fn on_sent(&mut self, number: u64) -> u64 {
         self.open.insert(number, None);
         while let Some(first) = self.open.first_entry() {
@@ -73,13 +76,14 @@ impl Session {
         (number, pending.wait())
     }
 
-    /// As [`propose`](Self::propose), without waiting.
+    /// Like [`propose`](Self::propose), but does not wait for the result.
     pub fn propose_async(&self, command: impl AsRef<[u8]>) -> (u64, Pending) {
         let (pending, callback) = Pending::new();
         (for_pending(|| self.propose_with(command, callback)), pending)
     }
 
-    /// As [`propose`](Self::propose). The result goes to a callback, on a thread of the host.
+    /// Like [`propose`](Self::propose), but passes the result to a callback, which runs on one of
+    /// the host's threads.
     pub fn propose_with(&self, command: impl AsRef<[u8]>, callback: Callback) -> u64 {
         if let Err(error) = check_process(self.process) {
             callback(Err(error));
@@ -94,23 +98,26 @@ impl Session {
         number
     }
 
-    /// Retries a command whose outcome was unknown. It must be the same command. After 100,000 new
-    /// commands in the session it is too late, and the outcome stays unknown.
+    /// Retries a command whose outcome was unknown. `number` is the sequence number of the original
+    /// proposal, and `command` must be the same bytes. Retry before the session sends 100,000 new
+    /// commands, counted from when the proposal returned its error. After that, a retry is
+    /// impossible and the outcome stays unknown.
     ///
     /// # Errors
-    /// As [`Group::propose`], but an error describes only this attempt: an earlier attempt may have
-    /// been applied.
+    /// Fails with the same errors as [`Group::propose`]. An error describes only this attempt, so
+    /// an earlier attempt may still have been applied.
     pub fn repeat(&self, number: u64, command: impl AsRef<[u8]>) -> Answer {
         check_may_wait()?;
         self.repeat_async(number, command).wait()
     }
 
-    /// As [`repeat`](Self::repeat), without waiting.
+    /// Like [`repeat`](Self::repeat), but does not wait for the result.
     pub fn repeat_async(&self, number: u64, command: impl AsRef<[u8]>) -> Pending {
         Pending::of(|callback| self.repeat_with(number, command, callback))
     }
 
-    /// As [`repeat`](Self::repeat). The result goes to a callback, on a thread of the host.
+    /// Like [`repeat`](Self::repeat), but passes the result to a callback, which runs on one of the
+    /// host's threads.
     pub fn repeat_with(&self, number: u64, command: impl AsRef<[u8]>, callback: Callback) {
         if let Err(error) = check_process(self.process) {
             return callback(Err(error));
@@ -140,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_command_is_eventually_abandoned_but_an_in_flight_command_is_not() {
+    fn a_session_limits_retries_only_after_an_attempt_has_failed() {
         let mut sent = Sent { last: 2, ..Sent::default() };
         assert_eq!([sent.on_sent(1), sent.on_sent(2)], [1, 1]);
         sent.on_answer(1, &Err(Error::new(ErrorKind::OutcomeUnknown, "")));

@@ -1,27 +1,30 @@
-//! The state machine trait that a program implements.
+//! The state machine trait that an application implements.
 
 use std::fmt;
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
-/// The replicated part of a program. All members apply the same commands in the same order, so
-/// `apply` must depend on nothing else: no clock, no randomness, no files that other members lack.
+/// The replicated part of an application. All members apply the same commands in the same order. So
+/// `apply` must depend only on the commands and the state: no clock, no randomness, and no files
+/// that other members do not have.
 ///
-/// The host calls it from one thread at a time, and always from the same thread with
-/// [`Options::single_thread`](crate::Options::single_thread). Blocking calls on the host fail
-/// inside its methods.
+/// The host calls the state machine from one thread at a time. With
+/// [`Options::single_thread`](crate::Options::single_thread), that is always the same thread. A
+/// blocking call on the host fails if it is made from inside a state machine method.
 pub trait StateMachine: Send {
-    /// Applies a command. The result goes to the caller of `propose`, on whichever member that is.
+    /// Applies a command. The result is returned to the caller of `propose`, on the member where
+    /// that call was made.
     ///
     /// # Errors
-    /// [`ApplyError::Rejected`] goes to the caller as well; it must be returned before anything is
-    /// changed. [`ApplyError::Failed`] stops this member.
+    /// Return [`ApplyError::Rejected`] to send a rejection to the caller of `propose`. It must be
+    /// returned before the state is changed. Returning [`ApplyError::Failed`] stops this member.
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError>;
 
-    /// Applies commands that were committed together, and adds one result for each, in order.
-    /// Bindings override it to cross the language boundary once per batch. After a failure or a
-    /// panic, the number of results identifies the failed command. A failure after the results of
-    /// all commands fails the whole batch: no result counts, and no command is blamed.
+    /// Applies commands that were committed together, and appends one result per command to
+    /// `results`, in order. Bindings override this method to cross the language boundary once per
+    /// batch. After a failure or a panic, the host uses the length of `results` to determine which
+    /// command failed. To report a failure of the whole batch, append one extra failure after the
+    /// last command's result. The host then discards all results, and blames no single command.
     fn apply_many(
         &mut self,
         commands: &[(&[u8], At)],
@@ -43,43 +46,47 @@ pub trait StateMachine: Send {
         Vec::new()
     }
 
-    /// Writes the whole state, for members that are behind and for a restart. Commands wait
-    /// meanwhile; see [`freeze`](Self::freeze).
+    /// Writes the whole state as a snapshot, which is used for restarts and for members that are
+    /// behind. No commands are applied during the call; see [`freeze`](Self::freeze) to avoid that
+    /// pause.
     ///
     /// # Errors
-    /// Returns the errors of `out`. The host then retries the snapshot later.
+    /// Return any error from writing to `out`. The host then retries the snapshot later.
     fn save(&self, out: &mut dyn Write) -> io::Result<()>;
 
     /// Replaces the whole state with one that [`save`](Self::save) wrote, on this member or
     /// another.
     ///
     /// # Errors
-    /// An error stops this member.
+    /// If this method returns an error, the member stops.
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()>;
 
-    /// Returns a point-in-time copy of the state, which is written while commands are still
-    /// applied. It must write the same as [`save`](Self::save) would. The default is `None`: there
-    /// is no cheap copy.
+    /// Returns a point-in-time copy of the state, which is written as a snapshot while commands
+    /// continue to be applied. The copy must write the same bytes as [`save`](Self::save) would.
+    /// The default returns `None`, which means that no cheap copy is available.
     fn freeze(&self) -> Option<Frozen> {
         None
     }
 
-    /// For a state machine with its own durable storage: makes all applied commands durable,
-    /// together with `mark`, in one transaction, and returns whether it did. Commands applied since
-    /// the last call must not survive a crash without a matching mark. The default stores nothing.
+    /// Makes all applied commands durable. Implement this method if the state machine has its own
+    /// durable storage. `mark` is opaque data in which the host records the log position; it must
+    /// be stored in the same transaction as the commands. A command's effects must never survive a
+    /// crash without a mark that covers the command. Returns whether the commands and `mark` were
+    /// stored. The default stores nothing and returns `false`.
     ///
     /// # Errors
-    /// An error stops this member.
+    /// If this method returns an error, the member stops.
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
         let _ = mark;
         Ok(false)
     }
 
-    /// Returns the mark of the last successful [`persist`](Self::persist). It is called once at
-    /// startup. Commands after that mark are applied again.
+    /// Returns the `mark` that the last successful [`persist`](Self::persist) stored. The host
+    /// calls this once at startup. The mark identifies a log position, and the host reapplies the
+    /// commands after that position.
     ///
     /// # Errors
-    /// An error stops this member.
+    /// If this method returns an error, the member stops.
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
@@ -92,64 +99,67 @@ pub trait StateMachine: Send {
     }
 
     /// Called when `at.time` has reached the [`next_deadline`](Self::next_deadline), at the same
-    /// log position on all members. It counts as a command, and should handle everything that is
-    /// due. Without a leader it is delayed, and other commands may be applied between the deadline
-    /// and this call.
+    /// log position on all members. The call counts as a command, and should handle all work that
+    /// is due. The call is delayed while the group has no leader. Other commands may be applied
+    /// between the deadline and this call.
     ///
     /// # Errors
-    /// An error stops this member.
+    /// If this method returns an error, the member stops.
     fn on_deadline(&mut self, at: At) -> io::Result<()> {
         let _ = at;
         Ok(())
     }
 
-    /// The newest version of the state machine that this program supports. It is called once, when
-    /// the group opens. A group starts at version 1, and keeps it until
-    /// [`Group::upgrade`](crate::Group::upgrade). The default is 1.
+    /// Returns the newest state machine version that this application supports. The host calls this
+    /// once, when the group opens. A group starts at version 1, and stays at its version until
+    /// [`Group::upgrade`](crate::Group::upgrade) is called. The default is 1.
     fn machine_version(&self) -> u32 {
         1
     }
 
-    /// Sets the active version for all later calls. It is 1 until the first call, and only
-    /// increases. The host calls this at the log position where the version is raised, before it
-    /// uses a stored state of a version above 1, and again after `restore`. So it may be called
-    /// several times with one version: convert the state only if that has not been done.
+    /// Sets the active state machine version for all later calls. The version is 1 until the first
+    /// call, and only increases. The host calls this method in three cases: at the log position
+    /// where the version is raised, before it uses a stored state whose version is above 1, and
+    /// again after `restore`. So the same version may be passed several times. Convert the state
+    /// only if it has not been converted yet.
     ///
     /// # Errors
-    /// An error stops this member.
+    /// If this method returns an error, the member stops.
     fn on_version(&mut self, version: u32) -> io::Result<()> {
         let _ = version;
         Ok(())
     }
 
-    /// Bytes that are equal for equal states, for [`Group::verify`](crate::Group::verify). The
-    /// default is `None`: the host hashes what [`save`](Self::save) writes. That is wrong if equal
-    /// states save different bytes, as a hash map does.
+    /// Returns a digest of the state for [`Group::verify`](crate::Group::verify). Equal states must
+    /// have equal digests. With the default, `None`, the host hashes the output of
+    /// [`save`](Self::save). Override the default if equal states can save different bytes, as
+    /// happens with a hash map.
     ///
     /// # Errors
-    /// After an error this member reports no digest, and keeps running.
+    /// If this method returns an error, the member reports no digest and keeps running.
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
 
-    /// Tells a language binding the version of the host's format that is active in the group. It is
-    /// 1 until the first call. Every member can read the encodings of that version, so `save`,
-    /// `freeze` and results may use them from now on. A state machine that encodes its own bytes
-    /// ignores this.
+    /// For language bindings: the host calls this to tell the state machine the group's active data
+    /// format version. Assume version 1 until the first call. Every member can decode data in the
+    /// active version. So after this call, `save`, `freeze` and command results may use that
+    /// version's encodings. A state machine that does its own encoding can ignore this call.
     #[doc(hidden)]
     fn set_format_version(&mut self, version: u32) {
         let _ = version;
     }
 
-    /// Runs the function of a read. The test kit overrides it to compare the state before and
-    /// after.
+    /// Runs a closure that the application has submitted as a read. The simulation in `testing`
+    /// overrides this method to check that the read does not change the state.
     #[doc(hidden)]
     fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {
         read();
     }
 }
 
-/// A point-in-time copy of a state, which another thread writes.
+/// A point-in-time copy of a state machine's state, as a function that writes the copy. Another
+/// thread calls the function to write a snapshot.
 pub type Frozen = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// The position and time of a command in its group's history. They are the same on all members.
@@ -167,12 +177,12 @@ pub struct At {
 pub enum ApplyError {
     /// The command is rejected and nothing was changed. The bytes go to the caller.
     Rejected(Vec<u8>),
-    /// A local failure, which other members may not have. This member stops, and reports the
+    /// A local failure, which may not occur on other members. This member stops, and reports the
     /// message.
     ///
-    /// If the program does not understand the command, write "command N cannot be decoded", with
-    /// its [`At::index`]. The host and the CLI then advise running another program version instead
-    /// of skipping the command.
+    /// If the application does not understand a command, use the message "command N cannot be
+    /// decoded", where N is the command's [`At::index`]. The host and the CLI then advise the
+    /// operator to run another version of the application, not to skip the command.
     Failed(String),
 }
 

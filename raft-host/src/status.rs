@@ -12,7 +12,7 @@ pub struct Status {
     pub group: u64,
     /// The id of this host.
     pub host: u64,
-    /// This host's member number in the group; zero until it is a member.
+    /// This host's member number (Raft node id) in the group; zero until the host is a member.
     pub member: u64,
     /// The id of the leader's host, if a leader is known.
     pub leader: Option<u64>,
@@ -24,22 +24,25 @@ pub struct Status {
     pub applied: u64,
     /// The index of the last entry in the log.
     pub last: u64,
-    /// How many commands were applied since the group was founded.
+    /// How many commands have been applied since the group was created.
     pub commands: u64,
-    /// The members, sorted by member number.
+    /// The group's members, sorted by member number (Raft node id).
     pub members: Vec<MemberStatus>,
-    /// Before the group's first start: the initial members' hosts that have not answered yet.
+    /// The hosts of the initial members that a new group is still waiting to hear from before it
+    /// can start for the first time.
     pub waits_for: Vec<u64>,
-    /// Why this host has stopped in this group, if it has.
+    /// The reason why the group has stopped running on this host, or `None` if it has not stopped.
     pub stopped: Option<String>,
     /// Whether this member has a leader, applies committed entries within an election timeout, and
     /// has disk space. Use it for readiness probes.
     pub is_ready: bool,
-    /// Whether the group is resting on this host: it sends and writes nothing until there is work.
+    /// Whether the group is resting (idle) on this host. A resting group sends no messages and
+    /// writes nothing until it has work.
     pub is_resting: bool,
     /// The active state machine version; zero until this host is a member.
     pub machine_version: u32,
-    /// The [`At::index`](crate::At::index) of the command at which this member has stopped.
+    /// The [`At::index`](crate::At::index) of the failed command that has stopped this member, if
+    /// any.
     pub failed_command: Option<u64>,
     /// The indexes of the commands that an operator has skipped.
     pub skipped_commands: Vec<u64>,
@@ -79,14 +82,14 @@ impl Status {
 pub struct MemberStatus {
     /// The id of the member's host.
     pub host: u64,
-    /// The member number, which the group never reuses.
+    /// The member number (Raft node id). The group never reuses a number.
     pub member: u64,
     /// The member's address, as stored in the group's replicated state.
     pub address: String,
     /// Whether the member is a voter. Otherwise it is a learner.
     pub is_voter: bool,
-    /// Whether the member's host has lost its disk, and runs on a different folder. It casts no
-    /// vote until it is added again, even if `is_voter` is set.
+    /// Whether the member's host is running, but has lost the member's data, for example with its
+    /// disk. Such a member does not vote until it is added again, even if `is_voter` is set.
     pub is_lost: bool,
     /// On the leader: how many entries the member is behind. `None` for a member that has lost its
     /// data.
@@ -127,21 +130,23 @@ pub enum Health {
     Healthy,
     /// The member keeps up, but a sync takes more than a third of an election timeout.
     SlowDisk,
-    /// The member lacks entries, or its state machine has a backlog.
+    /// The member is missing log entries, or its state machine has a backlog.
     Behind,
     /// The member's disk is nearly full: only the reserved space and the room for a snapshot are
     /// left.
     DiskFull,
-    /// The member's host is connected, but has not opened the group, or has stopped in it.
+    /// The member's host is connected, but the group is not open on that host, or has stopped
+    /// there.
     NotRunning,
     /// The member's host is not connected, or does not respond.
     Down,
-    /// The member's host runs without its data: see [`MemberStatus::is_lost`].
+    /// The member's host is running, but has lost the member's data: see
+    /// [`MemberStatus::is_lost`].
     Lost,
 }
 
 impl Health {
-    /// The name in JSON and in metrics, such as `disk_full`.
+    /// Returns the name of this health state in JSON and in metrics, such as `disk_full`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

@@ -1,4 +1,6 @@
-//! The default receiver of events. It writes to standard error only where that is safe.
+//! The default handler for a host's events. It prints the events that need attention to standard
+//! error. On Unix it prints nothing if standard error is closed, or is a pipe that is full or has
+//! no reader.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,8 +11,8 @@ use crate::calls::lock;
 use crate::event::Event;
 use crate::options::OnEvent;
 
-/// Thousands of groups may wait for the same founders, so an identical list is printed only once
-/// per this interval.
+/// The minimum interval between two messages that list the same missing initial members. Thousands
+/// of new groups may be waiting for the same hosts, and each would otherwise print the message.
 const REPEAT_WAIT_AFTER: Duration = Duration::from_secs(10);
 
 /// The lists of missing initial members that were printed recently, and when each was printed.
@@ -21,8 +23,8 @@ impl Filter {
     fn needs_attention(&mut self, event: &Event, now: Instant) -> bool {
         match event {
             Event::Warning { .. } | Event::Stopped { .. } => true,
-            // Without this log line, a first start that waits for a missing initial member looks
-            // like a hang.
+            // Print which initial members a new group is waiting for. Without that message, the
+            // group's first start would look like a hang.
             Event::WaitsForFounders { hosts, .. } if !hosts.is_empty() => {
                 self.0.retain(|_, written| now < *written + REPEAT_WAIT_AFTER);
                 !self.0.contains_key(hosts) && self.0.insert(hosts.clone(), now).is_none()
@@ -32,7 +34,8 @@ impl Filter {
     }
 }
 
-/// Returns a receiver that writes the events that need an operator's attention.
+/// Returns an event handler that prints the events that need an operator's attention to standard
+/// error.
 pub(crate) fn receiver(host: u64) -> OnEvent {
     let filter = Mutex::<Filter>::default();
     Arc::new(move |event| {
@@ -45,13 +48,14 @@ pub(crate) fn receiver(host: u64) -> OnEvent {
 
 pub(crate) fn write_line(line: &str) {
     if is_usable() {
-        // A single write keeps the line intact. A write error cannot be reported anywhere.
+        // Write the line in a single call, so that other output cannot split it. Write errors are
+        // ignored, because there is nowhere to report them.
         write(format!("raftcore: {line}\n").as_bytes());
     }
 }
 
-/// Writes without taking the lock of `Stderr`, which a concurrently forked child would inherit
-/// locked.
+/// Writes to standard error without taking the lock of `Stderr`. If another thread forked while the
+/// lock was held, the child process would inherit it locked.
 #[cfg(unix)]
 fn write(mut bytes: &[u8]) {
     use rustix::io::{retry_on_intr, write};
@@ -75,17 +79,19 @@ fn is_usable() -> bool {
     use rustix::io::{FdFlags, fcntl_getfd, retry_on_intr};
 
     let stderr = io::stderr();
-    // If the program has closed standard error, a file or socket of the host may have descriptor 2.
-    // Those have `CLOEXEC`, and a descriptor that was inherited or set by `dup2` does not.
+    // If the application has closed standard error, one of the host's own files or sockets may have
+    // been given descriptor 2. Detect that by the `CLOEXEC` flag: the host's descriptors have it,
+    // and a descriptor that was inherited or set by `dup2` does not.
     if !fcntl_getfd(&stderr).is_ok_and(|flags| !flags.contains(FdFlags::CLOEXEC)) {
         return false;
     }
-    // A write to a pipe without a reader raises SIGPIPE, which kills a C program. A write to a full
-    // pipe would block the thread that delivers events, and with it `close`.
+    // Poll standard error first, in case it is a pipe. Writing to a pipe without a reader raises
+    // SIGPIPE, which kills a C program. Writing to a full pipe would block the thread that delivers
+    // events, and therefore `close`.
     let mut polled = [PollFd::new(&stderr, PollFlags::OUT)];
     let patience = Timespec { tv_sec: 0, tv_nsec: 100_000_000 };
     let is_ready = retry_on_intr(|| poll(&mut polled, Some(&patience))) == Ok(1);
-    // `NVAL` does not count: macOS gives it for terminals, which it cannot poll.
+    // Do not treat `NVAL` as an error. macOS returns it for terminals, because it cannot poll them.
     is_ready && !polled[0].revents().intersects(PollFlags::ERR | PollFlags::HUP)
 }
 
@@ -99,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn groups_that_wait_for_the_same_founders_share_one_line() {
+    fn groups_that_wait_for_the_same_initial_members_print_one_log_line() {
         let (mut filter, start) = (Filter::default(), Instant::now());
         let mut lines = |hosts: &[u64], now| {
             let events =

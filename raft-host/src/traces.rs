@@ -1,4 +1,4 @@
-//! A receiver of events for the crate `tracing`.
+//! An event handler that forwards a host's events to the `tracing` crate.
 
 use std::sync::Arc;
 
@@ -13,8 +13,9 @@ impl Options {
     /// Sets [`on_event`](Self::on_event) to a receiver that passes events to `tracing`, with the
     /// target `raftcore` and the fields `host` and `group`. It needs the feature `tracing`.
     ///
-    /// A stop has the level error. A warning, a lost connection and missing founders have the level
-    /// warn. Snapshots have the level debug, and all other events the level info.
+    /// `Stopped` events are logged at the error level. Warnings, lost connections and waits for
+    /// missing initial members are logged at the warn level. Snapshots are logged at the debug
+    /// level, and all other events at the info level.
     pub fn trace_events(&mut self) {
         let host = self.id;
         self.on_event = Some(Arc::new(move |event| trace(host, event)));

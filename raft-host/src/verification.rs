@@ -2,15 +2,15 @@
 
 use crate::codec::{Put, Take};
 
-/// The result of [`Group::verify`](crate::Group::verify). All states are equal if both lists are
-/// empty.
+/// The result of [`Group::verify`](crate::Group::verify). The states of all members are equal if
+/// `differing` and `silent` are both empty.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Verification {
     /// The [`At::index`](crate::At::index) of the last command in the states that were compared.
     pub index: u64,
-    /// The hosts whose digest is not the most common one. In a tie, all hosts that returned a
-    /// digest.
+    /// The hosts whose state digest differs from the most common digest. If several digests are
+    /// equally common, lists all hosts that returned a digest.
     pub differing: Vec<u64>,
     /// The hosts that returned no digest: they are down, stopped or behind, or their state machine
     /// failed to compute one.
@@ -42,7 +42,8 @@ impl Verification {
         bytes
     }
 
-    /// Decodes the engine's result. It is public for the simulator.
+    /// Decodes the bytes that the engine returns for a verification. This function is public only
+    /// for the simulator.
     #[doc(hidden)]
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Self {
@@ -59,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn minority_digests_are_reported_as_differing_and_in_a_tie_all_are() {
+    fn hosts_with_a_minority_digest_are_reported_and_a_tie_reports_every_host() {
         let found = |digests: &[Option<u128>]| {
             let digests: Vec<_> = (1..).zip(digests.iter().copied()).collect();
             let found = Verification::decode(&Verification::compare(7, &digests).encode());

@@ -1,4 +1,5 @@
-//! `certs`: a certificate authority and host certificates for a small cluster.
+//! The `certs` subcommand, which manages a certificate authority and host certificates for a small
+//! cluster.
 
 mod store;
 mod x509;
@@ -58,7 +59,7 @@ pub(crate) fn renew(arguments: &Arguments<'_>) -> Result<Output> {
     }
     store.renew(&hosts, arguments.value("days"))?;
     let renewed = named("host", &hosts.keys().collect::<Vec<_>>());
-    let line = format!("Renewed: {renewed}. Copy host-ID.pem to its host, which needs no restart.");
+    let line = format!("Renewed: {renewed}. Copy host-ID.pem to its host. No restart is needed.");
     Ok(describe(&store.path)?.line(line))
 }
 
@@ -95,8 +96,8 @@ pub(crate) fn switch(arguments: &Arguments<'_>) -> Result<Output> {
             if !store.trusted.iter().any(|it| it.has_key(&key)) {
                 return Err(Failure::at(&next, format!("this key does not match {TRUSTED}")));
             }
-            // This step deletes the old authority's key, so first check that every host's key is
-            // present.
+            // Check that every host's key is present before the rename below, which irreversibly
+            // overwrites the old CA's private key.
             store.hosts.keys().try_for_each(|id| store.host(*id).map(drop))?;
             let renamed = fs::rename(next, signing).and_then(|()| files::sync_folder(&path));
             renamed.map_err(|error| Failure::at(&path, error))?;
@@ -118,7 +119,8 @@ pub(crate) fn finish(arguments: &Arguments<'_>) -> Result<Output> {
     }
     if store.stage() == Stage::Begun || !store.outdated().is_empty() {
         return Err(Failure::failed(
-            "some certificates still use the old authority: `switch` first",
+            "some certificates still use the old authority: run `raftcore certs authority \
+             switch` first",
         ));
     }
     let risk = "A host that still has a certificate of the old authority will be refused.";
@@ -130,7 +132,8 @@ pub(crate) fn finish(arguments: &Arguments<'_>) -> Result<Output> {
 fn open_for_writing(arguments: &Arguments<'_>) -> Result<Store> {
     system::become_owner(&arguments.folder())?;
     let store = Store::open(&arguments.folder())?;
-    // An interrupted command may have left an unsynced rename that this command depends on.
+    // Sync the folder first: an earlier, interrupted command may have left an unsynced rename that
+    // this command depends on.
     files::settle(&store.path)?;
     Ok(store)
 }
@@ -213,7 +216,7 @@ mod tests {
     use super::name;
 
     #[test]
-    fn a_name_may_have_a_port_and_must_be_valid() {
+    fn parsing_an_address_drops_the_port_and_rejects_malformed_hosts() {
         for (text, expected) in [("DB1:7100", "db1"), ("[::1]:7", "::1"), ("::1", "::1")] {
             assert_eq!(name(text).as_deref(), Some(expected));
         }

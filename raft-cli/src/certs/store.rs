@@ -1,7 +1,8 @@
-//! The folder with an authority and the certificates that it has signed.
+//! The folder that holds a certificate authority (CA) and the host certificates that it has signed.
 //!
-//! The files alone determine the stage of a renewal of the authority. Each change replaces one
-//! file, and each command accepts the files that its own earlier run wrote, so it can be repeated.
+//! An interrupted command can be repeated, for three reasons. The stage of a CA renewal is derived
+//! only from the files in the certificate folder. Each change replaces a single file. And a command
+//! accepts files that an earlier run of the same command wrote.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,21 +21,21 @@ pub(super) const NEXT_KEY: &str = "authority-next.key";
 /// The DNS names and IP addresses of each host; empty if the user gave only the host's id.
 pub(super) type Hosts = BTreeMap<u64, Vec<String>>;
 
-/// The stage of a renewal of the authority.
+/// The stage reached in replacing the certificate authority (CA) with a new one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stage {
-    /// One authority is trusted.
+    /// No renewal is in progress: only one CA is trusted.
     Settled,
-    /// A second authority is trusted, but signs nothing yet.
+    /// A new CA is trusted along with the old one, but signs nothing yet.
     Begun,
-    /// The second authority signs the certificates.
+    /// The new CA signs the host certificates. The old CA is still trusted.
     Switched,
 }
 
 pub(super) struct Store {
     pub(super) path: PathBuf,
     pub(super) trusted: Vec<Certificate>,
-    /// The trusted authority that currently signs, and its key.
+    /// The certificate and private key of the CA that currently signs host certificates.
     pub(super) signer: Certificate,
     key: KeyPair,
     pub(super) hosts: BTreeMap<u64, Certificate>,
@@ -49,8 +50,8 @@ impl Store {
         Self::with(path, trusted, read_key(&path.join(SIGNING_KEY))?)
     }
 
-    /// Creates an authority and these hosts' certificates. The authority's certificate is written
-    /// last, so that no host can start with an incomplete set.
+    /// Creates a CA, and certificates for `hosts`. The CA's certificate is written last, so that no
+    /// host can start with an incomplete set of files.
     pub(super) fn create(path: &Path, hosts: &Hosts, (days, own_days): (u16, u16)) -> Result<()> {
         let mut certificates = hosts.keys().map(|id| path.join(format!("host-{id}.pem")));
         if !exists(&path.join(SIGNING_KEY))
@@ -96,7 +97,7 @@ impl Store {
         }
     }
 
-    /// The hosts whose certificate was not signed by the current signer.
+    /// Returns the hosts whose certificate was not signed by the current signing CA.
     pub(super) fn outdated(&self) -> Vec<u64> {
         let old = self.hosts.iter().filter(|(_, it)| it.issuer != self.signer.subject);
         old.map(|(id, _)| *id).collect()
@@ -134,9 +135,11 @@ impl Store {
         Err(Failure::at(&self.path, cause))
     }
 
-    /// Rejects hosts that already have a certificate, unless an earlier run of the same command
-    /// created it: a run that was interrupted, or that finished recently and may not have reported
-    /// success.
+    /// Fails if one of `hosts` already has a certificate, unless the user seems to be repeating a
+    /// command. A user may do that after a command was interrupted, or ended without reporting
+    /// success. A command counts as repeated if it meets two conditions. First, the existing
+    /// certificates match what it would create. Second, some certificates are still missing, or all
+    /// were issued recently.
     pub(super) fn check_new(&self, hosts: &Hosts, days: u16) -> Result<()> {
         self.check_made_for(hosts)?;
         let is_unfinished = hosts.keys().any(|id| !self.hosts.contains_key(id));
@@ -144,7 +147,8 @@ impl Store {
         hosts.keys().find(is_old).map_or(Ok(()), |id| Err(taken(&self.host_file(*id, "pem"))))
     }
 
-    /// Rejects existing certificates that [`add`](Self::add) cannot have created for these hosts.
+    /// Checks the existing certificates of `hosts`. Fails if one differs from what
+    /// [`add`](Self::add) would create, for example in its names or its issuer.
     fn check_made_for(&self, hosts: &Hosts) -> Result<()> {
         let has_all_keys = hosts.keys().all(|id| exists(&self.host_file(*id, "key")));
         for (&id, names) in hosts.iter().filter(|(id, _)| self.hosts.contains_key(id)) {
@@ -156,7 +160,8 @@ impl Store {
         Ok(())
     }
 
-    /// Creates the missing files of these hosts: first all keys, then the certificates.
+    /// Creates the missing key and certificate files of `hosts`: first all keys, then the
+    /// certificates.
     pub(super) fn add(&self, hosts: &Hosts, days: u16) -> Result<()> {
         let mut texts = Vec::new();
         for (&id, names) in hosts.iter().filter(|(id, _)| !self.hosts.contains_key(id)) {
@@ -166,7 +171,8 @@ impl Store {
         texts.iter().try_for_each(|(path, text)| files::write(path, text, PUBLIC))
     }
 
-    /// Replaces the certificates of these hosts. None is written unless all can be signed.
+    /// Replaces the certificates of `hosts`. No file is written unless all certificates can be
+    /// signed.
     pub(super) fn renew(&self, hosts: &Hosts, days: u16) -> Result<()> {
         let mut texts = Vec::new();
         for (&id, names) in hosts {
@@ -186,7 +192,7 @@ fn taken(certificate: &Path) -> Failure {
     Failure::at(certificate, "the file exists: use `certs renew`, or delete it to create a new one")
 }
 
-/// Reads the key that an interrupted command has left, or generates a new key.
+/// Reads the key at `path` if an interrupted command left one there. If not, generates a new key.
 pub(super) fn read_or_make_key(path: &Path) -> Result<KeyPair> {
     if exists(path) {
         return read_key(path);
@@ -219,7 +225,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_expired_authority_signs_nothing() {
+    fn an_expired_ca_cannot_sign_certificates() {
         let (key, own) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
         let trusted = Certificate::parse_all(&x509::authority(&key, 0).unwrap()).unwrap();
         let signer = trusted[0].clone();

@@ -29,7 +29,7 @@ pub(super) struct Certificate {
 }
 
 impl Certificate {
-    /// Parses all certificates in PEM text. `None` unless there is at least one.
+    /// Parses all certificates in PEM text. Returns `None` if there is none, or if one is invalid.
     pub(super) fn parse_all(text: &str) -> Option<Vec<Self>> {
         let all = pem::parse_many(text).ok()?;
         all.iter().map(Self::parse).collect::<Option<Vec<_>>>().filter(|all| !all.is_empty())
@@ -59,7 +59,8 @@ impl Certificate {
         })
     }
 
-    /// Whether the certificate expires within 12 hours of one that is issued now for `days` days.
+    /// Whether the certificate looks freshly issued with a validity of `days` days. It does if it
+    /// expires `days` days from now, give or take 12 hours.
     pub(super) fn is_new(&self, days: u16) -> bool {
         let expected = OffsetDateTime::now_utc() + Duration::days(days.into());
         (expected.unix_timestamp() - self.expires).abs() < Duration::DAY.whole_seconds() / 2
@@ -117,14 +118,15 @@ pub(super) fn host(
     fields.extended_key_usages =
         vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     fields.use_authority_key_identifier_extension = true;
-    // The default serial number is derived from the key, so it would repeat after a renewal.
+    // Build the serial number from the time and the host id. The default serial number is derived
+    // from the key, so a renewed certificate would get the same one.
     let now = OffsetDateTime::now_utc().unix_timestamp_nanos() as u64;
     fields.serial_number = Some([now.to_be_bytes(), id.to_be_bytes()].concat().into());
     Ok(fields.signed_by(key, &Issuer::new(authority_fields(authority, days), authority))?.pem())
 }
 
-/// The authority's name is derived from its key, so two authorities have different names and the
-/// key alone is enough to sign.
+/// Returns the fields of a CA certificate. The CA's name is derived from its key. So different CAs
+/// have different names, and signing needs only the key, not the CA certificate.
 fn authority_fields(key: &KeyPair, days: u16) -> CertificateParams {
     let mut fields = CertificateParams::default();
     let id = fields.key_identifier(key);
@@ -149,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_certificate_is_read_back_also_with_a_date_after_2049() {
+    fn a_generated_certificate_is_parsed_even_if_it_expires_after_2049() {
         let (signer, key) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
         let names = ["db1.example", "10.0.0.1", "::1"].map(str::to_owned);
         let text =

@@ -1,12 +1,13 @@
-//! Advice for a group that lacks members. Adding a member needs a leader, so the advice depends on
-//! how many voters are left.
+//! Advice for the operator of a group whose members are lost or unreachable. Adding a member needs
+//! a leader, so the advice depends on how many voters are left.
 
 use raftcore_host::repair;
 use serde_json::Value;
 
 use crate::output::{cell, items, named};
 
-/// A host counts as silent after this many seconds without contact. Idle hosts ping each other.
+/// A host counts as unreachable after this many seconds without contact. Even idle hosts stay in
+/// contact, because they ping each other.
 const SILENT_SECONDS: f64 = 5.0;
 const RECOVER: &str = "stop the survivors, and run `raftcore recover inspect` on each";
 
@@ -32,7 +33,7 @@ pub(super) fn lacks_quorum(group: &Value) -> bool {
     is_running && (group["leader"].is_null() || is_quorum_lost(group))
 }
 
-/// Advice on a group's members that have lost their disk or are silent.
+/// Returns advice for the operator about members that have lost their disk or are unreachable.
 pub(super) fn about_members(group: &Value, host: &Value) -> Vec<String> {
     let id = &group["group"];
     let lost = items(&group["members"]).iter().filter(|member| is_lost(member));
@@ -40,7 +41,8 @@ pub(super) fn about_members(group: &Value, host: &Value) -> Vec<String> {
     if lacks_quorum(group) {
         return lost.map(|it| has_lost(it) + ".").chain(without_quorum(group, host)).collect();
     }
-    // A stopped member rejects calls and knows no leader, so the command must run elsewhere.
+    // If this member has stopped, it rejects calls and knows no leader. The advice must then send
+    // the user to another member to run `members add`.
     let place = if group["stopped"].is_null() { "" } else { " on a member that has a leader" };
     let cure = |it: &Value| {
         let (host, address) = (&it["host"], cell(&it["address"]));
@@ -53,8 +55,8 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
     let id = &group["group"];
     if is_quorum_lost(group) {
         return Some(format!(
-            "Group {id} has lost its quorum. Start those hosts on their old folders. If the \
-             folders are permanently lost, {RECOVER}."
+            "Group {id} has lost its quorum. Some hosts run without their old data folders: \
+             restart them on those folders. If those folders are permanently lost, {RECOVER}."
         ));
     }
     let is_silent = |member: &Value| {
@@ -64,8 +66,8 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
         !is_lost(member) && member["host"] != group["host"] && (is_down || !is_heard)
     };
     let silent = voters(group, is_silent);
-    // If a majority is reachable, give no advice: an election is running, or a warning has the
-    // cause.
+    // If a majority is reachable, give no advice. Either an election is in progress, or one of the
+    // host's warnings already explains why there is no leader.
     let is_majority_missing =
         2 * (silent.len() + voters(group, is_lost).len()) >= voters(group, |_| true).len();
     (!silent.is_empty() && is_majority_missing && host["is_stalled"] != true).then(|| {
@@ -77,14 +79,16 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
     })
 }
 
-/// Extra advice if `reason` recommends `add_member`: this host cannot know whether a quorum exists.
+/// Returns a hint about recovery if `reason`, a message from the host, recommends `add_member`.
+/// That call works only while the group has a quorum. The host cannot know whether the group has
+/// one. So the hint tells the user how to recover if too few members are left.
 pub(super) fn about_being_added(reason: &str) -> Option<String> {
     let advice =
         format!("Adding this host needs a leader. If too few members are left, {RECOVER}.");
     reason.contains("add_member").then_some(advice)
 }
 
-/// Advice for a member that stopped because its program cannot decode a command.
+/// Returns advice for a member that stopped because the application cannot decode a command.
 pub(super) fn about_undecodable(group: u64, index: u64, reason: &str) -> Option<String> {
     let cure = repair::cure_if_undecodable(index, reason)?;
     Some(format!("The program cannot decode command {index} of group {group}: {cure}."))
@@ -96,7 +100,7 @@ mod tests {
 
     use super::*;
 
-    /// The advice that host 1 of three gets.
+    /// Returns the advice shown on host 1 of a group with three voters.
     fn advice(leader: Option<u64>, lost: &[u64], silent: &[u64]) -> String {
         let member = |host| {
             let heard = (!silent.contains(&host)).then_some(0.1);
@@ -111,11 +115,11 @@ mod tests {
     }
 
     #[test]
-    fn members_add_is_advised_only_with_a_quorum() {
+    fn advice_suggests_members_add_only_if_the_group_has_a_quorum() {
         assert!(advice(Some(1), &[3], &[]).contains("`raftcore members add FOLDER 3 a:1`"));
         assert_eq!(advice(None, &[], &[3]), "");
         for (advice, first_step) in [
-            (advice(Some(1), &[2, 3], &[]), "on their old folders"),
+            (advice(Some(1), &[2, 3], &[]), "without their old data folders"),
             (advice(None, &[3], &[2]), "start host 2,"),
             (advice(None, &[], &[2, 3]), "start hosts 2"),
         ] {

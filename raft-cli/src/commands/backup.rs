@@ -33,7 +33,7 @@ pub(crate) fn backup(arguments: &Arguments<'_>) -> Result<Output> {
     if arguments.path("to").is_some()
         && let Some(unopened) = source.unopened(arguments).ok().filter(|it| !it.is_empty())
     {
-        tell(&format!("Warning: the folder also stores {}.", named("group", &unopened)));
+        tell(&format!("Warning: the folder also stores unopened {}.", named("group", &unopened)));
     }
     let infos = match (arguments.path("to"), arguments.path("to-folder"), &groups[..]) {
         (_, Some(folder), _) => {
@@ -68,7 +68,7 @@ impl Source {
             }
             (Target::Stopped(stopped), true) => {
                 tell("The commands after the last snapshot are not in this backup.");
-                tell("Its time is that of the last command in the snapshot.");
+                tell("The backup's time is that of the last command in the snapshot.");
                 let folder = stopped.read()?;
                 let is_all = arguments.groups().is_empty();
                 let groups = if is_all { stored_groups(&folder) } else { stopped.groups(&folder) };
@@ -88,7 +88,8 @@ impl Source {
         }
     }
 
-    /// The requested groups that are stored in the folder but not opened by its host.
+    /// Returns the groups that the data folder stores, but that the running host has not opened.
+    /// Returns none if the user chose groups with `--group`.
     fn unopened(&self, arguments: &Arguments<'_>) -> Result<Vec<u64>> {
         let Self::Host { running, .. } = self else { return Ok(Vec::new()) };
         if !arguments.groups().is_empty() {
@@ -97,7 +98,9 @@ impl Source {
         if let Some(groups) = running.status["unopened_groups"].as_array() {
             return Ok(groups.iter().filter_map(Value::as_u64).collect());
         }
-        // Fall back to reading the log, which can fail while the host writes to it.
+        // A host of an older release does not report the groups that it stores but has not opened.
+        // Find them by reading the host's log. Retry the read, because it can fail while the host
+        // is writing.
         let stopped = Stopped::new(arguments.folder(), Vec::new());
         let folder = (0..5).find_map(|_| stopped.read().ok()).ok_or_else(|| {
             Failure::failed(
@@ -110,7 +113,8 @@ impl Source {
         Ok(stored)
     }
 
-    /// Fails, and lists the groups, if some groups are known to be unavailable for a backup.
+    /// Fails if the backup would be incomplete, because some groups are not open, have stopped, or
+    /// have no snapshot. The error lists those groups.
     fn check_complete(&self, groups: &[u64], arguments: &Arguments<'_>) -> Result<()> {
         let obstacles = match self {
             Self::Host { running, .. } => vec![
@@ -135,8 +139,8 @@ impl Source {
         Ok(())
     }
 
-    /// Writes one group's backup. Returns its index, and its timestamp unless that is the current
-    /// time.
+    /// Writes one group's backup to `out`, and returns the backup's index. If the backup is made
+    /// from a stopped host's last snapshot, also returns the time of that snapshot.
     fn write(&self, group: u64, out: &mut dyn Write) -> Result<(u64, Option<Duration>)> {
         let written = match self {
             Self::Host { running, is_local } => {
@@ -173,7 +177,11 @@ impl Source {
                 confirm(arguments, &[format!("{} exists, and will be replaced.", path.display())])?;
             }
             Ok(_) => {
-                return Err(Failure::at(path, "not a regular file: name one, or use --to -"));
+                return Err(Failure::at(
+                    path,
+                    "not a regular file: pass a regular file to --to, or use `--to -` for \
+                     standard output",
+                ));
             }
             Err(_) => {}
         }
@@ -184,21 +192,23 @@ impl Source {
         Ok(info)
     }
 
-    /// Writes a temporary folder and renames it when it is complete. Never replaces an existing
-    /// folder.
+    /// Writes the backups into a temporary folder, and renames that folder to `path` when it is
+    /// complete. Never replaces an existing folder.
     fn write_folder(&self, groups: &[u64], path: &Path) -> Result<Vec<BackupInfo>> {
-        // An earlier run may have been killed between renaming the folder and syncing its parent.
+        // An earlier `backup` command may have been killed after it renamed its folder, but before
+        // it synced the parent folder. Sync the parent folder now, to make that rename durable.
         files::settle(files::parent(path))?;
         if path.symlink_metadata().is_ok() {
             let is_set = matches!(Contents::read(path), Ok(Some(_)));
-            let what = if is_set { ", with a backup that was finished earlier" } else { "" };
+            let what = if is_set { " and holds a complete backup" } else { "" };
             let cause =
                 format!("the path already exists{what}: name a new folder, for example by date");
             return Err(Failure::at(path, cause));
         }
         let (partial, failed) = (Partial::folder(path)?, |error| Failure::at(path, error));
-        // Create the list first, empty, so that a crash cannot leave what looks like a set without
-        // a list.
+        // Create an empty `contents.txt` before any backup file. Older releases wrote no such list,
+        // so `restore` accepts a folder without one as complete. Without this step, a crash could
+        // leave a partial set that looks complete.
         let mut list =
             files::create(&partial.path.join(contents::FILE), PRIVATE).map_err(failed)?;
         files::sync_folder(&partial.path).map_err(failed)?;
@@ -234,7 +244,8 @@ impl Source {
     }
 }
 
-/// Excludes the groups that the host has left, which its program may still open.
+/// Removes from `groups` every group that this host has left. Such a group can be in the list
+/// because the application still has it open.
 fn skip_left(groups: &mut Vec<u64>, running: &Running) -> Result<()> {
     let left: Vec<u64> =
         items(&running.status["left_groups"]).iter().filter_map(Value::as_u64).collect();
@@ -264,8 +275,8 @@ fn incomplete(cause: &str) -> Failure {
     ))
 }
 
-/// Adds the untried groups to the error. The backup stops at the first failure, because each
-/// further group might wait for its timeout.
+/// Adds the groups that were not attempted to the error message. The backup stops at the first
+/// failure, because every further group might also wait for a full timeout.
 fn with_untried(mut failure: Failure, untried: &[u64]) -> Failure {
     failure.message += ". The backup folder was not created";
     if !untried.is_empty() {

@@ -49,7 +49,8 @@ fn of_report(report: &Report) -> Output {
             "snapshot_bytes": group.snapshot.map(|(_, bytes)| bytes),
         })
     });
-    // In a host's folder, group 0 has only the host's own records.
+    // Hide group 0 if it has no entries: in a host's data folder it is not a real group, and stores
+    // only the host's own metadata.
     let groups: Vec<Value> = groups.filter(|it| it["group"] != 0 || it["last"] != 0).collect();
     let header =
         ["group", "term", "commit", "first", "last", "bytes", "snapshot", "snapshot_bytes"];
@@ -61,7 +62,7 @@ fn of_report(report: &Report) -> Output {
         .lines(unfinished)
 }
 
-/// The command at which a member has stopped.
+/// The command whose failure has stopped a member.
 struct Failed {
     group: u64,
     index: u64,
@@ -70,7 +71,8 @@ struct Failed {
 }
 
 impl Failed {
-    /// Finds the one failed command among the chosen groups, or the one with this index.
+    /// Finds the command that stopped one of the selected groups. If `index` is given, only a
+    /// command with that index matches. Fails if several groups match.
     fn find(target: &Target, index: Option<u64>) -> Result<Option<Self>> {
         let mut all = Vec::new();
         match target {
@@ -111,13 +113,18 @@ impl Failed {
         if let Some(advice) = advice::about_undecodable(*group, *index, reason) {
             lines.push(advice);
         } else if command.starts_with(PYTHON_MARK) {
-            lines.push("This is a Python value: decode it with `failed_command()`.".into());
+            lines.push(
+                "The command is an encoded Python value. To decode it, call the group's \
+                 `failed_command()`."
+                    .into(),
+            );
         }
         lines
     }
 }
 
-/// Advice for the case that no failed command was found, or none with the given index.
+/// Returns advice on how to find a command that the state machine failed to apply. It is shown when
+/// the tool finds no failed command, or none at the requested index.
 fn how_to_find(target: &Target) -> Result<String> {
     if let Target::Stopped(stopped) = target
         && let Some(crash) = stopped.crashes(&stopped.read()?)?.iter().find(|it| !it.is_blamed)
@@ -130,9 +137,9 @@ fn how_to_find(target: &Target) -> Result<String> {
             crash.group
         ));
     }
-    Ok("run `raftcore log show` on a member that has stopped. A command that crashes the host or \
-        never returns is shown on the stopped host, after two more starts have failed at that \
-        command"
+    Ok("run `raftcore log show` on a member that has stopped. If a command crashes the host or \
+         never returns, it can be shown only after two more starts of the host have failed at \
+         that command, and while the host is stopped"
         .to_owned())
 }
 
@@ -151,7 +158,8 @@ pub(crate) fn show(arguments: &Arguments<'_>) -> Result<Output> {
         "command": String::from_utf8_lossy(&failed.command), "command_hex": hex,
     });
     let is_skipped = skipping_groups(&target, failed.index)?.contains(&failed.group);
-    let skipped = is_skipped.then(|| "It is skipped when the host starts again.".to_owned());
+    let skipped =
+        is_skipped.then(|| "The command will be skipped when the host starts again.".to_owned());
     Ok(Output::new(json).lines(failed.lines()).lines(skipped))
 }
 
@@ -162,8 +170,8 @@ pub(crate) fn skip(arguments: &Arguments<'_>) -> Result<Output> {
     };
     let (group, mut lines) = (failed.group, failed.lines());
     lines.push(format!("Command {index} will be lost: no member will ever apply it."));
-    let undoes = "If an earlier program has applied this command, skipping it undoes an \
-                  acknowledged write: go back to that program instead.";
+    let undoes = "If an earlier version of the application has applied this command, skipping it \
+                  undoes an acknowledged write: go back to that version instead.";
     lines.push(undoes.to_owned());
     match &target {
         Target::Running(running) => {
@@ -186,7 +194,7 @@ pub(crate) fn skip(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(skipped(&target, group, index))
 }
 
-/// The groups that have stored a skip of this command.
+/// Returns the groups in which the command at `index` is already marked as skipped.
 fn skipping_groups(target: &Target, index: u64) -> Result<Vec<u64>> {
     let mut groups = Vec::new();
     match target {
@@ -204,7 +212,8 @@ fn skipping_groups(target: &Target, index: u64) -> Result<Vec<u64>> {
     Ok(groups)
 }
 
-/// Succeeds if the command was already skipped, so that `log skip` is idempotent.
+/// Handles `log skip` when the member has not stopped at command `index`. Succeeds if that command
+/// was already skipped, which makes `log skip` idempotent. Fails otherwise.
 fn skipped_before(target: &Target, index: u64) -> Result<Output> {
     if let Some(group) = skipping_groups(target, index)?.first() {
         return Ok(skipped(target, *group, index));
@@ -216,7 +225,9 @@ fn skipped_before(target: &Target, index: u64) -> Result<Output> {
 fn skipped(target: &Target, group: u64, index: u64) -> Output {
     let next = match target {
         Target::Running(_) => "Restart the hosts that have stopped.",
-        Target::Stopped(_) => "Repeat this on each host that fails at it, then start the hosts.",
+        Target::Stopped(_) => {
+            "Repeat `log skip` on each host that fails at this command, then start the hosts."
+        }
     };
     Output::new(json!({ "group": group, "index": index }))
         .line(format!("Group {group} skips command {index}. {next}"))
@@ -227,7 +238,7 @@ mod tests {
     use super::Failed;
 
     #[test]
-    fn decoding_hint_is_shown_only_for_python_commands() {
+    fn hint_on_decoding_a_failed_command_is_shown_only_for_python_commands() {
         for (command, has_hint) in [(&b"\xc1py1\xa1a"[..], true), (b"py1", false)] {
             let failed =
                 Failed { group: 1, index: 1, reason: String::new(), command: command.into() };

@@ -26,7 +26,10 @@ pub(crate) fn snapshot(arguments: &Arguments<'_>) -> Result<Output> {
 pub(crate) fn upgrade(arguments: &Arguments<'_>) -> Result<Output> {
     let running = Target::running(arguments)?;
     let groups = running.ids()?;
-    let raises = format!("This raises {} to this program's version.", named("group", &groups));
+    let raises = format!(
+        "This upgrades {} to this program's state machine version.",
+        named("group", &groups)
+    );
     confirm(arguments, &[raises, "No member can go back to an older program afterwards.".into()])?;
     let mut results = running.call("upgrading", &Call::Upgrade, &groups);
     let mut changes = BTreeMap::<_, Vec<u64>>::new();
@@ -80,8 +83,9 @@ pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(output.lines(verdict).failing(failure))
 }
 
-/// The message for states that differ while no majority of the voters agrees. Replacing a disk then
-/// could destroy the quorum, or the only correct state.
+/// Returns an error message if the members' states differ, and no majority of the voters shares one
+/// state. The message warns against replacing a member's disk, because that could destroy the
+/// quorum or the only correct state.
 fn without_majority(group: &Value, found: &Value) -> Option<String> {
     let (differing, silent) = (items(&found["differing"]), items(&found["silent"]));
     let voters = items(&group["members"]).iter().filter(|member| member["is_voter"] == true);
@@ -96,7 +100,7 @@ fn without_majority(group: &Value, found: &Value) -> Option<String> {
          state"
             .to_owned()
     } else {
-        format!("Start {}, and repeat this", named("silent host", silent))
+        format!("Start {}, and repeat this command", named("silent host", silent))
     };
     let (hosts, id) = (named("host", differing), id_of(group));
     Some(format!(
@@ -110,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn disk_replacement_is_advised_only_if_a_majority_agrees() {
+    fn verify_advises_no_repair_unless_most_voters_agree_with_each_other() {
         let message = |voters: u64, differing: &[u64], silent: &[u64]| {
             let member = |host| json!({ "host": host, "is_voter": host <= voters });
             let group = json!({ "group": 1, "members": (1..=7).map(member).collect::<Value>() });
@@ -118,7 +122,7 @@ mod tests {
         };
         let tie = message(3, &[1, 3], &[2]).unwrap();
         assert!(
-            tie.ends_with("replace nothing yet. Start silent host 2, and repeat this"),
+            tie.ends_with("replace nothing yet. Start silent host 2, and repeat this command"),
             "{tie}"
         );
         assert!(message(5, &[1], &[2, 3]).is_some());

@@ -57,8 +57,9 @@ fn has_member(group: &Value, host: u64) -> bool {
     items(&group["members"]).iter().any(|member| member["host"] == host)
 }
 
-/// The groups given by `--group`, or else the groups that contain one of these hosts. If the status
-/// shows none, returns all groups, because the status may be slightly stale.
+/// Returns the groups given by `--group`. Without that option, returns the groups that have one of
+/// `hosts` as a member, according to the running host's status. That status may be slightly stale,
+/// so if it shows no such group, returns all groups.
 fn groups_with(running: &Running, arguments: &Arguments<'_>, hosts: &[u64]) -> Result<Vec<u64>> {
     let found = running.ids_where(|group| hosts.iter().any(|host| has_member(group, *host)));
     if found.is_empty() || !arguments.groups().is_empty() { running.ids() } else { Ok(found) }
@@ -68,10 +69,11 @@ pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
     let (host, address): (u64, String) = (arguments.value("HOST"), arguments.value("ADDRESS"));
     let running = Target::running(arguments)?;
     let (groups, new) = (running.ids()?, running.ids_where(|group| !has_member(group, host)));
-    // Ask first: the operator may have kept the host out of some groups on purpose.
+    // Without `--group`, the host is added to all groups. If it is already in some groups but not
+    // in all, that may be deliberate, so ask for confirmation.
     if arguments.groups().is_empty() && !new.is_empty() && new.len() < groups.len() {
         let new = named("group", &new);
-        let line = format!("Host {host} is in only some groups. This also adds it to {new}.");
+        let line = format!("Host {host} is in only some groups. This command adds it to {new}.");
         confirm(
             arguments,
             &[line, "To avoid that, choose the host's groups with --group.".into()],
@@ -102,7 +104,9 @@ pub(crate) fn remove(arguments: &Arguments<'_>) -> Result<Output> {
 pub(crate) fn replace(arguments: &Arguments<'_>) -> Result<Output> {
     let (old, new) = (arguments.value("OLD"), arguments.value("NEW"));
     let running = Target::running(arguments)?;
-    // A replacement that was interrupted may have removed the old host already.
+    // An earlier `members replace` may have been interrupted after it removed the old host. Such a
+    // group contains only the new host, but its replacement may be unfinished. So select the groups
+    // that contain the old host or the new host.
     let groups = groups_with(&running, arguments, &[old, new])?;
     if !has_any(&running, &[old, new]) {
         refuse_unless_confirmed(arguments, old)?;
@@ -118,8 +122,8 @@ fn has_any(running: &Running, hosts: &[u64]) -> bool {
     running.groups().iter().any(|group| hosts.iter().any(|host| has_member(group, *host)))
 }
 
-/// Rejects a host that the status does not list. The status may be stale, so `--yes` skips this
-/// check.
+/// Called when the running host's status does not list `host` as a member. Fails with "not a
+/// member", unless `--yes` was given. `--yes` overrides the check because the status may be stale.
 fn refuse_unless_confirmed(arguments: &Arguments<'_>, host: u64) -> Result<()> {
     if arguments.flag("yes") {
         return Ok(());

@@ -1,4 +1,4 @@
-//! The commands that take a host's folder.
+//! The subcommands that operate on a host's data folder.
 
 mod advice;
 pub(crate) mod backup;

@@ -20,8 +20,8 @@ pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
     let left = || arguments.timeout().saturating_sub(began.elapsed());
     let check = || check_ready(&Target::running_within(arguments, left())?);
     let mut checked = check();
-    // Stop retrying before the deadline: a last attempt would report a timeout instead of the
-    // cause.
+    // Stop retrying shortly before the deadline. An attempt with almost no time left would report a
+    // timeout, and hide the real error.
     while checked.is_err() && arguments.flag("wait") && left() > 2 * POLL_INTERVAL {
         std::thread::sleep(POLL_INTERVAL);
         checked = check();
@@ -31,7 +31,9 @@ pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(output.lines(checked.is_ok().then(|| "Ready.".to_owned())).failing(checked.err()))
 }
 
-/// Fails if the whole host has stopped, even when it has no open group to report that.
+/// Fails if an error has stopped the host while it has no open groups. A stopped host still answers
+/// status requests. If it has open groups, the status of each group reports the error. The callers
+/// check the groups next, so they fail there instead.
 fn check_host(running: &Running) -> Result<()> {
     let reason = running.status["stopped"].as_str().filter(|_| running.groups().is_empty());
     reason.map_or(Ok(()), |reason| Err(Failure::failed(format!("stopped: {reason}"))))

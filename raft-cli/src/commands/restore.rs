@@ -17,12 +17,13 @@ use crate::system;
 use crate::target::check_unused;
 use crate::terminal::{Progress, confirm, tell};
 
-/// A backup to read. It is opened before the process switches to the folder's owner.
+/// A backup to read. The file is opened early, before the process switches to the user who owns the
+/// data folder.
 struct Input {
     path: PathBuf,
-    /// `None` for standard input.
+    /// The open backup file, or `None` for standard input.
     file: Option<File>,
-    /// The backup's entry in its folder's `contents.txt`.
+    /// The length and checksum that `contents.txt` in the backup folder lists for this backup.
     listed: Option<Fingerprint>,
 }
 
@@ -38,21 +39,27 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     check_restored_members(host, &members).map_err(|error| Failure::usage(error.reason))?;
     let folder = arguments.folder();
     check_unused(&folder)?;
-    // A stream can be read only once. The library checks all backups before it stores any group.
+    // Check only regular files in advance, because a pipe can be read only once. That is safe,
+    // because the library also checks all backups before it stores any group.
     let files = || inputs.iter().filter(|input| input.is_plain_file());
     files().try_for_each(Input::check_listed)?;
-    // With `--yes`, skip this slow check, so that the folder is marked as being restored before the
-    // long read. If the tool is then killed, no host creates the groups empty.
+    // The restore itself always reads the backups in full, which is slow. Before it reads them, it
+    // marks the data folder as "being restored". If the tool is killed, that mark stops a host from
+    // creating the groups with empty state. This check would read the backups an extra time, before
+    // the mark exists. So `--yes` skips the check, and the mark is written at once.
     let infos = if arguments.flag("yes") { Vec::new() } else { check(files())? };
     let mut lines = if infos.is_empty() { Vec::new() } else { to_table(&infos) };
-    lines.push("The new cluster has each group up to the index of its backup.".to_owned());
+    lines.push(
+        "The new cluster will have each group's state up to the index of its backup.".to_owned(),
+    );
     lines.push("Later commands are lost, even acknowledged ones.".to_owned());
     lines.push("Stop all old hosts first: running hosts keep acknowledging writes.".to_owned());
     if let Err(failure) = confirm(arguments, &lines) {
         return Ok(Output::new(to_json(&infos)).failing(Some(failure)));
     }
     system::become_owner(&folder)?;
-    // The library's error does not name the faulty file, so look for it after a failure.
+    // The library's error does not say which backup file is faulty. So after a failure, check the
+    // files to find the faulty one.
     let restored = write(&inputs, &folder, (host, &members))
         .map_err(|failure| check(files()).err().unwrap_or(failure))?;
     let groups = restored.iter().map(|it| json!({ "group": it.group, "index": it.index }));
@@ -60,10 +67,12 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(Output::new(json!({ "groups": groups.collect::<Value>() }))
         .line(format!("Restored {}.", named("group", &ids)))
         .line(format!(
-            "Start host {host} on this folder, and the other hosts without these groups."
+            "Start host {host} on this folder. Start the other hosts without these groups in \
+             their folders."
         ))
         .line(
-            "A folder that has other groups must not be emptied: delete only these groups there.",
+            "If another host's folder also has other groups, do not empty it: delete only the \
+             restored groups from that folder.",
         ))
 }
 
@@ -83,7 +92,10 @@ fn open(from: &Path) -> Result<Vec<Input>> {
         && set.contains_key(&*name)
     {
         let count = set.len();
-        tell(&format!("Warning: this is one of {count} backups. For all groups, give its folder."));
+        tell(&format!(
+            "Warning: this is one of {count} backups. To restore all groups, pass the whole \
+             backup folder."
+        ));
     }
     Ok(vec![Input::open(from.to_owned(), None)?])
 }
@@ -106,8 +118,8 @@ fn open_folder(folder: &Path) -> Result<Vec<Input>> {
     }
     if contents.is_none() {
         tell(&format!(
-            "Warning: the folder has no list, {}, so a missing or unrelated backup cannot be \
-             detected. Check that it has all groups.",
+            "Warning: the folder has no list of its backups ({}), so a missing or unrelated \
+             backup cannot be detected. Check that the folder has a backup of every group.",
             contents::FILE
         ));
     }
@@ -129,7 +141,7 @@ impl Input {
         self.file.as_ref().is_some_and(|file| file.metadata().is_ok_and(|it| it.is_file()))
     }
 
-    /// Returns a reader from the start of the backup.
+    /// Returns a reader for the backup. A regular file is first rewound to its start.
     fn reader<'a>(&'a self, progress: &'a Progress) -> Result<Box<dyn Read + 'a>> {
         let Some(mut file) = self.file.as_ref() else {
             return Ok(Box::new(progress.counting(io::stdin().lock())));

@@ -16,7 +16,8 @@ use crate::stopped::Stopped;
 use crate::target::Target;
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
-/// The alert rules in examples/deploy use the same threshold.
+/// Warn about a certificate that expires within this many days. The alert rules in examples/deploy
+/// use the same threshold.
 const RENEW_WITHIN_DAYS: i64 = 21;
 const CLEAR_SCREEN: &[u8] = b"\x1b[H\x1b[2J";
 
@@ -41,7 +42,8 @@ fn watch(arguments: &Arguments<'_>) -> Result<Output> {
     loop {
         let target = Target::find(arguments);
         let is_stopped = matches!(target, Ok(Target::Stopped(_)));
-        // Reading a folder is slow, and it does not change while its host is stopped.
+        // Reuse the previous output while the host stays stopped: reading its data folder is slow,
+        // and the folder does not change.
         if !(is_stopped && was_stopped) {
             output = target.and_then(|target| show(&target)).unwrap_or_else(Output::from);
         }
@@ -111,14 +113,16 @@ fn host_remarks(status: &Value) -> impl Iterator<Item = String> {
         items(&status["unopened_groups"]).iter().filter_map(Value::as_u64).collect();
     let unopened = (!unopened.is_empty())
         .then(|| format!("Stored, but not open: {}.", named("group", &unopened)));
-    // Show the host's stop reason only without open groups, because each group shows it too.
+    // Show why the host stopped only if it has no open groups. If it has some, each group's status
+    // already shows that reason.
     let stopped = status["stopped"].as_str().filter(|_| items(&status["groups"]).is_empty());
     let stopped = stopped.map(|reason| format!("The host has stopped: {}", for_tool(reason)));
     let remarks = [stopped, disk, unopened].into_iter().flatten();
     remarks.chain(expiry("certificate", "renew it")).chain(authority)
 }
 
-/// The connections that are down, and the latest warnings, whose cause may be fixed by now.
+/// Returns one line for each connection that is down, and for each recent warning. The cause of a
+/// warning may already have been fixed.
 fn troubles(status: &Value) -> Vec<String> {
     let line = |subject: String, trouble: &Value| {
         let age = match trouble["seconds_ago"].as_u64().unwrap_or(0) {
@@ -130,7 +134,8 @@ fn troubles(status: &Value) -> Vec<String> {
     };
     let connections = items(&status["connection_errors"]).iter();
     let connections = connections.map(|it| line(format!("Host {}", it["host"]), it));
-    // Hide an old warning that recommends `add_member` if the group has since lost its quorum.
+    // Hide a warning that recommends `add_member` if its group has since lost its quorum, because a
+    // member cannot be added without a quorum.
     let is_outdated = |warning: &Value| {
         let mut groups = items(&status["groups"]).iter();
         cell(&warning["text"]).contains("add_member")
@@ -237,14 +242,14 @@ mod tests {
     }
 
     #[test]
-    fn a_stalled_host_does_not_blame_the_other_members() {
+    fn a_group_on_a_stalled_host_is_shown_as_stalled_instead_of_leaderless() {
         let group = json!({ "member": 1, "leader": null, "is_ready": false });
         assert_eq!(state(&group, &json!({ "is_stalled": true })), "stalled");
         assert_eq!(state(&group, &json!({})), "no leader");
     }
 
     #[test]
-    fn warning_shows_its_age_and_the_tools_command() {
+    fn status_prints_a_warning_with_its_age_and_in_cli_terms() {
         let warning = json!({ "group": 3, "seconds_ago": 200, "text": "call add_member" });
         let expected = "Warning about group 3, 3 min ago: run `raftcore members add`";
         assert_eq!(troubles(&json!({ "warnings": [warning] })), [expected]);

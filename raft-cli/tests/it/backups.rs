@@ -10,7 +10,7 @@ use crate::support::Site;
 pub(crate) const NEW: &str = "--id 1 --member 1=127.0.0.1:0";
 
 #[test]
-fn a_folder_of_backups_becomes_a_new_cluster_unless_one_is_damaged() {
+fn restoring_from_a_folder_succeeds_only_if_every_backup_is_intact() {
     let mut site = Site::started(3);
     (1..=3).for_each(|group| site.write(1, group, &format!("in {group}")));
     site.expect(2, "backup 1 --to one").says("--group");
@@ -38,14 +38,15 @@ fn a_folder_of_backups_becomes_a_new_cluster_unless_one_is_damaged() {
 }
 
 #[test]
-fn backup_and_restore_work_through_pipes_and_keep_the_folders_owner() {
+fn piped_backup_can_be_restored_and_the_data_folder_keeps_its_owner() {
     let mut site = Site::started(1);
     site.write(1, 1, "a");
     fs::write(site.folder.join("piped"), site.until("backup 1 --to -").bytes).unwrap();
     site.stop(1);
     let new = site.folder.join("new");
     fs::create_dir(&new).unwrap();
-    // `chown` succeeds only for root, and the tool must then leave no root-owned files.
+    // Give the data folder to another user, which works only if the test runs as root. The tool
+    // must then leave no root-owned files in the folder.
     let _ = chown(&new, Some(4321), Some(4321));
     let mut restore = site.command(&format!("restore new --from - {NEW} --yes"));
     let restored = restore.stdin(File::open(site.folder.join("piped")).unwrap()).output().unwrap();
@@ -58,7 +59,7 @@ fn backup_and_restore_work_through_pipes_and_keep_the_folders_owner() {
 }
 
 #[test]
-fn a_backup_that_fails_leaves_the_earlier_file_and_nothing_else() {
+fn failed_backup_keeps_the_previous_backup_file_and_leaves_no_other_file() {
     let mut site = Site::started(1);
     site.join(2);
     site.write(1, 1, "a");

@@ -28,7 +28,7 @@ fn start(site: &mut Site, host: u64) {
 }
 
 #[test]
-fn hosts_connect_at_each_step_of_a_renewal_of_the_authority() {
+fn hosts_connect_at_each_step_of_a_ca_renewal() {
     let mut site = Site::new(1);
     site.expect(0, "certs init ca 1=127.0.0.1 2=127.0.0.1:7100,db2");
     for host in [1, 2] {
@@ -41,7 +41,8 @@ fn hosts_connect_at_each_step_of_a_renewal_of_the_authority() {
         site.expect(0, &format!("certs {step} ca"));
         for host in [1, 2] {
             deploy(&site, host);
-            // Host 1 never restarts. A write needs both hosts, so it tests a new connection.
+            // Restart only host 2, so that host 1 must reload its certificates while running. A
+            // write needs both hosts, so it proves that they can open a new connection.
             site.stop(2);
             start(&mut site, 2);
             site.write(1, 1, &format!("{step} {host}"));
@@ -57,7 +58,7 @@ fn hosts_connect_at_each_step_of_a_renewal_of_the_authority() {
 }
 
 #[test]
-fn nothing_is_overwritten_and_steps_keep_their_order() {
+fn certs_commands_refuse_to_overwrite_files_or_run_renewal_steps_out_of_order() {
     let site = Site::new(0);
     site.expect(2, "certs init ca 1=a,,b").says("DNS name");
     assert!(!site.folder.join("ca").exists());
@@ -74,7 +75,8 @@ fn nothing_is_overwritten_and_steps_keep_their_order() {
     refuses(&[(1, "authority switch ca")]);
     site.expect(0, "certs authority finish ca").says("No renewal is in progress");
     site.expect(0, "certs authority begin ca").says("authority switch");
-    // The old authority's key must not be deleted if the certificates cannot be signed again.
+    // Give host 1 a wrong key, so that its certificate cannot be signed again. `switch` must then
+    // fail without deleting the old CA's key.
     let (key, files) = (site.folder.join("ca/host-1.key"), site.files("ca"));
     fs::write(&key, &files["authority.key"]).unwrap();
     refuses(&[(1, "authority switch ca")]);
@@ -82,7 +84,7 @@ fn nothing_is_overwritten_and_steps_keep_their_order() {
     refuses(&[(0, "authority begin ca"), (1, "authority finish ca --yes")]);
     let old = fs::read(site.folder.join("ca/host-1.pem")).unwrap();
     site.expect(0, "certs authority switch ca");
-    // Simulate an interrupted step by restoring the old certificate.
+    // Simulate an interrupted `authority switch` by restoring host 1's old certificate.
     fs::write(site.folder.join("ca/host-1.pem"), old).unwrap();
     refuses(&[(1, "authority begin ca"), (1, "authority finish ca --yes")]);
     site.expect(0, "certs authority switch ca").says("authority finish");

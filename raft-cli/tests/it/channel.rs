@@ -1,4 +1,5 @@
-//! The control socket: who may connect, and that a client cannot block the host.
+//! Tests of the host's control socket: which clients may connect, and that a client cannot block
+//! the host.
 
 use std::fs::{self, Permissions};
 use std::io::{Read, Write};
@@ -12,7 +13,8 @@ use raftcore_host::control::{Call, Contact, FILE, Request, SECRET_BYTES};
 
 use crate::support::{Site, TIMEOUT, silent_port, wait_for};
 
-/// Connects to host 1 without sending anything. Returns the socket and the expected secret.
+/// Connects to the control socket of host 1 without sending anything. Returns the socket, and the
+/// secret that the host expects from a client.
 fn connect(site: &Site) -> (UnixStream, String) {
     let contact = Contact::read(&site.folder.join("1")).unwrap().unwrap();
     let stream = UnixStream::connect_addr(&contact.address().unwrap()).unwrap();
@@ -28,7 +30,7 @@ fn session(site: &Site) -> UnixStream {
 }
 
 #[test]
-fn copy_of_a_folder_does_not_connect_to_the_original_host() {
+fn tool_given_a_copied_folder_does_not_reach_the_original_host() {
     let site = Site::started(1);
     fs::create_dir(site.folder.join("copy")).unwrap();
     let files = site.files("1");
@@ -40,7 +42,7 @@ fn copy_of_a_folder_does_not_connect_to_the_original_host() {
 }
 
 #[test]
-fn secret_is_readable_only_with_write_access_to_the_folder() {
+fn control_secret_is_readable_only_by_users_who_can_write_to_the_data_folder() {
     let mut site = Site::new(1);
     let folder = site.folder.join("1");
     fs::create_dir(&folder).unwrap();
@@ -54,7 +56,7 @@ fn secret_is_readable_only_with_write_access_to_the_folder() {
 }
 
 #[test]
-fn a_client_with_a_wrong_secret_gets_no_byte() {
+fn host_sends_nothing_to_a_client_with_a_wrong_secret() {
     let site = Site::started(1);
     let (mut stream, _) = connect(&site);
     stream.write_all(&[b'0'; SECRET_BYTES]).unwrap();
@@ -62,14 +64,15 @@ fn a_client_with_a_wrong_secret_gets_no_byte() {
 }
 
 #[test]
-fn idle_or_dead_clients_block_neither_the_tool_nor_closing() {
+fn idle_or_dead_connections_do_not_block_the_host() {
     let mut site = Site::started(1);
     let strangers: Vec<_> = (0..20).map(|_| connect(&site).0).collect();
     assert_eq!((&strangers[0]).read(&mut [0]).unwrap(), 0);
     let (_port, address) = silent_port();
     site.until(&format!("members add 1 2 {address}"));
 
-    // Host 2 never becomes a voter, so each accepted call waits until its client disconnects.
+    // Host 2 never becomes a voter, so each `WaitUntilVoter` call that host 1 accepts stays pending
+    // until its client disconnects.
     let (call, timeout) = (Call::WaitUntilVoter(2), Duration::from_secs(3600));
     let request = Request { call, groups: vec![1], timeout };
     let mut waiting = Vec::new();
@@ -87,7 +90,7 @@ fn idle_or_dead_clients_block_neither_the_tool_nor_closing() {
 }
 
 #[test]
-fn a_folder_with_a_long_path_is_reached() {
+fn tool_connects_to_a_host_whose_folder_has_a_long_path() {
     let (mut site, path) = (Site::new(1), vec!["x".repeat(200); 4].join("/"));
     site.start_with(&path, &site.options(1));
     site.until(&format!("ready {path} --wait"));
@@ -134,18 +137,22 @@ fn is_timeout(error: std::sync::mpsc::RecvTimeoutError) -> bool {
     error == std::sync::mpsc::RecvTimeoutError::Timeout
 }
 
-/// Listens on host 1's socket name and restores its control file, as after a kill of the host.
+/// Stops host 1 and makes it look as if it had been killed: restores the control file, which a
+/// clean stop removes. Then binds the host's control socket address, so that the test can
+/// impersonate the host.
 fn listen_for_dead_host(site: &mut Site) -> (UnixListener, Contact) {
     let folder = site.folder.join("1");
     let (contact, file) = (Contact::read(&folder).unwrap().unwrap(), site.files("1"));
     site.stop(1);
     fs::write(folder.join(FILE), &file[FILE]).unwrap();
-    // Retry: a child process of another test may hold the host's socket until its `exec`.
+    // Binding may need retries. A child process that another test has forked may keep the stopped
+    // host's socket open until that child calls `exec`.
     let listen = || UnixListener::bind_addr(&contact.address().unwrap()).ok();
     (wait_for("the name", listen), contact)
 }
 
-/// Checks that the tool does not hang: it works, or reports that another process has the folder.
+/// Checks that the tool does not hang. If the data folder is unlocked, the tool must report that
+/// the host is not running. If the folder is locked, the tool must exit with code 3 (unreachable).
 fn assert_tool_ends(site: &Site) {
     site.expect(0, "status 1 --timeout 0.2").says("is not running");
     let _lock = raftcore_log::Folder::open(site.folder.join("1"), &site.options(1).log).unwrap();
@@ -156,10 +163,11 @@ fn assert_tool_ends(site: &Site) {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn the_tool_ends_if_the_name_of_a_dead_host_accepts_nobody() {
+fn tool_exits_if_a_fake_host_never_accepts_the_connection() {
     let mut site = Site::started(1);
     let (_listener, contact) = listen_for_dead_host(&mut site);
-    // The backlog keeps closed connections, so this thread blocks when the backlog is full.
+    // Fill the listener's backlog. Closed connections stay in the backlog, so the spawned thread
+    // eventually blocks in `connect`.
     let (sender, connected) = channel();
     std::thread::spawn(move || {
         while UnixStream::connect_addr(&contact.address().unwrap()).is_ok() {
@@ -176,7 +184,8 @@ fn tool_exits_if_a_fake_host_is_silent_slow_or_floods_it() {
     {
         let mut site = Site::started(1);
         let (listener, contact) = listen_for_dead_host(&mut site);
-        // Even a listener with the secret cannot hang the tool by starting a response of 1 GiB.
+        // The fake host sends the correct secret, and then announces a response of 1 GiB. Even that
+        // must not hang the tool.
         let start = [contact.host_secret.as_bytes(), &[0, 0, 0, 0x40, 1]].concat();
         let answer = move |mut stream: UnixStream| -> std::io::Result<()> {
             stream.write_all(&start)?;

@@ -1,4 +1,5 @@
-//! Commands that crash the host's process. The host runs in a child process here.
+//! Tests of replicated commands that crash the host's process. These tests run the host in a child
+//! process.
 
 use std::env;
 use std::io::{self, Read, Write};
@@ -10,7 +11,7 @@ use crate::support::Site;
 
 const CRASHED: i32 = 9;
 
-/// A stateless state machine that exits the process at one command.
+/// A stateless state machine that exits the process when it applies the given command.
 struct Fatal(String);
 
 impl StateMachine for Fatal {
@@ -42,8 +43,9 @@ fn host_process() {
     let groups = [1, 2].map(|id| host.group(id, Box::new(Fatal(fatal.clone()))).unwrap());
     groups.iter().for_each(|group| _ = group.barrier().unwrap());
     for batch in env::var("RAFTCORE_TEST_COMMANDS").unwrap().split_terminator(';') {
-        // Propose from a callback, which runs between two engine stages, so the commands share an
-        // entry.
+        // Propose from inside a callback of the host, because the engine processes no proposals
+        // while the callback runs. The engine then receives all commands of the batch together, and
+        // puts them into one log entry.
         let (group, batch, (sender, pending)) =
             (groups[1].clone(), batch.to_owned(), std::sync::mpsc::channel());
         groups[1].barrier_with(Box::new(move |_| {
@@ -54,8 +56,9 @@ fn host_process() {
     std::process::exit(0);
 }
 
-/// Runs host 1 with a program that crashes at `fatal`, and returns whether it did. `commands` go to
-/// group 2, with ";" between the entries.
+/// Runs host 1 in a child process that crashes when it applies the command `fatal`, and returns
+/// whether it crashed. `commands` are proposed to group 2: ";" separates log entries, and a space
+/// separates the commands of one entry.
 fn run(site: &Site, fatal: &str, commands: &str) -> bool {
     let mut child = Command::new(env::current_exe().unwrap());
     child.args(["--exact", "crashes::host_process", "--nocapture"]).current_dir(&site.folder);
@@ -66,7 +69,7 @@ fn run(site: &Site, fatal: &str, commands: &str) -> bool {
 }
 
 #[test]
-fn crashing_command_in_a_batch_is_shown_and_skipped() {
+fn log_show_and_log_skip_handle_a_command_in_a_batch_that_crashes_the_host() {
     let mut site = Site::new(2);
     assert!(run(&site, "poison", "a;b poison c"));
     site.expect(1, "log show 1").says("after two more starts");
@@ -76,7 +79,7 @@ fn crashing_command_in_a_batch_is_shown_and_skipped() {
     site.expect(1, "log skip 1 2 --yes");
     site.expect(5, "log skip 1 3").says("the process has ended 2 times");
     (0..2).for_each(|_| site.expect(0, "log skip 1 3 --yes").says("Group 2 skips command 3"));
-    site.expect(0, "log show 1").says("It is skipped when the host starts again.");
+    site.expect(0, "log show 1").says("will be skipped when the host starts again.");
     assert!(!run(&site, "poison", "d"));
     site.start(1);
     assert_eq!(site.read(1, 2), "abcd");
@@ -85,7 +88,7 @@ fn crashing_command_in_a_batch_is_shown_and_skipped() {
 }
 
 #[test]
-fn crashes_with_another_cause_blame_no_command_and_lose_none() {
+fn an_entry_cannot_be_skipped_if_the_host_crashes_at_varying_entries() {
     let mut site = Site::new(2);
     assert!(!run(&site, "none", "a b c"));
     for innocent in ["b", "a", "b"] {
@@ -100,7 +103,7 @@ fn crashes_with_another_cause_blame_no_command_and_lose_none() {
 }
 
 #[test]
-fn crashing_command_in_a_long_log_needs_one_more_restart_to_be_found() {
+fn the_first_crash_in_a_long_log_does_not_identify_the_fatal_entry() {
     let site = Site::new(2);
     let commands = format!("{}a;poison;{}", "a ".repeat(10_000), "b;".repeat(20));
     assert!(!run(&site, "none", &commands));

@@ -1,8 +1,10 @@
-//! Uses strace to interrupt a command at each file operation, and then repeats the command.
+//! Uses strace to interrupt a `raftcore` command at each of its file operations, and then runs the
+//! command again.
 //!
-//! The page cache survives a kill. So `check_order` also verifies, from the order of the system
-//! calls, that a power loss leaves only states that a kill can leave. The host's own tests do this
-//! for a host's folder.
+//! Killing the tool does not simulate a power loss, because the page cache survives. So
+//! `check_order` also checks the order of the system calls. The order must ensure that a power loss
+//! can only leave states that a kill can leave too. Power loss in a host's data folder is covered
+//! by the host's own tests.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -19,13 +21,13 @@ use crate::support::{Site, Text};
 const CALLS: [&str; 4] = ["/^mkdir", "write", "fsync", "/^rename"];
 const KILL: &str = "error=EIO:signal=KILL";
 
-/// Whether strace is missing or forbidden, as in many containers.
+/// Whether `test` must be skipped because strace is missing or forbidden, as in many containers.
 fn is_skipped(test: &str) -> bool {
     if Command::new("strace").arg("true").output().is_ok_and(|it| it.status.success()) {
         return false;
     }
     assert!(std::env::var_os("RAFTCORE_TEST_NO_SKIP").is_none(), "strace does not work");
-    // The test harness would capture `eprintln!`.
+    // Write to stderr directly, because the test harness would capture `eprintln!`.
     let line = format!("skipped: {test}: strace does not work\n");
     std::io::stderr().write_all(line.as_bytes()).unwrap();
     true
@@ -65,12 +67,16 @@ fn check_order(site: &Site, calls: &str) {
             names.insert(folder_of(named(3)));
         }
     }
-    assert!(names.is_empty(), "the names in {names:?} are not synced by\n{calls}");
+    assert!(
+        names.is_empty(),
+        "the directory entries of {names:?} were not synced by these system calls:\n{calls}"
+    );
 }
 
-/// Interrupts a command at each system call, starting from the current contents of `out`. `look`
-/// inspects the leftovers and returns whether a repeat must succeed. `check` verifies the final
-/// state, which is kept.
+/// Runs the command `line` repeatedly, and interrupts it at a different system call each time.
+/// Every attempt starts with the original contents of the folder `out`. After an interruption, the
+/// callback `look` inspects the files left behind, and returns whether a retry of the command must
+/// succeed. The callback `check` verifies the final files in `out`.
 fn interrupt(site: &Site, line: &str, look: impl Fn() -> bool, check: impl Fn()) {
     let out = site.folder.join("out");
     let before = out.exists().then(|| site.files("out"));
@@ -110,8 +116,8 @@ fn leftovers(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-fn interrupted_backup_never_leaves_a_partial_set_that_verifies() {
-    if is_skipped("an_interrupted_backup") {
+fn restore_check_never_accepts_an_incomplete_folder_from_an_interrupted_backup() {
+    if is_skipped("interrupted_backup") {
         return;
     }
     let mut site = backed_up();
@@ -129,8 +135,8 @@ fn interrupted_backup_never_leaves_a_partial_set_that_verifies() {
 }
 
 #[test]
-fn killed_restore_prevents_a_host_from_creating_empty_groups() {
-    if is_skipped("a_restore_that_is_killed") {
+fn host_creates_no_empty_groups_in_the_folder_of_a_killed_restore() {
+    if is_skipped("killed_restore") {
         return;
     }
     let mut site = backed_up();
@@ -138,7 +144,8 @@ fn killed_restore_prevents_a_host_from_creating_empty_groups() {
     site.until("backup 1 --to-folder large");
     site.stop(1);
     let line = format!("restore new --from large {NEW} --yes");
-    // The first two reads of this file are for its last checksum and its header.
+    // Kill the tool at its third read of the backup file. The first two reads fetch only the file's
+    // final checksum and its header.
     let mut strace = Command::new("strace");
     strace.args(["-o", "trace", "-P", "large/group-1.backup"]);
     strace.arg(format!("--inject=read:{KILL}:when=3"));
@@ -154,8 +161,8 @@ fn killed_restore_prevents_a_host_from_creating_empty_groups() {
 }
 
 #[test]
-fn each_interrupted_command_for_certificates_is_completed_by_repeating_it() {
-    if is_skipped("each_interrupted_command_for_certificates") {
+fn interrupted_certs_commands_complete_when_repeated() {
+    if is_skipped("interrupted_certs_commands") {
         return;
     }
     let site = Site::new(0);
@@ -164,7 +171,8 @@ fn each_interrupted_command_for_certificates_is_completed_by_repeating_it() {
         let all = shown["certificates"].as_array().unwrap().iter();
         all.map(|it| it["authority"].as_str().unwrap()).collect::<Vec<_>>().join(" ")
     };
-    // Whenever the authority's certificate exists, the hosts' certificates exist and are trusted.
+    // This must hold after any interruption. If `authority.pem` exists, the host certificates exist
+    // too. Each of them is signed by a CA that the folder lists as trusted.
     let look = || {
         if site.folder.join("out/authority.pem").exists() {
             assert!(
@@ -183,7 +191,7 @@ fn each_interrupted_command_for_certificates_is_completed_by_repeating_it() {
     ] {
         interrupt(&site, &format!("certs {line}"), look, || assert_eq!(authorities(), expected));
     }
-    // This also checks that each key belongs to its certificate.
+    // `certs renew` also verifies that each host's key matches its certificate.
     site.expect(0, "certs renew out");
     site.expect(1, "certs add out 3=other");
     site.expect(1, "certs add out 3=db3 --days 7");

@@ -1,4 +1,5 @@
-//! Runs the tool as a process, against hosts in the test process. Windows has no control channel.
+//! Integration tests that run the `raftcore` tool as a child process, against hosts in the test
+//! process. They do not run on Windows, where hosts have no control socket.
 #![cfg(unix)]
 
 mod backups;

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::support::{Ran, Site, silent_port};
 
-/// The hosts in the first group.
+/// Returns the ids of the member hosts of the first group in the tool's JSON output.
 fn hosts(ran: &Ran) -> Vec<u64> {
     let members = ran.each("members").first().and_then(|it| it.as_array().cloned());
     members.iter().flatten().filter_map(|member| member["host"].as_u64()).collect()
@@ -35,13 +35,13 @@ fn a_cluster_grows_moves_its_leader_and_shrinks() {
 }
 
 #[test]
-fn a_host_that_is_in_some_groups_is_added_to_the_others_only_on_request() {
+fn members_add_needs_confirmation_to_add_an_existing_host_to_further_groups() {
     let site = Site::started(2);
     let (_port, address) = silent_port();
     let add = &format!("members add 1 2 {address} --learner");
     site.until(&format!("{add} --group 1"));
     site.until_it("members list 1", |ran| ran.text().contains("learner"));
-    site.expect(5, add).says("also adds it to group 2");
+    site.expect(5, add).says("adds it to group 2");
     site.expect(2, "members add 1 3 nowhere").says("\"nowhere\"");
 }
 
@@ -68,14 +68,15 @@ fn verify_names_the_hosts_whose_state_differs() {
 }
 
 #[test]
-fn upgrade_asks_and_raises_the_version() {
+fn upgrade_needs_confirmation_and_raises_the_state_machine_version() {
     let mut site = Site::new(1);
     site.version = 2;
     site.start(1);
     site.until("ready 1 --wait");
     site.expect(5, "upgrade 1").says("No member can go back");
     assert_eq!(site.group(1, 1).status().machine_version, 1);
-    // An earlier attempt with an unknown outcome may already have raised the version.
+    // The command may exit with an unknown outcome, although it has raised the version. So check
+    // its output only if it succeeds.
     let first = site.run("upgrade 1 --yes");
     if first.code == 0 {
         first.says("raised from 1 to 2");
@@ -96,7 +97,7 @@ fn a_host_that_waits_to_be_added_is_alive_and_not_ready() {
 }
 
 #[test]
-fn host_on_a_stale_copy_fails_alive_even_without_open_groups() {
+fn a_host_started_on_outdated_data_is_not_reported_as_alive() {
     let mut site = Site::started(1);
     site.join(2);
     let mut options = site.options(2);
@@ -131,7 +132,7 @@ fn removing_a_non_member_fails_without_the_data_loss_warning() {
 }
 
 #[test]
-fn status_says_why_a_member_is_not_connected_until_it_is_removed() {
+fn status_shows_the_connection_error_of_a_member_until_it_is_removed() {
     let mut site = Site::started(1);
     let mut options = site.options(2);
     options.cluster = Some("other".to_owned());

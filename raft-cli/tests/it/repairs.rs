@@ -1,10 +1,11 @@
-//! Tests of repairs: a failing command, a lost quorum, a damaged log.
+//! Tests of the `raftcore` tool's repair commands: after a failing state machine command, a lost
+//! quorum or a damaged log.
 
 use std::fs;
 
 use crate::support::Site;
 
-/// A host that has stopped at its second command.
+/// Returns a test cluster whose only group has stopped because applying its second command failed.
 fn failed_site() -> Site {
     let site = Site::started(1);
     site.write(1, 1, "a");
@@ -22,7 +23,7 @@ fn show_and_skip(site: &Site) {
     site.expect(1, "log skip 1 1 --yes").says("has not stopped at command 1");
     let asked = site.expect(5, "log skip 1 2");
     asked.says("Command 2 will be lost");
-    asked.says("undoes an acknowledged write: go back to that program");
+    asked.says("undoes an acknowledged write: go back to that version");
     site.until("log skip 1 2 --yes");
     site.until("log skip 1 2 --yes");
 }
@@ -35,7 +36,7 @@ fn assert_goes_on(mut site: Site) {
 }
 
 #[test]
-fn undecodable_command_advises_starting_a_program_that_decodes_it() {
+fn tool_advises_starting_a_program_that_knows_an_undecodable_command() {
     let mut site = Site::started(1);
     drop(site.group(1, 1).propose_async("unknown"));
     site.until_it("status 1 --json", |ran| ran.each("failed_command") == [1]);
@@ -62,7 +63,7 @@ fn a_failing_command_is_shown_and_skipped_on_a_running_host() {
 }
 
 #[test]
-fn a_failing_command_is_shown_and_skipped_on_a_stopped_host() {
+fn the_tool_shows_and_skips_a_failing_command_on_a_stopped_host() {
     let mut site = failed_site();
     site.stop(1);
     show_and_skip(&site);
@@ -70,7 +71,7 @@ fn a_failing_command_is_shown_and_skipped_on_a_stopped_host() {
 }
 
 #[test]
-fn survivor_continues_alone_after_confirmation() {
+fn recovery_lets_the_last_voter_continue_alone_once_the_user_confirms() {
     let mut site = Site::started(1);
     site.join(2);
     site.write(1, 1, "a");
@@ -89,7 +90,7 @@ fn survivor_continues_alone_after_confirmation() {
     asked.says("even if it was acknowledged");
     assert_eq!(asked.each("action"), ["continue"]);
     assert!(site.files("1") == before);
-    site.expect(0, "recover continue 1 --yes").says("continues group 1 alone");
+    site.expect(0, "recover continue 1 --yes").says("only member of group 1");
     site.expect(0, "recover continue 1 own").says("was already complete");
     site.start(1);
     site.write(1, 1, "b");
@@ -97,7 +98,7 @@ fn survivor_continues_alone_after_confirmation() {
 }
 
 #[test]
-fn a_lost_snapshot_is_set_aside_and_the_printed_command_adds_its_host_again() {
+fn recovery_sets_aside_data_with_a_damaged_snapshot_and_prints_the_rejoin_command() {
     let mut site = Site::started(1);
     site.join(2);
     site.write(2, 1, "a");
@@ -108,7 +109,8 @@ fn a_lost_snapshot_is_set_aside_and_the_printed_command_adds_its_host_again() {
     for name in site.files("2").keys().filter(|name| name.ends_with(".snapshot")) {
         fs::write(site.folder.join("2").join(name), "cut").unwrap();
     }
-    // One report is encoded as PowerShell saves it, the other as if pasted from a chat.
+    // Save host 1's recovery report as PowerShell would (UTF-16), and host 2's report in a Markdown
+    // code fence, as if pasted from a chat.
     let one = format!("\u{feff}{}", site.expect(0, "recover inspect 1 --json").text());
     let one: Vec<u8> = one.encode_utf16().flat_map(u16::to_le_bytes).collect();
     fs::write(site.folder.join("one"), one).unwrap();
@@ -122,7 +124,7 @@ fn a_lost_snapshot_is_set_aside_and_the_printed_command_adds_its_host_again() {
     assert_eq!(site.expect(0, "recover inspect 2/set-aside-1").bytes, two.bytes);
     site.expect(0, "recover continue 1 one two --yes").says(&printed);
     [1, 2].into_iter().for_each(|host| site.start(host));
-    // A host gets a new port at each start.
+    // Build the `members add` command again, because host 2 gets a new port at each start.
     site.until(&add(&site));
     assert_eq!(site.read(2, 1), "a");
 }
@@ -135,7 +137,8 @@ fn inspecting_a_stopped_host_changes_nothing_and_finds_damage() {
     assert_eq!(site.until("log list 1 --json").each("group"), [1]);
     site.expect(3, "log check 1").says("stop it");
     site.stop(1);
-    // A start would remove this file.
+    // Starting the host would delete this unfinished snapshot file. The inspection commands must
+    // leave the file in place.
     fs::write(site.folder.join("1/0000009999.snapshot"), "unfinished").unwrap();
     let before = site.files("1");
     site.expect(0, "status 1").says("Host 1 is not running");
@@ -154,7 +157,7 @@ fn inspecting_a_stopped_host_changes_nothing_and_finds_damage() {
 }
 
 #[test]
-fn a_backup_replaces_a_damaged_snapshot_and_the_status_says_so() {
+fn taking_a_backup_makes_the_host_recreate_a_damaged_snapshot() {
     let mut site = Site::started(1);
     site.write(1, 1, "a");
     site.until("snapshot 1");

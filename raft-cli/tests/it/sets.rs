@@ -1,4 +1,4 @@
-//! `backup --to-folder` and `restore` treat all groups of a host as one set.
+//! Tests that `backup --to-folder` and `restore` handle all groups of a host together.
 
 use std::fs;
 use std::time::UNIX_EPOCH;
@@ -8,7 +8,8 @@ use raftcore_host::check_backup;
 use crate::backups::NEW;
 use crate::support::Site;
 
-/// A host with one command in each of three groups, and their backups in the folder `all`.
+/// Returns a test cluster with one host and three groups. Each group has applied one command and is
+/// backed up in the folder `all`.
 pub(crate) fn backed_up() -> Site {
     let site = Site::started(3);
     (1..=3).for_each(|group| site.write(1, group, &format!("in {group}")));
@@ -17,7 +18,7 @@ pub(crate) fn backed_up() -> Site {
 }
 
 #[test]
-fn a_backup_of_all_groups_names_those_that_are_unopened_closed_or_stopped() {
+fn backup_of_all_groups_fails_and_names_the_unopened_closed_and_stopped_groups() {
     let mut site = Site::started(5);
     site.stop(1);
     site.groups = 4;
@@ -34,7 +35,7 @@ fn a_backup_of_all_groups_names_those_that_are_unopened_closed_or_stopped() {
 }
 
 #[test]
-fn backup_set_excludes_an_open_group_that_the_host_has_left() {
+fn backup_of_all_groups_omits_a_group_that_removed_this_host() {
     let mut site = Site::started(2);
     site.join(2);
     site.until("members remove 1 2 -g 2 --yes");
@@ -49,7 +50,7 @@ fn backup_set_excludes_an_open_group_that_the_host_has_left() {
 }
 
 #[test]
-fn stopped_hosts_backup_omits_deleted_groups_and_has_the_snapshots_time() {
+fn backup_of_a_stopped_host_omits_deleted_groups_and_records_the_snapshot_time() {
     let mut site = Site::started(4);
     site.write(1, 1, "a");
     site.group(1, 2).delete().unwrap();
@@ -81,7 +82,7 @@ fn backup_fails_on_a_host_that_waits_to_join() {
 }
 
 #[test]
-fn contents_list_detects_a_missing_extra_or_replaced_backup() {
+fn restore_refuses_a_backup_folder_that_does_not_match_its_contents_txt() {
     let site = backed_up();
     site.write(1, 2, "later");
     site.until("backup 1 --to later -g 2");
@@ -109,7 +110,7 @@ fn contents_list_detects_a_missing_extra_or_replaced_backup() {
 }
 
 #[test]
-fn a_restore_can_be_repeated_until_a_group_has_run() {
+fn second_restore_is_allowed_only_before_the_group_has_run() {
     let mut site = backed_up();
     site.write(1, 2, "later");
     site.until("backup 1 --to-folder later");

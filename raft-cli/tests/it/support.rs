@@ -1,4 +1,5 @@
-//! Test support: hosts on ephemeral ports, and the tool run in their parent folder.
+//! Test helpers that start hosts on ephemeral ports and run the `raftcore` tool in the parent of
+//! the hosts' data folders.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,7 +17,8 @@ use serde_json::Value;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A state machine that appends commands. It fails at "fail", and appends its host's id for "host".
+/// A test state machine that appends each command to a byte string. The command "unknown" and
+/// commands that start with "fail" return an error. The command "host" appends the host's id.
 #[derive(Default)]
 pub(crate) struct Text {
     bytes: Vec<u8>,
@@ -55,8 +57,8 @@ impl StateMachine for Text {
     }
 }
 
-/// A test cluster. Host 1 founds the groups and other hosts are added. A folder is named by host
-/// id.
+/// A test cluster. Host 1 creates the groups, and other hosts are added later. Each host's data
+/// folder is named after the host's id.
 pub(crate) struct Site {
     pub(crate) folder: PathBuf,
     pub(crate) hosts: BTreeMap<u64, (Host, Vec<Group>)>,
@@ -86,7 +88,8 @@ impl Site {
     pub(crate) fn options(&self, host: u64) -> Options {
         let mut options = Options::new(host, [(host, "127.0.0.1:0")]);
         options.first_start = if host == 1 { FirstStart::Found } else { FirstStart::Join };
-        // Use a unique cluster name, because another test may get the port of a stopped host.
+        // Another test may reuse the port of a host that this test has stopped. A unique cluster
+        // name keeps the hosts of the two tests apart.
         options.cluster = self.folder.file_name().map(|name| name.display().to_string());
         (options.election_timeout, options.timeout) = (Duration::from_millis(300), TIMEOUT);
         (options.log.segment_bytes, options.log.reserve_bytes) = (64 << 10, 64 << 10);
@@ -125,7 +128,8 @@ impl Site {
         &self.hosts[&host].1[group as usize - 1]
     }
 
-    /// Applies a command exactly once. The commands of a test differ in their first bytes.
+    /// Proposes `command`, and retries such that it is applied exactly once. The command's first
+    /// 100 bytes serve as the request id, so the commands of one test must differ in those bytes.
     pub(crate) fn write(&self, host: u64, group: u64, command: &str) {
         let id = &command[..command.len().min(100)];
         retry("a write", || self.group(host, group).propose_once(id, command));
@@ -149,10 +153,12 @@ impl Site {
         ran
     }
 
-    /// Runs a command that must exit with this code.
+    /// Runs the `raftcore` tool with the arguments in `line`, and asserts that it exits with
+    /// `code`.
     #[track_caller]
     pub(crate) fn expect(&self, code: i32, line: &str) -> Ran {
-        // Retry if a busy machine kept the host from accepting the connection: nothing was done.
+        // Retry if the host did not accept the connection because the machine was busy. The command
+        // had no effect in that case.
         let ran = self.until_it(line, |ran| !ran.errors.contains("paused or overloaded"));
         assert_eq!(ran.code, code, "raftcore {line}");
         ran
@@ -177,7 +183,7 @@ impl Site {
         wait_for(line, || Some(self.run(line)).filter(&is_good))
     }
 
-    /// The files of a folder, by their names.
+    /// Returns the contents of the files in `folder`, keyed by file name.
     pub(crate) fn files(&self, folder: &str) -> BTreeMap<String, Vec<u8>> {
         let name = |path: &Path| path.file_name().unwrap().display().to_string();
         let paths = fs::read_dir(self.folder.join(folder)).unwrap().map(|it| it.unwrap().path());
@@ -192,7 +198,7 @@ impl Drop for Site {
     }
 }
 
-/// The result of one run of the tool.
+/// The exit code and output of one invocation of the `raftcore` tool.
 pub(crate) struct Ran {
     pub(crate) code: i32,
     pub(crate) bytes: Vec<u8>,
@@ -208,7 +214,8 @@ impl Ran {
         serde_json::from_slice(&self.bytes).unwrap()
     }
 
-    /// A field of each group in the JSON form.
+    /// Parses the tool's output as JSON and returns the value of `field` for each element of
+    /// `groups`.
     pub(crate) fn each(&self, field: &str) -> Vec<Value> {
         let groups = self.json()["groups"].as_array().cloned().unwrap_or_default();
         groups.iter().map(|group| group[field].clone()).collect()

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::support::Site;
 
 #[test]
-fn invalid_arguments_and_folders_give_their_exit_codes_also_in_json() {
+fn exit_code_is_2_for_bad_arguments_and_3_for_a_bad_folder_even_with_json() {
     let site = Site::new(0);
     for line in ["", "members", "status", "status . -g 0", "status . --timeout nan", "backup ."] {
         site.expect(2, line);
@@ -33,7 +33,7 @@ fn tool_exits_quietly_when_its_output_is_closed() {
 }
 
 #[test]
-fn watch_follows_a_host_that_stops() {
+fn status_watch_keeps_running_and_reports_that_the_host_has_stopped() {
     let mut site = Site::started(1);
     let mut watch = site.command("status 1 --watch --json").stdout(Stdio::piped()).spawn().unwrap();
     let lines = BufReader::new(watch.stdout.take().unwrap()).lines().take(120);
@@ -46,7 +46,7 @@ fn watch_follows_a_host_that_stops() {
 }
 
 #[test]
-fn manual_and_completion_have_the_commands_and_their_options() {
+fn man_page_and_shell_completion_list_the_commands_and_options() {
     let site = Site::new(0);
     let manual = site.expect(0, "manual");
     manual.says(".SS raftcore certs authority switch [OPTIONS] <FOLDER>");

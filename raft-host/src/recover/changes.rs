@@ -1,15 +1,18 @@
-//! Executes the recovery decisions, in an order that is safe to interrupt at any point.
+//! Executes the decisions of a quorum recovery, in an order that is safe to interrupt at any point.
 //!
-//! 1. Each folder that changes is marked as being recovered, so that no host starts on it.
-//! 2. Each folder that drops data is copied into a subfolder.
-//! 3. The groups are dropped from those folders. A retry then finds one history per group, and
-//!    makes the same decision.
-//! 4. The best survivors continue as sole members, and folders that were refused as old copies
-//!    become usable again.
-//! 5. The "being recovered" marks are removed.
+//! 1. Each data folder that the recovery will change is marked as being recovered, so that no host
+//!    starts on it.
+//! 2. Each data folder from which the recovery will drop data is first backed up into a subfolder.
+//! 3. The discarded copies of each group are dropped from their data folders. A retry of the
+//!    recovery then finds one history per group, and makes the same decision.
+//! 4. In each recovered group, the best surviving member continues as the only member. Data folders
+//!    that were refused as old copies become usable again.
+//! 5. The "being recovered" mark is removed from each data folder.
 //!
-//! When a single folder is recovered, the last three steps share one sync. So after a crash the
-//! folder either still matches its survivor report, or is fully recovered.
+//! When a single data folder is recovered, one sync makes three changes durable together: the
+//! dropped groups, the new one-member configurations, and the removal of the "being recovered"
+//! mark. So after a crash the folder is either fully recovered, or its survivor report is still
+//! valid.
 
 use raftcore::{Entry, HardState, Index, Storage, Term};
 use raftcore_log::{Folder, GroupStorage};
@@ -24,25 +27,28 @@ use crate::engine::{
 };
 use crate::error::Error;
 
-/// The changes that a quorum recovery makes in one folder.
+/// The changes that a quorum recovery makes in one data folder.
 pub(super) struct Changes<'a> {
     folder: &'a Folder,
     own: &'a Survey,
-    /// A digest of the other folders' surveys (summaries of their contents).
+    /// A checksum over the summaries (`Survey`) of the other data folders in this recovery.
     others: u64,
     continuing: Vec<&'a Decision>,
     leaving: Vec<u64>,
-    /// If this folder is an old copy: the groups that have started, whose founding it may not have
-    /// recorded.
+    /// If this data folder is an old copy: the ids of all groups that are known to have started.
+    /// Otherwise empty. The copy may have no record of these groups, so its host must be prevented
+    /// from bootstrapping them again.
     started: Vec<u64>,
-    /// The "being recovered" mark of an earlier recovery that was interrupted.
+    /// The "being recovered" mark that an earlier, interrupted recovery left in the data folder.
     unfinished: Option<Unfinished>,
-    /// The subfolder that receives a copy of this folder, if the recovery drops data from it.
+    /// The name of the subfolder into which this data folder is backed up before the recovery drops
+    /// data from it. `None` if no data is dropped.
     pub(super) set_aside: Option<String>,
 }
 
-/// A digest of folder summaries. It only needs to distinguish the different sets of reports that an
-/// operator may pass.
+/// Returns a digest of the `Survey` summaries of several data folders, in any order. The digest
+/// only has to tell apart the sets of reports that an operator passes to a recovery, so a weak
+/// checksum is enough.
 pub(super) fn digest<'a>(surveys: impl Iterator<Item = &'a Survey>) -> u64 {
     let each = surveys.map(|survey| crc32c::crc32c(report::write(survey).as_bytes()));
     each.map(|checksum| u64::from(checksum) + 1).fold(0, u64::wrapping_add)
@@ -65,8 +71,10 @@ impl<'a> Changes<'a> {
                 || decision.is_some_and(|it| it.leaving.contains(&place))
                 || recovered.is_some() && !records.is_restoring
             {
-                // Drop the group even if the folder is not a member: a stored founding or
-                // invitation could give it a stale member identity.
+                // Drop the group even if this host has not joined it yet. The host may have begun
+                // to create the group, or accepted an invitation to it. The folder then has a
+                // record of that. The record could later make the host join under a member id that
+                // is no longer valid.
                 leaving.push(group);
             }
         }
@@ -112,8 +120,8 @@ impl<'a> Changes<'a> {
         let Some(name) = &self.set_aside else { return Ok(()) };
         self.folder.copy_to_subfolder(name).map_err(|error| {
             failed(format!(
-                "the folder cannot be set aside, so no group was changed: {error}. Make room for \
-                 a copy of its log, and repeat the recovery"
+                "the folder cannot be set aside as a backup, so no group was changed: {error}. \
+                 Make room for a copy of its log, and repeat the recovery"
             ))
         })
     }
@@ -162,7 +170,8 @@ fn free_subfolder(folder: &Folder) -> Result<String, Error> {
     Ok(format!("set-aside-{number}"))
 }
 
-/// Executes the five steps in the module documentation.
+/// Executes a quorum recovery on all given data folders, in the five steps that the module
+/// documentation lists.
 pub(super) fn carry_out(
     all: &[Changes<'_>],
     random_and_time: RandomAndTime<'_>,
@@ -170,8 +179,9 @@ pub(super) fn carry_out(
     let all: Vec<&Changes<'_>> = all.iter().filter(|changes| !changes.is_empty()).collect();
     let prepared = all.iter().try_for_each(|changes| changes.begin());
     if let Err(error) = prepared.and_then(|()| all.iter().try_for_each(|changes| changes.copy())) {
-        // Report the recovery's error, not an error of this cleanup. A leftover "being recovered"
-        // mark does not block a retry.
+        // Preparing has failed, so remove the "being recovered" marks that this attempt has set.
+        // Ignore errors from the removal: the caller needs the original error, and a leftover mark
+        // does not block a retry.
         all.iter().filter(|it| !it.is_resumed()).for_each(|changes| _ = changes.mark(None));
         return Err(error);
     }
@@ -187,8 +197,9 @@ pub(super) fn carry_out(
     all.iter().try_for_each(|changes| changes.mark(None))
 }
 
-/// Makes this survivor the only member, in a term far above `known`, as of the next sync. Returns
-/// the new last index.
+/// Makes this surviving member the group's only member, and returns its new last log index. `known`
+/// is the highest term that any survivor knows, and the member's new term is far above it. The
+/// change becomes durable at the next sync.
 fn continue_alone(
     storage: &GroupStorage,
     (survey, member): (&Survey, &Survivor),
@@ -207,16 +218,19 @@ fn continue_alone(
     let commit = member.last.index.plus(entries.len() as u64);
     ready.hard_state = Some(HardState { term, commit, ..HardState::default() });
     ready.entries = entries.into();
-    // Use a random group identity: another survivor, or a copy of this one, may have the same log
-    // and be recovered too.
+    // Give the recovered group a random identity. An operator may separately recover another
+    // survivor with the same log, or a copy of this data folder. Different identities keep the two
+    // resulting groups from mixing.
     MemberIdentity { identity: GroupIdentity(random.max(1)), ..member.member_identity }
         .write_with(storage, &ready)?;
     storage.last_index().map_err(failed)
 }
 
-/// The data of an extra entry that corrects the member table, if the core's `changes` are not
-/// enough: another host may be waiting to join, and the log may end before the survivor was added,
-/// or after its removal was requested.
+/// Returns the data of one more log entry, if the recovery needs it to correct the member table.
+/// The host keeps that table in addition to Raft's configuration. After a recovery, both must list
+/// only the survivor. The entries in `changes` correct the configuration. If they also correct the
+/// table, the result is `None`. They may not if another host is waiting to join, or the survivor's
+/// removal is pending. The survivor's log may also end before the entry that added the survivor.
 fn correct_table(
     storage: &GroupStorage,
     (survey, member): (&Survey, &Survivor),
@@ -224,7 +238,8 @@ fn correct_table(
 ) -> Option<Vec<u8>> {
     let (id, replay) =
         (member.member_identity.member, Replay::up_to(storage, member.last.index).ok());
-    // A folder in format version 1 may not record its host.
+    // A data folder in format version 1 may not record its host id, so fall back to the member
+    // table.
     let listed = replay.as_ref().and_then(|replay| Some(replay.members.get(id)?.host));
     let host = survey.host.map(HostId).or(listed).unwrap_or(HostId(id.0));
     let at = Endpoint { host, folder: FolderId(survey.folder) };
@@ -235,7 +250,9 @@ fn correct_table(
         if replay.has_only(id, at) {
             return None;
         }
-        // Prefer plain removals: the program may use a release that cannot decode
+        // An older release cannot decode `Decision::Recover`, and the application may run such a
+        // release. So first try ordinary removal requests on `replay`, a copy of the state in
+        // memory. Use them if the survivor is then the only member. Otherwise use
         // `Decision::Recover`.
         let removals = Entry { data: replay.removals(id).into(), ..Entry::default() };
         if replay.apply(&removals).is_some() && replay.has_only(id, at) {

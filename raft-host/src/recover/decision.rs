@@ -1,5 +1,6 @@
-//! Decides which groups have lost their quorum, and which survivor continues each. It reads no
-//! folder, so every machine with the same surveys makes the same decision.
+//! Decides which groups have lost their quorum, and which surviving member continues each group.
+//! This module uses only `Survey` summaries of the data folders, so every machine with the same
+//! summaries makes the same decision.
 
 use std::collections::BTreeMap;
 
@@ -7,17 +8,17 @@ use raftcore::{Index, Position, Term};
 
 use crate::engine::{MemberIdentity, raised_term};
 
-/// A summary of a folder's contents, from which a quorum recovery decides.
+/// A summary of a data folder's contents. A quorum recovery bases its decisions on these summaries.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Survey {
-    /// The id of the folder's host. `None` for some folders in format version 1.
+    /// The id of the host that owns the data folder. `None` for some folders in format version 1.
     pub(super) host: Option<u64>,
     pub(super) folder: u128,
-    /// How often a host was started on the folder.
+    /// How many times a host was started on the data folder.
     pub(super) starts: u64,
-    /// Whether another host has refused the folder as an old copy.
+    /// Whether another host has refused the data folder as an old copy.
     pub(super) is_old_copy: bool,
-    /// The groups that the folder is a member of.
+    /// This host's member of each group in the data folder, by group id.
     pub(super) groups: BTreeMap<u64, Survivor>,
 }
 
@@ -27,9 +28,10 @@ pub(super) struct Survivor {
     pub(super) member_identity: MemberIdentity,
     pub(super) term: Term,
     pub(super) last: Position,
-    /// The numbers of the members that vote.
+    /// The member numbers (Raft node ids) of the voters.
     pub(super) voters: Vec<u64>,
-    /// The voters at the end of the log, if it has a change that is not known to be committed.
+    /// The voters as of the end of the log, if the log has a membership change that is not known to
+    /// be committed.
     pub(super) next_voters: Option<Vec<u64>>,
     pub(super) snapshot: Snapshot,
 }
@@ -37,18 +39,20 @@ pub(super) struct Survivor {
 /// The result of verifying a member's whole snapshot, ordered from worst to best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Snapshot {
-    /// The file is missing or truncated. No host starts on the folder while it has the group.
+    /// The snapshot file is missing or truncated. A host cannot start on this data folder as long
+    /// as the folder contains the snapshot's group.
     Lost,
     Damaged,
-    /// The file is corrupt, but a durable state machine has persisted a later state, and starts
-    /// from that.
+    /// The snapshot file is corrupt but not needed to start, because a durable state machine has
+    /// persisted a later state.
     Superseded,
     /// The snapshot is intact, or the member has none.
     Intact,
 }
 
 impl Survivor {
-    /// This folder summary, reduced to the fields that a report in format 1 has.
+    /// Returns a copy with only the information that version 1 of the recovery report format can
+    /// hold.
     pub(super) fn in_format_one(&self) -> Self {
         Self { next_voters: None, snapshot: Snapshot::Intact, ..self.clone() }
     }
@@ -65,41 +69,45 @@ impl Survivor {
 /// The outcome of a recovery for a group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Outcome {
-    /// The survivors are a quorum.
+    /// The surviving members still form a quorum, so the group needs no recovery.
     Kept,
-    /// The best survivor continues as the only member.
+    /// The surviving member with the best data continues as the group's only member.
     Recovered,
-    /// No survivor can continue the group.
+    /// The recovery skips the group, because no surviving member is able to run it.
     LeftOut,
 }
 
-/// The decision for a group. Folders are identified by their index in the list of surveys.
+/// The recovery decision for one group. Data folders are identified by their index in the list of
+/// `Survey` summaries.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Decision {
     pub(super) group: u64,
     pub(super) outcome: Outcome,
-    /// The folder with the newest log among the intact folders, if there are any. In a tie, the
-    /// last such folder in the list.
+    /// The index of the data folder that is best suited to continue the group. Folders are ranked
+    /// first by whether they can continue it at all, then by the condition of their snapshot, then
+    /// by how up to date their log is. In a tie, the last folder in the list wins.
     pub(super) best: usize,
-    /// The folder with the newest log of all.
+    /// The index of the data folder with the newest log, whether or not its snapshot is intact.
     pub(super) newest: usize,
-    /// How many voters in the newest log's configuration have survived and can still vote.
+    /// The number of surviving voters that can still vote. The voters are those of the
+    /// configuration in the newest log.
     pub(super) surviving_voters: usize,
     /// The highest term that a survivor knows.
     pub(super) term: Term,
-    /// The folders that drop the group.
+    /// The data folders from which the recovery drops the group, as positions in the list of
+    /// surviving folders.
     pub(super) leaving: Vec<usize>,
 }
 
-/// Two folders hold the same group id under different group identities. Each would continue as a
-/// separate group.
+/// The error when two data folders have the same group id but different `GroupIdentity` values.
+/// Their histories are unrelated, so a recovery would produce two separate groups.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct TwoHistories {
     pub(super) group: u64,
     pub(super) folders: [usize; 2],
 }
 
-/// A survivor of a group, and its folder.
+/// A surviving member of a group, and the data folder that holds it.
 #[derive(Clone, Copy)]
 struct Found<'a> {
     place: usize,
@@ -141,8 +149,10 @@ fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHi
             |voter: &&u64| counting().any(|it| it.member.member_identity.member.0 == **voter);
         voters.iter().filter(has_survived).count()
     };
-    // The next leader needs a majority of its current voters, and then of the voters of any change
-    // that it commits.
+    // The group keeps its quorum only if the survivors are a majority of the voters. Take the
+    // voters from the survivor with the newest log, which would be the next leader. That leader
+    // would commit any pending membership change, so the survivors must also be a majority of the
+    // voters after the change.
     let has_quorum = [newest].into_iter().chain(counting().max_by_key(by_log)).all(|found| {
         let mut sets = [&found.member.voters].into_iter().chain(&found.member.next_voters);
         sets.all(|voters| surviving(voters) > voters.len() / 2)
@@ -155,8 +165,10 @@ fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHi
     let leaves = |found: &&Found<'_>| match outcome {
         Outcome::Kept => !found.counts(),
         Outcome::Recovered => found.place != best.place,
-        // No survivor has an intact copy of the group, so a corrupt copy is dropped only if it
-        // keeps its host from starting.
+        // No survivor can run the group. A folder with a corrupt snapshot (`Damaged`) keeps its
+        // data, unless the folder is an outdated copy. All other folders drop the group. In
+        // particular, a missing or truncated snapshot (`Lost`) would keep the whole host from
+        // starting.
         Outcome::LeftOut => found.is_old_copy || found.member.snapshot != Snapshot::Damaged,
     };
     Ok(Some(Decision {
@@ -170,7 +182,9 @@ fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHi
     }))
 }
 
-/// The survivors with the group's current identity. An old copy may predate an earlier recovery.
+/// Returns the surviving members that have the group's current `GroupIdentity`. A quorum recovery
+/// changes that identity. An outdated copy of a data folder may still have the identity from before
+/// an earlier recovery, and such a copy is left out.
 fn one_history<'a>(group: u64, all: &[Found<'a>]) -> Result<Vec<Found<'a>>, TwoHistories> {
     let Some(first) = all.iter().min_by_key(|found| found.is_old_copy) else {
         return Ok(Vec::new());
@@ -178,8 +192,11 @@ fn one_history<'a>(group: u64, all: &[Found<'a>]) -> Result<Vec<Found<'a>>, TwoH
     let is_same = |found: &Found<'_>| {
         found.member.member_identity.identity == first.member.member_identity.identity
     };
-    // A recovery raises the term by a large step. Without such a gap in the terms, a folder with
-    // another group identity belongs to another cluster.
+    // A folder with a different group identity has two possible origins. It may belong to another
+    // cluster, which is an error. Or it may be a copy from before an earlier recovery, since a
+    // recovery changes the identity. The term tells them apart, because a recovery also raises the
+    // term by a large fixed step. Accept the second explanation only if the folder is marked as
+    // outdated and is a whole step behind.
     let latest = all.iter().filter(|it| is_same(it)).map(|it| it.member.term).max();
     let is_earlier = |it: &Found<'_>| {
         it.is_old_copy && !first.is_old_copy && latest >= Some(raised_term(it.member.term, 0))
@@ -195,7 +212,8 @@ mod tests {
     use super::*;
     use crate::engine::{GroupIdentity, MemberId};
 
-    /// The summary of a folder that holds one of a group's two voters.
+    /// Returns the `Survey` (summary of a data folder) of a host that is one of a group's two
+    /// voters.
     fn survey(host: u64, identity: u64, last: u64, is_old_copy: bool) -> Survey {
         let member_identity =
             MemberIdentity { member: MemberId(host), identity: GroupIdentity(identity) };
@@ -206,11 +224,12 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_copy_from_before_an_earlier_recovery_is_dropped_and_does_not_block_recovery() {
+    fn recovery_drops_an_old_folder_copy_that_predates_an_earlier_recovery() {
         let mut surveys = [survey(1, 8, 90, true), survey(2, 9, 50, false)];
         assert!(
             decide(&surveys).is_err(),
-            "without a raised term the copy belongs to another cluster"
+            "different identities should be an error here: a recovery would explain them, but it \
+             would also have raised host 2's term"
         );
         surveys[1].groups.get_mut(&1).unwrap().term = raised_term(Term(1), 0);
         let decision = &decide(&surveys).unwrap()[0];
@@ -219,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn survivors_are_not_a_quorum_if_an_uncommitted_change_would_break_it() {
+    fn a_pending_membership_change_can_make_a_recovery_necessary() {
         let mut surveys = [survey(1, 9, 50, false), survey(2, 9, 51, false)];
         assert_eq!(decide(&surveys).unwrap()[0].outcome, Outcome::Kept);
         surveys[1].groups.get_mut(&1).unwrap().next_voters = Some(vec![1, 3]);

@@ -1,7 +1,8 @@
 //! Recovery of groups that have permanently lost their quorum.
 //!
-//! `survey` reads a folder, `report` encodes the survey for other machines, `decision` chooses the
-//! survivors, `plan` describes the result, and `changes` writes it.
+//! The submodule `survey` summarises a surviving host's data folder, and `report` encodes that
+//! summary for other machines. `decision` chooses the survivor that continues each group, `plan`
+//! describes the result, and `changes` writes the result to disk.
 
 mod changes;
 mod decision;
@@ -31,37 +32,41 @@ use survey::of_host;
 /// Returns a random number, and the Unix time in microseconds.
 type RandomAndTime<'a> = &'a mut dyn FnMut() -> (u64, u64);
 
-/// A group that was recovered with one member.
+/// A group that has been recovered from a lost quorum. It has a single member.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Recovered {
     /// The id of the group.
     pub group: u64,
-    /// The folder of the group's only member.
+    /// The data folder of the group's only member.
     pub folder: PathBuf,
-    /// The last entry that is kept. Later entries are lost.
+    /// The index of the last log entry that the recovery keeps. Later entries are lost.
     pub last: u64,
 }
 
-/// Recovers groups that have permanently lost their quorum, from the survivors in these folders.
-/// The hosts must be stopped, and the lost hosts must never run again.
+/// Recovers groups that have permanently lost their quorum, from the data folders of the surviving
+/// hosts. The surviving hosts must be stopped, and the lost hosts must never run again.
 ///
-/// Each group that still has a quorum among the folders is unchanged. In every other group, the
-/// intact member with the newest log becomes the only member, with a new group identity and a much
-/// higher term, so that no other host can continue the old group. **Entries that this member lacks
-/// are lost**, even if they were acknowledged. The other folders drop the group, after each was
-/// copied into its subfolder `set-aside-1`, or the next free number. Start the hosts again, add
-/// them with [`Group::add_member`](crate::Group::add_member), and then delete those copies.
+/// The recovery does not change a group that still has a quorum among the given data folders. In
+/// every other group, the intact member with the newest log becomes the only member. **Entries
+/// missing from that member's log are lost**, even if they were acknowledged. That member gets a
+/// new group identity and a much higher term, so that no other host can continue the old group.
+/// Each of the other data folders is first backed up to its subfolder `set-aside-1` (or the next
+/// free number). The group is then deleted from those data folders. After the recovery, start the
+/// hosts, add the dropped members with [`Group::add_member`](crate::Group::add_member), and then
+/// delete the `set-aside` subfolders.
 ///
-/// A member that cannot start from its damaged snapshot does not count towards a quorum. Nor does a
-/// folder that was refused as an old copy, but its log can be chosen, and its host can start again.
-/// A group that no survivor can continue is left out. Standard error names such groups, and the
-/// copies. For folders on several machines, see [`recover_survivor`].
+/// Two kinds of member do not count towards a quorum. One cannot start because its snapshot is
+/// damaged. The other has a data folder that was refused as an outdated copy. An outdated folder
+/// may still hold the best surviving log. The recovery then uses that log, and lifts the refusal so
+/// that the host can start. The recovery skips a group if every survivor has an empty log or an
+/// unusable snapshot. It lists the skipped groups and the backup subfolders on standard error. For
+/// data folders on several machines, see [`recover_survivor`].
 ///
 /// # Errors
-/// A path whose log is missing or damaged, and folders that have different histories of one group,
-/// are rejected before any group changes. After any other error or an interruption, retry the call:
-/// until then no host starts on a partly changed folder.
+/// Fails before changing any group if the log of a data folder is missing or damaged, or if two
+/// data folders have different histories of one group. After any other error or an interruption,
+/// retry the call. Until a retry succeeds, a host refuses to start on a partly changed data folder.
 pub fn recover_lost_quorum(folders: &[&Path]) -> Result<Vec<Recovered>, Error> {
     let opened = folders.iter().copied().map(open_survivor).collect::<Result<Vec<Folder>, _>>()?;
     let (recovered, plans) = recover_all(&opened, folders, &mut random_and_time)?;
@@ -69,11 +74,12 @@ pub fn recover_lost_quorum(folders: &[&Path]) -> Result<Vec<Recovered>, Error> {
     Ok(recovered)
 }
 
-/// For the simulator: [`recover_lost_quorum`] on open folders, which have these paths. Each
-/// recovered group takes a random number and the time from `random_and_time`.
+/// For the simulator: runs [`recover_lost_quorum`] on data folders that are already open. `folders`
+/// holds the paths of the folders in `opened`. `random_and_time` supplies a random number and the
+/// current time for each recovered group.
 ///
 /// # Errors
-/// As [`recover_lost_quorum`].
+/// Fails with the same errors as [`recover_lost_quorum`].
 #[doc(hidden)]
 pub fn recover_lost_quorum_on(
     opened: &[Folder],
@@ -93,8 +99,9 @@ fn recover_all(
         let [one, other] = places.map(|place| folders[place].display());
         Error::misuse(format!(
             "{one} and {other} have different histories of group {group}: they belong to two \
-             clusters, or one was recovered before. Leave one out. To add its host later, give \
-             it a new folder and keep the old, which may have newer writes"
+             clusters, or one was recovered before. Leave one of the two folders out of the \
+             recovery. To add that folder's host later, give the host a new folder. Keep its old \
+             folder, which may have newer writes"
         ))
     })?;
     let (mut plans, mut all) = (Vec::new(), Vec::new());
@@ -104,7 +111,8 @@ fn recover_all(
     }
     changes::carry_out(&all, random_and_time)?;
 
-    // The result also lists the groups that an interrupted earlier call has recovered.
+    // If this call resumes an interrupted recovery, the result also lists the groups that were
+    // recovered before the interruption.
     let is_resumed = all.iter().any(Changes::is_resumed);
     let starts =
         |folder| of_host(folder, HostRecords::read).map(|it| it.own.map_or(0, |it| it.start));
@@ -125,11 +133,13 @@ fn recover_all(
     Ok((recovered, plans))
 }
 
-/// Writes the warnings that the return value cannot express to standard error.
+/// Writes the recovery's warnings to standard error, because the recovery's return value has no
+/// field for them.
 fn warn(folder: &Path, plan: &RecoveryPlan) {
     let copy = plan.set_aside.iter().map(|name| {
         format!(
-            "It was set aside in {name}. Delete that subfolder when all hosts are members again."
+            "The folder was set aside in {name}. Delete that subfolder when all hosts are \
+             members again."
         )
     });
     for line in plan.remarks.iter().cloned().chain(copy) {
@@ -137,18 +147,19 @@ fn warn(folder: &Path, plan: &RecoveryPlan) {
     }
 }
 
-/// For the CLI: opens the folder of a survivor, even if it has lost a snapshot.
+/// For the CLI: opens the data folder of a surviving host, even if a snapshot file is missing.
 ///
 /// # Errors
-/// As [`inspect_survivor`].
+/// Fails with the same errors as [`inspect_survivor`].
 #[doc(hidden)]
 pub fn open_survivor(path: &Path) -> Result<Folder, Error> {
     let path = paths::folder(path)?;
-    // Do not create an empty folder for a mistyped path: its host would count as lost.
+    // Reject a path without a log, which is probably mistyped. Opening it would create an empty
+    // data folder, and the recovery would treat the intended host's data as lost.
     if !paths::has_log(&path) {
         let cause = match path.read_dir() {
             Err(error) if path.exists() => error.to_string(),
-            _ => "no host has used this folder: give the one that the program opens".to_owned(),
+            _ => "no host has used this folder: pass the folder that the program opens".to_owned(),
         };
         return Err(Error::stopped(format!("{}: {cause}", path.display())));
     }
@@ -162,7 +173,8 @@ pub fn open_survivor(path: &Path) -> Result<Folder, Error> {
     })
 }
 
-/// Converts an error from opening a folder whose host must be stopped.
+/// Converts an error from opening a data folder. If the folder is locked, the message advises
+/// stopping the host that uses it.
 pub(crate) fn needs_stopped_host(error: raftcore_log::Error) -> Error {
     match error.kind {
         ErrorKind::Locked => Error::stopped(format!("{error}: stop its host first")),

@@ -1,5 +1,5 @@
-//! Describes a recovery of one folder for the operator: a step for each group, remarks on lost or
-//! skipped data, and the hosts to add afterwards.
+//! Describes the quorum recovery of one data folder for the operator: a step for each group,
+//! remarks on lost or skipped data, and the hosts to add afterwards.
 
 use raftcore_log::Folder;
 
@@ -9,7 +9,8 @@ use super::survey::stored_groups;
 use crate::engine::Replay;
 use crate::error::Error;
 
-/// What [`recover_survivor`](crate::recover_survivor) would do with a group of the folder.
+/// What [`recover_survivor`](crate::recover_survivor) would do with one of the groups in a data
+/// folder.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct RecoveryStep {
@@ -17,55 +18,60 @@ pub struct RecoveryStep {
     pub group: u64,
     /// What the recovery does with the group in this folder.
     pub action: RecoveryAction,
-    /// The host with the newest log among the intact survivors. `None` if the group is left out, or
-    /// if that host's folder is from an early release and does not record its host.
+    /// The host with the newest log among the intact survivors. `None` if the recovery skips the
+    /// group, or if that host's data folder was written by an early release that did not store the
+    /// host id.
     pub newest_host: Option<u64>,
     /// The last entry in the log of `newest_host`. If the group is recovered, later entries are
     /// lost.
     pub last: u64,
-    /// The last entry of the group's log in this folder.
+    /// The index of the last entry of the group's log in the data folder that this plan is for.
     pub own_last: u64,
     /// How many voters the group has.
     pub voters: usize,
-    /// How many voters are among the survivors, and can still run under their old member
-    /// identities.
+    /// The number of voters that have survived and can still run as the same members as before.
     pub surviving_voters: usize,
 }
 
-/// What a recovery does with a group in one folder.
+/// What a quorum recovery does with a group in one host's data folder.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum RecoveryAction {
-    /// Nothing changes, because the survivors are a quorum.
+    /// Nothing changes, because the group's surviving voters still form a quorum.
     Keep,
-    /// This folder becomes the only member.
+    /// The member in this data folder becomes the only member of the group.
     Continue,
-    /// This folder's copy of the group is set aside: another survivor continues, or this copy is
-    /// old or damaged. The host must be added again.
+    /// The recovery saves a copy of the group in a subfolder, and then removes the group from this
+    /// data folder. This action is chosen if the group is recovered on another surviving host, or
+    /// if this folder's data is outdated or damaged. Afterwards, the host that uses this folder
+    /// must be added to the group again.
     Leave,
-    /// The recovery skips the group: this folder is not a member, or no survivor has a usable log.
+    /// The recovery skips the group: this data folder holds no member of the group, or no survivor
+    /// has a usable log.
     LeaveOut,
 }
 
-/// For the CLI: everything that it prints about the recovery of one folder.
+/// For the CLI: all the information that the CLI prints about the quorum recovery of one data
+/// folder.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct RecoveryPlan {
-    /// Sorted by group.
+    /// The recovery step for each group, sorted by group id.
     pub steps: Vec<RecoveryStep>,
-    /// Sentences that name what is lost, damaged or left out.
+    /// Messages for the operator about the data that is lost, damaged or skipped by the recovery.
     pub remarks: Vec<String>,
     /// The groups that are not recovered because they are damaged on all survivors.
     pub damaged: Vec<u64>,
-    /// The hosts that must be added afterwards, to groups that this folder is then a member of.
+    /// The hosts that must be added to their groups again after the recovery. The list covers only
+    /// the groups that still have a member in this data folder after the recovery.
     pub rejoining: Vec<Rejoining>,
     /// This folder's own survivor report.
     pub own_report: String,
-    /// The subfolder with a copy of the folder from before the recovery.
+    /// The name of the subfolder that holds a copy of the data folder from before the recovery.
     pub set_aside: Option<String>,
-    /// Whether the folder still needs to be changed.
+    /// Whether the recovery still has changes to write to the data folder.
     pub has_changes: bool,
-    /// Whether this same recovery has already changed the folder.
+    /// Whether an earlier call has already carried out the same recovery on the data folder.
     pub is_repetition: bool,
 }
 
@@ -84,8 +90,8 @@ pub struct Rejoining {
 }
 
 impl RecoveryPlan {
-    /// Describes the recovery decisions for the folder with this index in the list of folder
-    /// summaries.
+    /// Builds the recovery plan for one data folder. `place` is the index of that folder's summary
+    /// in `surveys`.
     pub(super) fn new(
         (folder, place): (&Folder, usize),
         surveys: &[Survey],
@@ -112,7 +118,9 @@ impl RecoveryPlan {
             plan.steps.push(step);
         }
         for (group, records) in stored_groups(folder)? {
-            // The operator needs no remark about a group that the folder has permanently left.
+            // The data folder may have records of a group without being a member of that group.
+            // Leave such a group out of the recovery, and explain why in the plan's remarks. No
+            // remark is needed if the host has permanently left the group.
             if !own.groups.contains_key(&group)
                 && records.member_identity.is_none()
                 && !records.is_gone()
@@ -166,7 +174,7 @@ pub(super) fn name(survey: &Survey) -> String {
     survey.host.map_or_else(|| folder.clone(), |host| format!("host {host} ({folder})"))
 }
 
-/// The remark for the operator about a group that is damaged or left out.
+/// Returns the explanation for the operator if a group is damaged, or is left out of the recovery.
 fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<String> {
     let group = decision.group;
     let [best, newest, own] =
@@ -184,29 +192,35 @@ fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<Strin
         ),
         Outcome::Recovered if newest.last > best.last => format!(
             "Group {group} continues with the log up to entry {}. The log of {} goes up to entry \
-             {}, but its snapshot is damaged: what only that log has is lost.",
+             {}, but its snapshot is damaged: the entries that only that log has are lost.",
             best.last.index,
             name(&surveys[decision.newest]),
             newest.last.index
         ),
         Outcome::Recovered if best.snapshot != Snapshot::Intact => format!(
-            "No survivor has an intact snapshot of group {group}. It continues from the database \
-             of {}: keep that.",
+            "No survivor has an intact snapshot of group {group}. The group continues from the \
+             database of {}: keep that database.",
             name(&surveys[decision.best])
         ),
         Outcome::Kept if own.snapshot == Snapshot::Superseded && stays => format!(
-            "The snapshot of group {group} is damaged here. This copy counts, because its database \
-             is newer: keep that. If it is lost, move the snapshot's file away and recover again."
+            "The snapshot of group {group} is damaged here. This copy of the group still counts \
+             towards the quorum, because the state machine's database is newer than the \
+             snapshot: keep that database. If the database is lost, move the snapshot's file \
+             away and recover again."
         ),
         _ if own.snapshot != Snapshot::Intact => {
-            format!("The snapshot of group {group} is damaged here, so this copy does not count.")
+            format!(
+                "The snapshot of group {group} is damaged here, so this copy of the group does \
+                 not count towards a quorum."
+            )
         }
         _ => return None,
     })
 }
 
-/// The hosts to add again: the survivors that drop a group and, if `are_hosts_lost`, its members
-/// that have not survived.
+/// Returns the hosts that must be added to a group again after the recovery. The list has the
+/// surviving hosts that drop their copy of the group. If `are_hosts_lost` is set, it also has the
+/// members that did not survive.
 fn rejoining(
     decision: &Decision,
     surveys: &[Survey],
@@ -217,7 +231,8 @@ fn rejoining(
     if !are_hosts_lost && decision.leaving.is_empty() {
         return Vec::new();
     }
-    // If the member table is unreadable, the operator has to fill in the addresses.
+    // Read the members' addresses from the group's member table. If the table is unreadable, the
+    // operator has to fill in the addresses.
     let last = own.groups[&group].last.index;
     let replay = folder.group(group).ok().and_then(|storage| Replay::up_to(&storage, last).ok());
     let members = replay.map(|replay| replay.members).unwrap_or_default();
@@ -228,7 +243,8 @@ fn rejoining(
     let lost = members.iter().filter(|it| are_hosts_lost && it.leaving.is_none() && !stays(it.id));
     let leaving = decision.leaving.iter().filter_map(|place| surveys[*place].host);
     let mut hosts: Vec<u64> = lost.map(|member| member.host.0).chain(leaving).collect();
-    // A folder in format version 1 may not record its host.
+    // A data folder in format version 1 may not store its host id. In that case, take the id from
+    // the group's member table.
     let listed = members.get(own.groups[&group].member_identity.member).map(|member| member.host.0);
     hosts.retain(|host| Some(*host) != own.host.or(listed));
     hosts.sort_unstable();

@@ -1,5 +1,5 @@
-//! The text format of a survivor's report: a summary of its folder, which operators copy between
-//! machines.
+//! The text format of a survivor report: a summary of a surviving host's data folder, which
+//! operators copy between machines for a quorum recovery.
 //!
 //! ```text
 //! raftcore-survivor 1
@@ -8,11 +8,12 @@
 //! end 1a2b3c4d
 //! ```
 //!
-//! The parser and the final checksum consider only the words. So line endings, indentation, wrapped
-//! lines, byte order marks and code fences do no harm.
+//! A report ends with a checksum. The checksum and the parser use only the report's words, not its
+//! layout. So a report stays valid if its line endings, indentation or wrapping change, or if byte
+//! order marks or code fences are added.
 //!
-//! Format 2 adds two optional fields to a group: `next-voters` and `snapshot`. A report that needs
-//! neither has format 1.
+//! Report format 2 adds two optional fields to a group: `next-voters` and `snapshot`. A report that
+//! needs neither field is written in format 1.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
@@ -48,7 +49,7 @@ impl fmt::Display for Defect {
             Self::LaterFormat(format) => {
                 return write!(f, "has format {format}: use the same release on all machines");
             }
-            Self::NoReport => "is empty, or has other text than reports",
+            Self::NoReport => "is empty, or contains text that is not a report",
             Self::Cut => "is cut short",
             Self::Changed => "does not match its checksum",
         };
@@ -103,7 +104,7 @@ fn list(numbers: &[u64]) -> String {
     if numbers.is_empty() { NONE.to_owned() } else { numbers.join(",") }
 }
 
-/// Reads a text with one report or several.
+/// Parses a text that contains one or more survivor reports.
 pub(super) fn read(text: &str) -> Result<Vec<Survey>, Defect> {
     let words = words(text);
     let (mut rest, mut surveys) = (&words[..], Vec::new());
@@ -141,7 +142,8 @@ impl<'a> Fields<'a> {
         self.value(name)?.parse().ok()
     }
 
-    /// Parses a term. The upper limit keeps the terms of a recovered group from overflowing.
+    /// Parses a term. Recovery raises a group's term, so a term that is large enough to risk an
+    /// overflow is rejected.
     fn term(&mut self, name: &str) -> Option<Term> {
         self.number(name).filter(|term| *term < 1 << 62).map(Term)
     }

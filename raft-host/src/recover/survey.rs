@@ -1,5 +1,5 @@
-//! Summarizes a survivor's folder for a quorum recovery. It reads all data that a member needs, and
-//! writes nothing.
+//! Summarises a surviving host's data folder for a quorum recovery. This module reads all the data
+//! that a member needs to run, and writes nothing.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,7 +15,8 @@ pub(super) fn failed(error: impl std::fmt::Display) -> Error {
     Error::stopped(error.to_string())
 }
 
-/// Reads one of the host's own records. A folder that no host has run on has none.
+/// Reads a stored record that belongs to the host as a whole, not to a group. Returns the default
+/// value if no host has run on the data folder.
 pub(super) fn of_host<T: Default>(
     folder: &Folder,
     read: fn(&GroupStorage) -> Result<T, raftcore_log::Error>,
@@ -23,7 +24,7 @@ pub(super) fn of_host<T: Default>(
     folder.group(HOST_GROUP.0).map_or_else(|_| Ok(T::default()), |storage| Ok(read(&storage)?))
 }
 
-/// The groups that the folder stores, whether it is a member or not.
+/// Returns all groups stored in the data folder, including groups that the host is not a member of.
 pub(super) fn stored_groups(folder: &Folder) -> Result<Vec<(u64, GroupRecords)>, Error> {
     let groups = folder.groups().into_iter().filter(|group| *group != HOST_GROUP.0);
     groups.map(|group| Ok((group, GroupRecords::read(&folder.group(group)?)?))).collect()
@@ -52,8 +53,8 @@ fn survivor(storage: &GroupStorage, member_identity: MemberIdentity) -> Result<S
     let last = Position { term: storage.term(index).map_err(failed)?, index };
     let snapshot = read_snapshot(storage)?;
     if snapshot == Snapshot::Intact {
-        // The log has verified its checksums. The replay also checks that the entries can be
-        // decoded.
+        // The log storage has already verified the checksums. Replay the entries to check that they
+        // can also be decoded.
         Replay::up_to(storage, index).map_err(failed)?;
     }
     let voters_of = |members: &Membership| -> Vec<u64> {
@@ -81,8 +82,9 @@ fn read_snapshot(storage: &GroupStorage) -> Result<Snapshot, Error> {
     {
         return Ok(Snapshot::Intact);
     }
-    // A configuration newer than the snapshot shows that a durable state machine has persisted
-    // since.
+    // The snapshot is corrupt, but a durable state machine may have persisted a later state. The
+    // snapshot is then not needed. Each time such a machine persists, the host stores the Raft
+    // configuration with the applied index. So compare that index with the snapshot's.
     let is_superseded = storage.membership_index()? > stored.index();
     Ok(if is_superseded { Snapshot::Superseded } else { Snapshot::Damaged })
 }

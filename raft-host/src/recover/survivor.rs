@@ -1,4 +1,6 @@
-//! Recovery across machines: each has one folder, and the reports of the others.
+//! Quorum recovery when the survivors are on different machines. Each machine can read only its own
+//! data folder. It learns about the other survivors' data folders from text reports that summarise
+//! them.
 
 use std::path::Path;
 
@@ -12,9 +14,9 @@ use super::{RandomAndTime, Recovered, open_survivor, random_and_time, report, wa
 use crate::engine::{HostRecords, LastRecovery, Unfinished};
 use crate::error::Error;
 
-/// Returns a report on the folder of a stopped host, for [`recover_survivor`] on the other
-/// survivors. The report is a few lines of ASCII text, and contains no application data. The call
-/// reads all snapshots and the whole log, and the report lists the damaged groups.
+/// Returns a report on the data folder of a stopped host, to pass to [`recover_survivor`] on the
+/// other survivors. The report is a few lines of ASCII text, and contains no application data. The
+/// call reads all snapshots and the whole log, and the report lists the damaged groups.
 ///
 /// # Errors
 /// [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) when the path holds no log, or
@@ -23,7 +25,7 @@ pub fn inspect_survivor(folder: &Path) -> Result<String, Error> {
     inspect_survivor_on(&open_survivor(folder)?)
 }
 
-/// For the CLI: [`inspect_survivor`] on an open folder. It writes nothing.
+/// For the CLI: runs [`inspect_survivor`] on an open data folder. Writes nothing.
 ///
 /// # Errors
 /// Fails if the log cannot be read.
@@ -32,26 +34,28 @@ pub fn inspect_survivor_on(folder: &Folder) -> Result<String, Error> {
     Ok(report::write(&survey(folder)?))
 }
 
-/// As [`recover_lost_quorum`](crate::recover_lost_quorum), for survivors on several machines.
-/// Returns the groups that continue in this folder.
+/// Like [`recover_lost_quorum`](crate::recover_lost_quorum), but for survivors on several machines.
+/// Returns the recovered groups whose only member is in this data folder.
 ///
 /// 1. Stop all survivors, and call [`inspect_survivor`] on each.
-/// 2. Call this on each, with all the reports. Each machine comes to the same decision.
-/// 3. Start the hosts. Where a group continues, [`add_member`](crate::Group::add_member) adds the
-///    others.
+/// 2. Call this function on each survivor, with the reports of all survivors. Each machine comes to
+///    the same decision.
+/// 3. Start the hosts. On the host that is a recovered group's only member, call
+///    [`add_member`](crate::Group::add_member) to add the other hosts.
 ///
-/// **A survivor without a report counts as lost.** The order of the reports does not matter, a
-/// string may hold several, and a report may be given twice. The folder's own report is optional,
-/// and lets the call check that the other machines decide from the folder's current state. It is
-/// required if the folder is damaged.
+/// **A surviving host whose report is not in `reports` counts as lost.** The order of the reports
+/// does not matter, one string may hold several reports, and a report may be given twice. This call
+/// reads `folder` directly, so it needs the folder's own report only if `folder` is damaged. The
+/// other machines know `folder` only from that report, and use it to choose which member continues.
+/// So if `reports` includes it, the call checks that the folder still matches it.
 ///
 /// After an interruption, retry the call with the same reports. If the first call had completed,
 /// the retry changes nothing and returns the same result.
 ///
 /// # Errors
-/// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) for a report that is truncated, modified, known
-/// to be outdated, or from another history of a group. Nothing is changed then. After a disk error,
-/// the call can be retried.
+/// Fails with [`ErrorKind::Misuse`](crate::ErrorKind::Misuse), and changes nothing, if a report is
+/// truncated, modified or known to be outdated, or describes a different history of a group. After
+/// a disk error, the call can be retried.
 pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered>, Error> {
     let plan = recover_survivor_on(&open_survivor(folder)?, reports, None)?;
     warn(folder, &plan);
@@ -61,11 +65,13 @@ pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered
         .collect())
 }
 
-/// For the CLI and the simulator: [`recover_survivor`] on an open folder. Returns the executed
-/// plan. Each recovered group takes a random number and the time from `given`, if that is set.
+/// For the CLI and the simulator: runs [`recover_survivor`] on an open data folder, and returns the
+/// executed plan. A recovery needs a random number for the group's new identity, and the time for
+/// its new term. Pass a function in `given` to supply both, or `None` to get them from the
+/// operating system.
 ///
 /// # Errors
-/// As [`recover_survivor`].
+/// Fails with the same errors as [`recover_survivor`].
 #[doc(hidden)]
 pub fn recover_survivor_on(
     folder: &Folder,
@@ -81,35 +87,35 @@ pub fn recover_survivor_on(
 /// Returns what [`recover_survivor`] would do with each group of the folder, and changes nothing.
 ///
 /// # Errors
-/// As [`recover_survivor`].
+/// Fails with the same errors as [`recover_survivor`].
 pub fn plan_recovery(folder: &Path, reports: &[&str]) -> Result<Vec<RecoveryStep>, Error> {
     plan_recovery_on(&open_survivor(folder)?, reports)
 }
 
-/// For the simulator: [`plan_recovery`] on an open folder. It writes nothing.
+/// For the simulator: runs [`plan_recovery`] on an open data folder. Writes nothing.
 ///
 /// # Errors
-/// As [`recover_survivor`].
+/// Fails with the same errors as [`recover_survivor`].
 #[doc(hidden)]
 pub fn plan_recovery_on(folder: &Folder, reports: &[&str]) -> Result<Vec<RecoveryStep>, Error> {
     Ok(RecoveryPlan::of(folder, reports)?.steps)
 }
 
 impl RecoveryPlan {
-    /// Plans the recovery of an open folder. It writes nothing.
+    /// Plans the quorum recovery of an open data folder. Writes nothing.
     ///
     /// # Errors
-    /// As [`recover_survivor`].
+    /// Fails with the same errors as [`recover_survivor`].
     pub fn of(folder: &Folder, reports: &[&str]) -> Result<Self, Error> {
         Ok(Situation::new(folder, reports)?.plan(folder)?.0)
     }
 }
 
-/// For the CLI: the hosts that these reports describe, sorted. A folder from an early release does
-/// not record its host.
+/// For the CLI: returns the sorted ids of the hosts that these survivor reports describe. An id is
+/// `None` for a data folder from an early release, which did not store the host id.
 ///
 /// # Errors
-/// As [`recover_survivor`].
+/// Fails with the same errors as [`recover_survivor`].
 #[doc(hidden)]
 pub fn reporting_hosts(reports: &[&str]) -> Result<Vec<Option<u64>>, Error> {
     Ok(read_reports(reports)?.iter().map(|survey| survey.host).collect())
@@ -119,10 +125,11 @@ pub fn reporting_hosts(reports: &[&str]) -> Result<Vec<Option<u64>>, Error> {
 struct Situation {
     /// One summary per surviving folder, in the same order on every machine.
     surveys: Vec<Survey>,
-    /// The index of the opened folder in `surveys`.
+    /// The position in `surveys` of the summary of this machine's data folder.
     own: usize,
     decisions: Vec<Decision>,
-    /// The record of this same recovery, if it was already executed in the folder.
+    /// `Some` if this data folder has already been recovered with the same reports. Holds the
+    /// record that the earlier recovery stored.
     done: Option<LastRecovery>,
 }
 
@@ -143,9 +150,9 @@ impl Situation {
         let decisions = decide(&surveys).map_err(|TwoHistories { group, folders }| {
             let [one, other] = folders.map(|place| name(&surveys[place]));
             Error::misuse(format!(
-                "{one} and {other} have different histories of group {group}: they are of two \
-                 clusters, or one was recovered already. Use the same reports everywhere, or join \
-                 on a new folder and keep the old one"
+                "{one} and {other} have different histories of group {group}: they belong to two \
+                 clusters, or one was recovered already. Use the same reports everywhere, or \
+                 join on a new folder and keep the old one"
             ))
         })?;
         let situation = Self { surveys, own: place, decisions, done };
@@ -153,8 +160,9 @@ impl Situation {
         Ok(situation)
     }
 
-    /// Fails if a group in this folder is damaged, and the other machines may rely on this folder
-    /// without knowing that.
+    /// Fails if a snapshot in this data folder is in a worse condition than this host stated in its
+    /// recovery report. The other surviving hosts base their decisions on that report, so they may
+    /// be relying on the snapshot.
     fn check_damage(&self, now: &Survey) -> Result<(), Error> {
         let reported = &self.surveys[self.own].groups;
         let is_worse = |group: &u64| {
@@ -164,15 +172,16 @@ impl Situation {
         let stays = |it: &&Decision| action(it, self.own) != RecoveryAction::Leave;
         match self.decisions.iter().filter(stays).map(|it| it.group).find(is_worse) {
             Some(group) if self.done.is_none() => Err(Error::misuse(format!(
-                "the snapshot of group {group} is damaged here, and no given report says so: \
-                 inspect this folder again, and use its new report on all survivors, this one too, \
-                 with the others' old reports"
+                "the snapshot of group {group} is damaged here, but this folder's report does \
+                 not show that damage: inspect this folder again. Then recover every survivor, \
+                 including this one, with the new report and the other survivors' old reports"
             ))),
             _ => Ok(()),
         }
     }
 
-    /// Plans the changes to this folder. There are none if the recovery was already executed.
+    /// Plans the changes to this data folder. Returns no changes if the recovery was already
+    /// executed.
     fn plan<'a>(
         &'a self,
         folder: &'a Folder,
@@ -189,8 +198,9 @@ impl Situation {
     }
 }
 
-/// If these are the reports of the folder's last recovery, returns the folder's earlier survey and
-/// that recovery's record.
+/// Checks whether this call is a retry of the data folder's last recovery, with the same survivor
+/// reports. If so, returns the folder's `Survey` (summary) from before that recovery, and the
+/// stored `LastRecovery` record.
 fn repetition(
     folder: &Folder,
     now: &Survey,
@@ -201,7 +211,9 @@ fn repetition(
     let Some(before) = report::read(&last.own_report).ok().and_then(|mut it| it.pop()) else {
         return Ok(None);
     };
-    // If the host has run since that recovery, this call may be for a later loss of quorum.
+    // Decide whether this call is a retry of the last recovery. It counts as a retry only if the
+    // host has not been started since that recovery. A host that has run again may have lost its
+    // quorum a second time.
     let is_same = last.others == digest(others.iter())
         && given.is_none_or(|given| *given == before || given == now)
         && last.starts == now.starts;
@@ -211,7 +223,9 @@ fn repetition(
     Ok((is_same && !needs_more).then_some((before, last)))
 }
 
-/// Whether an unchanged member has since gained an intact snapshot, or lost its snapshot file.
+/// Compares an earlier and a current summary of one data folder. Returns whether, in between, any
+/// member's snapshot was repaired or any member's snapshot file was lost. Members that appear in
+/// only one summary are ignored.
 fn is_repaired_or_lost(before: &Survey, now: &Survey) -> bool {
     before.groups.iter().any(|(group, member)| {
         let now = now.groups.get(group).filter(|now| now.member_identity == member.member_identity);
@@ -222,8 +236,9 @@ fn is_repaired_or_lost(before: &Survey, now: &Survey) -> bool {
     })
 }
 
-/// The summary of this folder as the other machines see it. They cannot know of damage that
-/// happened after its report was made.
+/// Returns this data folder's `Survey` (summary) as it appears in the folder's report, which is
+/// what the other survivors see. It does not include damage that happened after the report was
+/// made.
 fn own_survey(
     folder: &Folder,
     now: &Survey,
@@ -251,10 +266,13 @@ fn own_survey(
              with its subfolder {copy}"
         ),
         Some(None) => "this folder was recovered with other reports, and has lost no data. Start \
-                       its host. If a survivor was left out, keep its folder, which may have newer \
-                       writes"
+                       its host. If that recovery left out a survivor, keep the survivor's \
+                       folder: it may have newer writes"
             .to_owned(),
-        None => format!("this folder has changed since. Unless it was recovered, {INSPECT_AGAIN}"),
+        None => format!(
+            "this folder has changed since the report was made. Unless the folder was recovered, \
+             {INSPECT_AGAIN}"
+        ),
     };
     Err(outdated(&given, &cause))
 }
@@ -269,7 +287,7 @@ const fn order(survey: &Survey) -> (Option<u64>, u128) {
 
 const INSPECT_AGAIN: &str = "keep all survivors stopped, and inspect each of them again";
 
-/// Parses the reports into folder summaries, sorted, and one for each folder.
+/// Parses the survivor reports. Returns a sorted list with one summary (`Survey`) per data folder.
 fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
     let mut surveys: Vec<Survey> = Vec::new();
     for (number, text) in (1..).zip(reports) {
@@ -292,7 +310,8 @@ fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
     Ok(surveys)
 }
 
-/// Rejects reports of other folders that this folder knows to be outdated.
+/// Fails if another host's report is outdated, because that host has been started again since it
+/// made the report. The evidence is the start count that `folder` has recorded for that host.
 fn check_others(folder: &Folder, reports: &[Survey]) -> Result<(), Error> {
     let known = of_host(folder, HostRecords::read)?.others;
     let has_run_since = |report: &&Survey| {
@@ -301,8 +320,8 @@ fn check_others(folder: &Folder, reports: &[Survey]) -> Result<(), Error> {
     };
     let Some(report) = reports.iter().find(has_run_since) else { return Ok(()) };
     let cause = format!(
-        "that host has run since, so {INSPECT_AGAIN}. If its folder is an older copy, leave the \
-         report out and move that folder away"
+        "that host has run since it made the report, so {INSPECT_AGAIN}. If its folder is an \
+         older copy, leave the report out and move that folder away"
     );
     Err(outdated(report, &cause))
 }

@@ -1,11 +1,14 @@
-//! Identifies a command that crashes the process or never returns.
+//! Finds out which command made the process crash or hang.
 //!
-//! The replay file exists while a host runs, so a host that finds it at startup knows that the last
-//! run crashed. It then records there which commands it passes to each state machine, until that
-//! group has caught up. The records need no sync: the OS keeps them when a process dies, and no
-//! command causes a power cut. They never change what a member applies. Only the CLI acts on them.
+//! A host creates the replay file when it starts, and deletes it when it closes. So if a host finds
+//! the file at startup, its previous process must have crashed. The host then records in the file
+//! which commands it passes to each group's state machine, until that group has caught up. The
+//! records need no sync. They only have to survive a crash caused by a command, and the OS keeps
+//! written data when a process dies. Only the CLI acts on the records; they never change what a
+//! member applies.
 //!
-//! I/O errors on the file are ignored. They only mean that a fatal command is not identified.
+//! I/O errors on the replay file are ignored. The worst consequence is that, after a crash, the CLI
+//! cannot identify the command that caused it.
 
 mod slot;
 
@@ -23,18 +26,25 @@ use crate::calls::lock;
 use slot::{SLOT_BYTES, Slot, encode_start};
 pub(crate) use slot::{Span, Suspect, read_suspects};
 
-/// A command is blamed after this many runs have ended in it. A single crash may be unrelated.
+/// A command is blamed for crashing the process once the process has ended this many times while
+/// applying it. A single crash may be unrelated.
 pub(crate) const CRASHES_TO_BLAME: u32 = 2;
-/// After a crash, this many commands are always applied one by one. Each costs two writes to the
-/// replay file.
+/// How many commands a host applies one by one after a crash, so that another crash can be traced
+/// to a single command. The number is limited because each such command costs two writes to the
+/// [`ReplayFile`].
 const FREE_STEPS: u32 = 10_000;
-/// After a crash, the commands of recent entries are also applied one by one, up to this total.
+/// Replaces `FREE_STEPS` for recent log entries. After a crash, the host applies commands one by
+/// one, to trace another crash to a single command. For recent entries it does so until it has
+/// applied this many commands in total. It then returns to batches, except for entries that are
+/// already suspected.
 const RECENT_STEPS: u32 = 100_000;
-/// How long a command that is suspected of a crash waits for another group's suspected command,
-/// which may never return.
+/// Commands that may have crashed the process are retried one at a time, across all groups. Each
+/// retry waits at most this long for the previous one, which may never return.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 0 } else { 5 });
 
-/// The replay file of a running host. Jobs share ownership, so the file stays if a job never ends.
+/// The file in which a running host records the commands that it is applying, for crash diagnosis.
+/// Dropping this value deletes the file. Background jobs hold references to the value, so a job
+/// that never ends keeps the file on disk.
 #[derive(Debug)]
 pub(crate) struct ReplayFile {
     path: PathBuf,
@@ -46,17 +56,20 @@ pub(crate) struct ReplayFile {
 #[derive(Debug)]
 struct State {
     file: File,
-    /// The record (slot) of each group, with its position in the replay file.
+    /// By group id: the position of the group's record (`Slot`) in the replay file, and the record
+    /// itself.
     slots: BTreeMap<u64, (usize, Slot)>,
-    /// The groups that are applying commands suspected of an earlier crash. A new crash is blamed
-    /// only on the last of these groups.
+    /// The groups that are currently retrying commands suspected of causing an earlier crash, in
+    /// the order in which they started. If the process crashes again, only the last group in this
+    /// list is blamed.
     on_trial: Vec<u64>,
     steps: u32,
 }
 
 impl ReplayFile {
-    /// Opens the replay file, and carries over the commands that were running when the last run
-    /// crashed. `start` is this run's start count.
+    /// Creates a new replay file in place of the old one. The old file records which commands were
+    /// being applied when the host last crashed, and those records are copied over. `start` is the
+    /// number of times that the host has been started.
     pub(crate) fn open(folder: &Path, start: u64) -> Option<Self> {
         let path = folder.canonicalize().ok()?.join(REPLAY_FILE);
         let suspects = read_suspects(folder, start.wrapping_sub(1));
@@ -76,7 +89,8 @@ impl ReplayFile {
         lock(&self.state).slot(group).suspect
     }
 
-    /// Whether the commands of this entry should be applied one by one.
+    /// Whether the commands of this entry should be applied one by one, so that a crash can be
+    /// traced to a single command.
     pub(crate) fn wants_steps(&self, group: u64, entry: Index, is_recent: bool) -> bool {
         let mut state = lock(&self.state);
         let entries = state.slot(group).suspect.map(|it| it.span.entries());
@@ -84,9 +98,10 @@ impl ReplayFile {
         state.steps < limit || entries.is_some_and(|it| (it.0..=it.1).contains(&entry))
     }
 
-    /// Records that a state machine is about to apply these commands. Commands that are suspected
-    /// of a crash run one at a time, or a slow command would be blamed for each crash that another
-    /// group causes.
+    /// Records that a state machine is about to apply the commands in `span`. Suppose that two
+    /// groups retry suspected commands at once, and one command crashes the process. The other
+    /// command could be blamed, although it is only slow. So groups take turns to apply suspected
+    /// commands. This method waits for the group's turn, for at most `TRIAL_TIMEOUT`.
     pub(crate) fn enter(&self, group: u64, span: Span) {
         let mut state = lock(&self.state);
         state.steps = state.steps.saturating_add(1);
@@ -122,8 +137,8 @@ impl ReplayFile {
         }
     }
 
-    /// Stops suspecting a command of a crash, because its group has advanced past the command, or
-    /// has stopped before it.
+    /// Stops suspecting one of the group's commands of having crashed the process. Called when the
+    /// group has advanced past the suspected command, or has stopped before reaching it.
     pub(crate) fn clear_suspect(&self, group: u64) {
         lock(&self.state).clear_suspect(group);
     }
@@ -158,7 +173,8 @@ impl State {
             return;
         }
         self.write(group);
-        // Sync, so that a power cut cannot bring back the blame for a command that has returned.
+        // The command is no longer suspected of crashing the host. Sync the file, or a power cut
+        // could undo this write, and the command would be suspected again.
         let _ = self.file.sync_data();
     }
 }
@@ -178,8 +194,8 @@ mod tests {
     const COMMAND: Span =
         Span::Command { command: 1, entry: Position { term: Term(1), index: Index(5) }, place: 0 };
 
-    /// Simulates one crashed run per function in `runs`. Returns the crashes counted against each
-    /// group.
+    /// Simulates a series of host crashes. For each function in `runs`, the host starts, calls the
+    /// function, and crashes. Returns each suspected group with the number of crashes blamed on it.
     fn crashes_after(name: &str, runs: &[fn(&ReplayFile)]) -> Vec<(u64, u32)> {
         let folder = std::env::temp_dir().join(format!("raftcore-{name}-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();
@@ -206,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_stays_suspect_until_it_has_returned() {
+    fn crashes_are_blamed_on_a_command_until_it_completes_once() {
         let dies = |replay: &ReplayFile| replay.enter(1, COMMAND);
         let returns = |replay: &ReplayFile| {
             replay.enter(1, COMMAND);

@@ -1,4 +1,5 @@
-//! The contents of the replay file: one slot for the host, then one for each group.
+//! The format of the replay file, which helps to identify a command that crashes the process. The
+//! file has one fixed-size record (slot) for the host, then one for each group.
 
 use std::io::Read;
 use std::path::Path;
@@ -18,7 +19,9 @@ const MAX_FILE_BYTES: u64 = 1 << 26;
 pub(crate) enum Span {
     /// The commands of all entries in this inclusive range.
     Entries(Index, Index),
-    /// One command, its entry, and its position among all commands of that entry.
+    /// A single command. `command` is its command index, and `entry` identifies the log entry that
+    /// contains it. An entry can contain several commands, and `place` is this command's position
+    /// among them.
     Command { command: u64, entry: Position, place: u32 },
 }
 
@@ -53,11 +56,11 @@ impl Span {
     }
 }
 
-/// The commands that were being applied when the last runs crashed.
+/// The commands that were being applied when the host's process last crashed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Suspect {
     pub(crate) span: Span,
-    /// How many consecutive runs have crashed in these commands.
+    /// How many times in a row the process has crashed while applying the commands in `span`.
     pub(crate) crashes: u32,
 }
 
@@ -78,8 +81,8 @@ impl Slot {
         seal(bytes)
     }
 
-    /// Decodes a record that a crashed run has left. Returns the group, and the commands that are
-    /// suspected of the crash.
+    /// Decodes a group's record from the replay file of a crashed host. Returns the group id, and
+    /// the commands that are suspected of causing the crash.
     fn decode_suspect(mut from: Take<'_>) -> Option<(u64, Suspect)> {
         let (group, running) = (from.u64()?, Span::take(&mut from));
         let (suspect, crashes) = (Span::take(&mut from), from.u32()?);
@@ -92,7 +95,8 @@ impl Slot {
     }
 }
 
-/// Encodes the first record of the file, which holds how often the host was started.
+/// Encodes the first record of the replay file, which holds the number of times that the host has
+/// been started.
 pub(super) fn encode_start(start: u64) -> Vec<u8> {
     seal(start.to_le_bytes().to_vec())
 }
@@ -108,12 +112,15 @@ fn unseal(slot: &[u8]) -> Option<Take<'_>> {
     (crc32c::crc32c(bytes) == u32::from_le_bytes(*checksum)).then_some(Take(bytes))
 }
 
-/// Returns each group's commands that are suspected of crashing the run with this start count, or
-/// `None` without a replay file. A file from another run yields no suspects: an earlier release may
-/// have applied those commands since.
+/// Reads the replay file, and returns the commands of each group that are suspected of crashing the
+/// host. Returns `None` if there is no replay file. `start` is the number of times that the host
+/// had been started when it crashed. If the file records another number, returns an empty list.
+/// Such a file is stale: an older raftcore release may have run since it was written, and applied
+/// the commands.
 pub(crate) fn read_suspects(folder: &Path, start: u64) -> Option<Vec<(u64, Suspect)>> {
     let (file, mut bytes) = (std::fs::File::open(folder.join(REPLAY_FILE)).ok()?, Vec::new());
-    // Ignore a read error: records that were not read only mean that no command is blamed.
+    // Ignore a read error. At worst some records are missed, and then no command is blamed for the
+    // crash.
     let _ = file.take(MAX_FILE_BYTES).read_to_end(&mut bytes);
     let mut slots = bytes.chunks_exact(SLOT_BYTES).map(unseal);
     if slots.next().flatten().and_then(|mut host| host.u64()) != Some(start) {

@@ -1,15 +1,16 @@
 //! Limits the number of accepted connections, and chooses which one to close above the limit.
 //!
-//! Unidentified clients must not use up the file descriptors that the log needs, or lock members
-//! out. So a new connection is always accepted, and evicts the oldest connection from the most
-//! frequent source.
+//! Unidentified clients must not use up the file descriptors that the log needs, or keep members
+//! from connecting. So a new connection is always accepted. Above the limit, the host closes the
+//! oldest connection from the source that has the most connections.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// A host keeps this many unidentified connections even when file descriptors are scarce, because
-/// every member's connection starts as unidentified.
+/// A connection is unidentified until its client has proved to be a member. A host allows this many
+/// such connections even when file descriptors are scarce. Every connection starts as unidentified,
+/// so with a limit of zero no member could connect.
 const MIN_UNIDENTIFIED: usize = 8;
 const MAX_UNIDENTIFIED: usize = 256;
 const MAX_MEMBERS: usize = 1024;
@@ -17,7 +18,7 @@ const MAX_MEMBERS: usize = 1024;
 /// The number of hosts in this process. They share its file descriptors.
 static HOSTS: AtomicUsize = AtomicUsize::new(0);
 
-/// How far an accepted connection has identified itself.
+/// How far the client of an accepted connection has got in proving its identity.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Stage {
     Silent,
@@ -47,8 +48,8 @@ impl Share {
         Self(())
     }
 
-    /// Computes the current limits. A program can change `RLIMIT_NOFILE` or open more hosts at any
-    /// time.
+    /// Computes the current connection limits. They are not cached, because the application can
+    /// change `RLIMIT_NOFILE` or open more hosts at any time.
     pub(super) fn limits(&self) -> Limits {
         Limits::new(descriptor_limit(), HOSTS.load(Ordering::Relaxed))
     }
@@ -75,8 +76,8 @@ const fn descriptor_limit() -> usize {
 pub(super) struct Limits {
     unidentified: usize,
     members: usize,
-    /// The OS assigns the lowest free descriptor, so this number or a higher one means that few are
-    /// left.
+    /// The descriptor number from which file descriptors count as scarce. The OS always assigns the
+    /// lowest free number, so a new socket with a high number means that few descriptors are left.
     first_scarce_descriptor: usize,
 }
 
@@ -90,20 +91,22 @@ impl Limits {
         }
     }
 
-    /// How many connections are accepted before the sockets are read again. A member that connects
-    /// during a flood is then identified before later connections can evict it.
+    /// The maximum number of connections that the host accepts before it reads from its sockets
+    /// again. During a flood, new connections evict older ones that are still unidentified. This
+    /// limit gives the host a chance to read from a member's connection and identify it first.
     pub(super) const fn accepts_per_turn(self) -> usize {
         self.unidentified / 8
     }
 
-    /// The connections to close, after the newest client has got this descriptor.
+    /// Returns the connections that exceed the limits and must be closed. `descriptor` is the file
+    /// descriptor number of the newest connection.
     pub(super) fn surplus(self, clients: Vec<Client>, descriptor: usize) -> Vec<Client> {
         let (mut members, mut unidentified): (Vec<_>, Vec<_>) =
             clients.into_iter().partition(|client| client.stage == Stage::Member);
         let mut allowed = self.unidentified;
         if descriptor >= self.first_scarce_descriptor {
-            // Close two connections for each new one, so that the number of unidentified clients
-            // falls.
+            // File descriptors are running out. For each newly accepted connection, close two whose
+            // peer is not yet identified as a member, so that the number of open connections falls.
             allowed = allowed.min(unidentified.len().saturating_sub(2).max(MIN_UNIDENTIFIED));
         }
         let mut surplus = Vec::new();
@@ -116,8 +119,9 @@ impl Limits {
     }
 }
 
-/// Takes the connection to evict: the oldest one from the most frequent IP address, in the most
-/// frequent stage of identification.
+/// Removes and returns the connection to evict. Considers only the connections in the most common
+/// `Stage`. Among those, picks the oldest connection from the IP address that has the most
+/// connections.
 pub(super) fn take_victim(clients: &mut Vec<Client>) -> Option<Client> {
     let stage = most_frequent(clients.iter().map(|client| client.stage))?;
     let in_stage = || clients.iter().enumerate().filter(|(_, client)| client.stage == stage);
@@ -128,7 +132,8 @@ pub(super) fn take_victim(clients: &mut Vec<Client>) -> Option<Client> {
     Some(clients.swap_remove(place))
 }
 
-/// The stage of identification that most connections are in. In a tie, the earliest stage.
+/// Returns the most frequent `Stage` in `stages`. In a tie, returns the earliest of the tied
+/// stages.
 fn most_frequent(stages: impl Iterator<Item = Stage>) -> Option<Stage> {
     let mut counts: BTreeMap<Stage, usize> = BTreeMap::new();
     stages.for_each(|stage| *counts.entry(stage).or_default() += 1);
@@ -139,8 +144,9 @@ fn most_frequent(stages: impl Iterator<Item = Stage>) -> Option<Stage> {
 mod tests {
     use super::*;
 
-    /// Returns the connections that are evicted. `clients` go from the oldest to the newest, each
-    /// with its stage of identification and the last byte of its IP.
+    /// Returns the positions in `clients` of the connections that are evicted. `clients` lists the
+    /// connections from oldest to newest, each as (identification stage, last byte of the client's
+    /// IP address).
     fn closed(clients: &[(Stage, u8)], descriptor: usize) -> Vec<u64> {
         let client = |(connection, &(stage, ip))| Client {
             connection,
@@ -153,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_flood_evicts_its_own_oldest_connection() {
+    fn too_many_similar_connections_evict_each_other_and_spare_other_clients() {
         for (early, flood) in [
             ((Stage::Talking, 1), (Stage::Silent, 1)),
             ((Stage::Silent, 1), (Stage::Talking, 1)),
@@ -162,12 +168,17 @@ mod tests {
         ] {
             let clients = [&[(Stage::Member, flood.1), early][..], &[flood; 16]].concat();
             assert_eq!(closed(&clients[..17], 0), []);
-            assert_eq!(closed(&clients, 0), [2], "{early:?} in a flood of {flood:?}");
+            assert_eq!(
+                closed(&clients, 0),
+                [2],
+                "the oldest of the 16 connections like {flood:?} should be closed, and the \
+                 client {early:?} should stay connected"
+            );
         }
     }
 
     #[test]
-    fn unidentified_clients_are_closed_when_descriptors_are_scarce() {
+    fn connections_without_a_handshake_are_closed_when_descriptors_are_scarce() {
         let clients = [(Stage::Silent, 1); 12];
         assert_eq!(closed(&clients, 191), []);
         assert_eq!(closed(&clients, 192), [0, 1]);

@@ -16,9 +16,11 @@ use crate::stack::thread_for_program;
 
 /// A callback or the disk counts as hung after this time.
 const HANG_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long closing waits for DNS lookups. They use neither the program's data nor the folder.
+/// How long closing a host waits for running DNS lookups. A lookup may outlive the host, because it
+/// uses neither the application's data nor the data folder.
 const LOOKUP_TIMEOUT: Duration = Duration::from_millis(100);
-/// How long closing waits for the engine's result after the deadline for handing over leadership.
+/// The extra time that a closing host waits for the result of its leadership transfers, after their
+/// timeout has expired.
 const HAND_OVER_GRACE: Duration = Duration::from_secs(1);
 
 /// The kind of work that a thread does.
@@ -74,13 +76,15 @@ impl ThreadKind {
 #[derive(Default)]
 pub(super) struct Threads {
     running: Mutex<Vec<(ThreadKind, JoinHandle<()>)>>,
-    /// Held while threads are joined, so that no thread is missed and spawning does not have to
-    /// wait.
+    /// Held while `reap` joins threads that it has removed from `running`. Without this lock, a
+    /// concurrent `reap` could return before those threads are joined. `running` itself is unlocked
+    /// during a join, so that spawning a thread does not wait.
     joining: Mutex<()>,
 }
 
 impl Threads {
-    /// Joins the threads that have ended, and returns the kinds of the others.
+    /// Joins the threads that have ended, and returns the kinds of the threads that are still
+    /// running.
     pub(super) fn reap(&self) -> Vec<ThreadKind> {
         let (_joining, mut running) = (lock(&self.joining), lock(&self.running));
         let ended: Vec<_> = running.extract_if(.., |(_, thread)| thread.is_finished()).collect();
@@ -93,7 +97,7 @@ impl Threads {
 }
 
 impl Link {
-    /// Starts a thread that closing waits for.
+    /// Starts a thread, and registers it so that closing the host waits for it.
     pub(super) fn spawn(
         self: &Arc<Self>,
         kind: ThreadKind,
@@ -112,9 +116,9 @@ impl Link {
         Ok(())
     }
 
-    /// Starts the thread that writes a backup. A simulation joins no threads, so there the
-    /// simulation's own thread writes it. Otherwise the backup's writer and callback could outlive
-    /// the simulation.
+    /// Runs `work`, which writes a backup, on a new thread. In a simulation, `work` runs on the
+    /// calling thread instead, because a simulation never joins threads. A new thread could outlive
+    /// the simulation and keep using the backup's writer and callback.
     pub(crate) fn spawn_for_backup(
         self: &Arc<Self>,
         work: impl FnOnce(&Arc<Self>) + Send + 'static,
@@ -127,8 +131,9 @@ impl Link {
         self.spawn(ThreadKind::Backup, work)
     }
 
-    /// Whether events may still be delivered. A closing host delivers its last events, but a slow
-    /// receiver must not keep the host open.
+    /// Whether events may still be delivered to the application. A closing host delivers its
+    /// remaining events for at most `HANG_TIMEOUT`, so that a slow receiver cannot keep the host
+    /// open.
     pub(super) fn may_deliver_events(&self) -> bool {
         self.closing_since.get().is_none_or(|since| since.elapsed() < HANG_TIMEOUT)
     }
@@ -159,8 +164,10 @@ impl Link {
         let (mut seen, mut last_progress) = (delivered(), Instant::now());
         loop {
             let running = self.threads.reap();
-            // Blame threads in this order: the other threads wait for the engine, and the event
-            // thread exits last.
+            // If closing hangs, the error blames the first kind of thread in this list that is
+            // still running. A thread may only be waiting for another one, so likely causes come
+            // first. The engine runs on a thread of the pool, and all other threads wait for the
+            // engine. The event thread exits last.
             let order = [
                 ThreadKind::Pool,
                 ThreadKind::Files,
@@ -215,7 +222,8 @@ impl Runtime {
 
 impl Drop for Runtime {
     fn drop(&mut self) {
-        // After `close` the threads have ended, or the caller has been told that one hangs.
+        // Do nothing in a forked child process, or after `close`. `close` has either joined the
+        // threads or reported that one hangs.
         if self.link.process != this_process() || self.link.is_closing() {
             return;
         }

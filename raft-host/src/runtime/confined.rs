@@ -1,6 +1,6 @@
-//! Wraps application values so that only the `single_thread` thread drops them. The engine drops
-//! state machines and read functions in many places: when it refuses a call, on a timeout, and at
-//! shutdown.
+//! Wraps application values so that they are dropped on the right thread. With the `single_thread`
+//! option, state machines and read functions must be dropped on one dedicated thread. The engine
+//! drops them in many places: when it refuses a call, on a timeout, and at shutdown.
 
 use std::io::{self, Read, Write};
 use std::time::Duration;
@@ -24,13 +24,15 @@ impl<T: Send + 'static> Drop for Confined<T> {
 }
 
 impl Link {
-    /// Wraps a state machine. Without `single_thread` it returns the argument unchanged.
+    /// Wraps a state machine so that it is dropped on the dedicated thread of the `single_thread`
+    /// option. Without that option, returns `machine` unchanged.
     pub(crate) fn confine_machine(&self, machine: Box<dyn StateMachine>) -> Box<dyn StateMachine> {
         let Some(thread) = self.single_thread() else { return machine };
         Box::new(Confined { value: Some(machine), thread })
     }
 
-    /// Wraps a read function. Without `single_thread` it returns the argument unchanged.
+    /// Wraps a read function so that it is dropped on the dedicated thread of the `single_thread`
+    /// option. Without that option, returns `read` unchanged.
     pub(crate) fn confine_read(&self, read: Box<dyn FnOnce() + Send>) -> Box<dyn FnOnce() + Send> {
         let Some(thread) = self.single_thread() else { return read };
         let confined = Confined { value: Some(read), thread };
@@ -46,17 +48,22 @@ impl<T: Send + 'static> Confined<T> {
 
 impl Confined<Box<dyn StateMachine>> {
     fn get(&self) -> &dyn StateMachine {
-        self.value.as_deref().expect("only the destructor takes a state machine")
+        self.value
+            .as_deref()
+            .expect("the wrapped state machine should be present until the wrapper is dropped")
     }
 
     fn get_mut(&mut self) -> &mut dyn StateMachine {
-        self.value.as_deref_mut().expect("only the destructor takes a state machine")
+        self.value
+            .as_deref_mut()
+            .expect("the wrapped state machine should be present until the wrapper is dropped")
     }
 }
 
 #[deny(
     clippy::missing_trait_methods,
-    reason = "a default method would hide the program's implementation"
+    reason = "a method that is not forwarded would run the trait's default, not the application's \
+         implementation"
 )]
 impl StateMachine for Confined<Box<dyn StateMachine>> {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {

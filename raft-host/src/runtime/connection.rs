@@ -24,7 +24,8 @@ pub(super) enum Origin {
 /// Why a connection has ended, as a message for the operator.
 pub(super) struct Explained {
     pub(super) reason: String,
-    /// Whether one side is misconfigured, so that retrying does not help.
+    /// Whether to report the reason as a warning. True if this host or its peer is misconfigured,
+    /// so that retrying does not help.
     pub(super) is_warning: bool,
 }
 
@@ -82,12 +83,14 @@ pub(super) struct Connection {
     pub(super) is_connected: bool,
     /// Whether there may be something to read. Readiness events are edge-triggered.
     pub(super) is_readable: bool,
-    /// Whether the peer has closed the connection. It is then read to EOF.
+    /// Whether the peer has closed the connection, or a write has failed. If so, the remaining
+    /// input is read until EOF.
     is_ending: bool,
-    /// The error of a failed write. It is reported only after the received bytes are read, as they
-    /// may say why the peer refused the connection.
+    /// The error of a failed write. Reporting it is delayed until all received bytes have been
+    /// read, because those bytes may explain why the peer refused the connection.
     write_failure: Option<Broken>,
-    /// Whether the peer is a host whose address this host knows.
+    /// Whether this host knows an address for the peer. Set when `check_identity` checks the peer
+    /// against its known addresses.
     pub(super) is_listed: bool,
     /// Whether the engine has accepted the peer's handshake frame.
     pub(super) is_identified: bool,
@@ -148,14 +151,16 @@ impl Connection {
         }
     }
 
-    /// Reads once, and notes whether there may be more. Returns the number of bytes.
+    /// Reads from the stream once, and sets `is_readable` if more data may be available. Returns
+    /// the number of bytes read.
     pub(super) fn read(&mut self, out: &mut [u8]) -> Result<usize, Broken> {
         let len = self.stream.read(out)?;
         if let Some(cause) = self.write_failure.take_if(|_| len == 0) {
             return Err(cause);
         }
-        // A short read has drained a socket without TLS. But Windows reports new data only after a
-        // read that would block.
+        // Without TLS, a read that does not fill the buffer has drained the socket. On Windows,
+        // keep reading anyway, because Windows signals new data only after a read has returned
+        // `WouldBlock`.
         let may_have_more =
             cfg!(windows) || self.is_ending || self.stream.tls.is_some() || len == out.len();
         self.is_readable = len > 0 && may_have_more;

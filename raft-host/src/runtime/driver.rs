@@ -1,4 +1,5 @@
-//! The engine with its environment, and the loop that drives it. Any thread of the pool may run it.
+//! `Driver` holds the engine and its environment, and runs the engine's event loop. Any thread of
+//! the pool may run that loop.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -32,11 +33,11 @@ impl Driver {
         self.system.tasks.drain(..)
     }
 
-    /// Runs the engine on this thread until another thread has taken the engine over, or the host
-    /// ends.
+    /// Runs the engine on the calling thread until another thread takes the engine over, or the
+    /// host stops.
     pub(super) fn drive(self: Box<Self>, link: &Arc<Link>) {
-        // Run the pending application tasks first: the previous thread may have left a turn of the
-        // engine unfinished.
+        // This thread may be taking over the engine in the middle of an event loop iteration. So
+        // first run the application tasks that the previous thread has left pending.
         let mut driver = link.pool.lend(self, link);
         let result = catch_unwind(AssertUnwindSafe(|| run(&mut driver, link)));
         let Some(mut driver) = driver else { return };
@@ -47,7 +48,8 @@ impl Driver {
         };
         failure.iter().for_each(|reason| link.report_failure(reason));
         link.pool.run_aside(driver.take_tasks(), link);
-        // Destructors of state machines run here. The panic hook reports their panics.
+        // Dropping the driver runs the state machines' destructors. Ignore their panics, which the
+        // panic hook reports.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(driver)));
         link.end(&Error::stopped(failure.unwrap_or_else(|| "the host is closed".to_owned())));
     }

@@ -21,7 +21,9 @@ pub(super) struct System {
     link: Arc<Link>,
     /// The queue for jobs that only do file I/O.
     files: Sender<Job>,
-    /// The application tasks to run once this thread has released (parked) the engine.
+    /// Application tasks for this thread to run later. Before it runs them, the thread stops
+    /// driving the engine and leaves the engine in the thread pool, where another thread can take
+    /// it over.
     pub(super) tasks: Vec<Task>,
 }
 
@@ -32,7 +34,8 @@ impl System {
         Ok(Self { sockets, link: Arc::clone(link), files, tasks: Vec::new() })
     }
 
-    /// Waits for input or until `until`, and passes the inputs to the engine.
+    /// Waits until input arrives or the deadline `until` passes, and passes the inputs to the
+    /// engine.
     pub(super) fn wait(&mut self, engine: &mut Engine, until: Duration) -> io::Result<()> {
         self.sockets.wait(engine, until)?;
         for input in self.link.take_inputs() {
@@ -91,7 +94,7 @@ impl Environment for System {
         if job.is_for_state_machine() {
             self.link.pool.run_aside([job.into()], &self.link);
         } else {
-            // Sending cannot fail: the thread lives as long as its sender.
+            // Sending cannot fail, because the file I/O thread runs until this sender is dropped.
             let _ = self.files.send(job);
         }
     }
@@ -105,6 +108,7 @@ impl Environment for System {
         self.link.report(event);
     }
 
-    /// Nothing to do: the host's handles read the engine's shared status directly.
+    /// Does nothing. The host and group handles read the metrics directly from the status that the
+    /// engine shares with them.
     fn publish(&mut self, _: &Metrics) {}
 }

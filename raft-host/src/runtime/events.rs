@@ -14,8 +14,9 @@ use crate::calls::lock;
 use crate::event::{Event, Subject};
 use crate::options::OnEvent;
 
-/// The maximum number of queued events that no newer event replaces, because they have no
-/// `Subject`. Beyond it, the oldest is dropped.
+/// The maximum number of queued snapshot and warning events; at this limit the oldest is dropped.
+/// All other events need no limit: each has a `Subject`, and replaces the queued event with the
+/// same `Subject`.
 const MAX_OTHERS: usize = 1000;
 /// How often the event thread joins the host's threads that have ended.
 const REAP_INTERVAL: Duration = Duration::from_secs(10);
@@ -70,8 +71,9 @@ impl Events {
 
     /// Wakes the event thread at shutdown.
     pub(super) fn wake(&self) {
-        // Taking the lock ensures that the event thread has seen the shutdown flag, or is waiting
-        // already.
+        // The event thread holds this lock from checking the shutdown flag until it starts to wait.
+        // Take the lock before notifying, so that the notification cannot fall between those two
+        // steps and be lost.
         drop(lock(&self.queue));
         self.has_events.notify_all();
     }
@@ -83,15 +85,16 @@ pub(super) fn start(link: &Arc<Link>, on_event: Option<OnEvent>) -> io::Result<(
             let (has_ended, events) = (link.has_ended(), &link.events);
             for event in events.take().take_while(|_| link.may_deliver_events()) {
                 let Some(on_event) = &on_event else { break };
-                // The panic hook reports a panic, and this thread keeps running.
+                // Ignore a panic in the application's event handler, so that the event thread keeps
+                // running. The panic hook reports it.
                 let _ = catch_unwind(AssertUnwindSafe(|| on_event(&event)));
                 events.delivered.fetch_add(1, Ordering::Relaxed);
             }
             if has_ended {
                 return;
             }
-            // Joining may block on the application's thread-local destructors, so the event thread
-            // does it.
+            // Join the host's finished threads. The event thread does this because joining may
+            // block on the application's thread-local destructors.
             link.threads.reap();
             let queue = lock(&events.queue);
             if queue.count == 0 && !link.has_ended() {

@@ -1,28 +1,35 @@
-//! Group commit: briefly waits for the next writes of the callers that have just received results.
+//! Group commit. After completing a batch of writes, the engine waits briefly so that the callers
+//! can submit their next writes. Those writes then share one sync.
 //!
-//! A callback makes its next call before the turn continues. A caller on another thread, such as a
-//! goroutine or an asynchronous task, arrives a little later. Without a wait, the first such caller
-//! would get its own entry and sync, and batches would keep fragmenting.
+//! Completing a batch wakes its callers. A callback submits its next write at once, before the
+//! engine continues. A caller on another thread, such as a goroutine, needs a little longer. If the
+//! engine did not wait, it would sync as soon as the first such write arrived. The remaining writes
+//! would miss that sync, so one batch would become two. This would repeat, and the batches would
+//! keep getting smaller.
 
 use std::time::Duration;
 
 use crate::calls::Calls;
 
-/// Group commit does not wait for further writes if fewer writes than this have just completed.
+/// Callers whose writes have just completed are likely to submit new ones. Group commit delays the
+/// next sync for those new writes only if at least this many writes have completed.
 const MIN_WRITES: usize = 16;
-/// The wait for further writes lasts at most as long as this many syncs, which is about the cost of
-/// a second batch.
+/// The engine waits for further writes for at most this many times the duration of the last sync. A
+/// longer wait would save nothing over replicating the late writes as a batch of their own.
 const SYNCS: u32 = 3;
 const MAX_WAIT: Duration = Duration::from_millis(1);
-/// The maximum number of group commit waits that are skipped after such a wait has timed out.
+/// After waiting in vain for further writes, group commit skips its next few waits. This is the
+/// maximum number of waits to skip. See `GroupCommit`.
 const MAX_PAUSE: u32 = 255;
 
-/// The backoff state. Each wait that times out doubles the number of skipped waits, so callers that
-/// do not write again cost little.
+/// The backoff state of group commit, in which the engine waits for further writes before it syncs.
+/// After a wait has timed out, the engine skips the next few waits. The number of skipped waits
+/// doubles with each consecutive timeout. This limits the time wasted when callers send no further
+/// writes.
 #[derive(Default)]
 pub(super) struct GroupCommit {
-    /// How many group commit waits are still to be skipped, and how many will be skipped after the
-    /// next timeout.
+    /// A wait that times out is wasted, so the engine then skips some waits. `pause` counts the
+    /// skips that remain. The next timeout sets `pause` to `next_pause`.
     pause: u32,
     next_pause: u32,
 }
@@ -69,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn the_group_commit_wait_ends_when_all_callers_have_written_again() {
+    fn group_commit_waits_for_as_many_writes_as_just_completed() {
         let calls = Calls::default();
         answer_writes(&calls, MIN_WRITES);
         std::thread::scope(|scope| {
@@ -82,14 +89,14 @@ mod tests {
     }
 
     #[test]
-    fn a_few_completed_writes_cause_no_group_commit_wait() {
+    fn group_commit_does_not_wait_after_a_small_batch() {
         let calls = Calls::default();
         answer_writes(&calls, MIN_WRITES - 1);
         assert_eq!(calls.wait_for_writes(MIN_WRITES, MAX_WAIT), None);
     }
 
     #[test]
-    fn group_commit_waits_back_off_when_callers_do_not_write_again() {
+    fn group_commit_backs_off_when_its_waits_for_further_writes_time_out() {
         let (calls, mut group_commit, mut waits) = (Calls::default(), GroupCommit::default(), 0);
         for _ in 0..1000 {
             answer_writes(&calls, MIN_WRITES);

@@ -31,25 +31,27 @@ pub(crate) struct Link {
     pub(crate) address: String,
     pub(crate) timeout: Duration,
     pub(crate) is_network_allowed: bool,
-    /// The addresses from the options, by host id. They apply until a group has replicated its
-    /// members' addresses.
+    /// The addresses from the host's options, by host id. They are the fallback for members whose
+    /// address the group has not replicated yet.
     pub(crate) first_addresses: BTreeMap<u64, String>,
     pub(super) hand_over_timeout: Duration,
-    /// The member removals that this host has requested, as `(group, host)`. A pair is deleted when
-    /// the removal is refused, or when this host adds the member again.
+    /// The member removals that this host has requested, as `(group, host)` pairs. A pair is
+    /// forgotten when the removal is refused, or when this host adds the removed host to the group
+    /// again.
     removals: Mutex<BTreeSet<(u64, u64)>>,
-    /// For each group: the flag that, when set, invalidates the handles that were returned when the
-    /// group was last opened.
+    /// One flag for each group, shared by all handles created since the group was last opened.
+    /// Setting the flag invalidates those handles.
     handles: Mutex<BTreeMap<u64, Arc<AtomicBool>>>,
     pub(super) calls: Calls,
     started: Instant,
     /// Wakes the engine's thread. `None` if the engine does not wait for sockets.
     waker: Option<Waker>,
-    /// In a simulation: receives the host's calls, and provides its clock.
+    /// The link to the simulator; `None` outside a simulation. It receives the calls made on the
+    /// host, and provides the host's clock.
     pub(crate) port: Option<Port>,
     inbox: Mutex<Vec<Input>>,
     has_input: AtomicBool,
-    /// When the threads were told to end.
+    /// The time at which the host's threads were told to exit.
     pub(super) closing_since: OnceLock<Instant>,
     pub(super) threads: Threads,
     pub(super) pool: Pool,
@@ -61,10 +63,12 @@ pub(crate) struct Link {
     /// How many turns of its event loop the engine has started. The watchdog thread uses this count
     /// to detect progress.
     pub(super) turns: AtomicU64,
-    /// The two metrics that the engine cannot know: it neither runs jobs nor reads certificates.
+    /// How long the state machines take to apply commands. The engine keeps all metrics except this
+    /// one and `expiry`, because it neither runs state machine jobs nor reads certificates.
     pub(super) apply_times: Mutex<Histogram>,
     pub(super) expiry: Mutex<Expiry>,
-    /// The process that opened the host. A forked child does not have its threads.
+    /// The id of the process that opened the host. Used to detect a forked child, in which the
+    /// host's threads do not exist.
     pub(super) process: u32,
     /// Whether the engine has ended. From then on `inbox` stays empty.
     has_ended: AtomicBool,
@@ -130,7 +134,7 @@ impl Link {
         self.start_call((group, timeout), callback, request);
     }
 
-    /// As [`start`](Self::start), for an operation.
+    /// Like [`start`](Self::start), but queues an `Operation` instead of a `Request`.
     pub(crate) fn start_operation(
         &self,
         group: u64,
@@ -162,7 +166,8 @@ impl Link {
         }
     }
 
-    /// Cancels a call and frees its place among the pending calls, if the call only reads or waits.
+    /// Cancels a call, so that it stops counting as pending. Only calls that read or wait can be
+    /// cancelled; for other calls this does nothing.
     pub(crate) fn cancel(&self, call: u64) {
         if self.process == this_process() && self.calls.cancel(call) {
             self.wake();
@@ -178,15 +183,16 @@ impl Link {
     }
 
     pub(super) fn wake(&self) {
-        // If waking fails, the thread wakes up at its next tick.
+        // Ignore a failure to wake the engine's thread, because that thread wakes up at its next
+        // tick anyway.
         let _ = self.waker.as_ref().map(Waker::wake);
     }
 
     pub(super) fn send(&self, input: Input) {
         let mut inbox = lock(&self.inbox);
         if self.has_ended() {
-            // Unlock before the input is dropped: it may own the folder and a state machine, whose
-            // destructor is application code.
+            // Release the inbox lock before dropping the input. The input may own the data folder
+            // and a state machine, whose destructor is application code.
             drop(inbox);
             let _ = catch_unwind(AssertUnwindSafe(|| drop(input)));
             return;
@@ -207,7 +213,7 @@ impl Link {
         if has_input { std::mem::take(&mut *lock(&self.inbox)) } else { Vec::new() }
     }
 
-    /// Queues an event for the program.
+    /// Queues an event for delivery to the application.
     pub(super) fn report(&self, event: Event) {
         #[cfg(unix)]
         if matches!(event, Event::Warning { .. } | Event::Connection { .. }) {
@@ -223,11 +229,13 @@ impl Link {
         self.report(Event::Stopped { group: 0, reason: reason.to_owned() });
     }
 
-    /// Called when the engine has exited. All calls get this error, and the threads exit.
+    /// Called when the engine has exited. Fails all calls with `error`, and makes the host's
+    /// threads exit.
     pub(super) fn end(self: &Arc<Self>, error: &Error) {
         self.pool.run_aside(self.calls.close(error).into_iter().map(Task::from), self);
         self.has_ended.store(true, Ordering::Release);
-        // Drop the unread job results, which own the folder and state machines.
+        // Drop the job results that the engine has not read, because they keep the data folder and
+        // state machines alive.
         let unread = std::mem::take(&mut *lock(&self.inbox));
         let _ = catch_unwind(AssertUnwindSafe(|| drop(unread)));
         self.pool.wake_all();
@@ -253,8 +261,9 @@ impl Link {
         self.shared_status.status(group).unwrap_or_else(|| stopped("the group is closed"))
     }
 
-    /// Registers the flag that a reopened group's handles share, and invalidates its earlier
-    /// handles.
+    /// Called when a group is opened. All handles from one opening of a group share an
+    /// `is_outdated` flag. This function stores the new flag. If the group was opened before, it
+    /// also sets the previous flag, which invalidates the old handles.
     pub(crate) fn on_opened(&self, group: u64, is_outdated: Arc<AtomicBool>) {
         if let Some(earlier) = lock(&self.handles).insert(group, is_outdated) {
             earlier.store(true, Ordering::Relaxed);

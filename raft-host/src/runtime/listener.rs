@@ -15,8 +15,8 @@ pub(super) struct Listener {
 }
 
 impl Listener {
-    /// Listens on the first of these addresses that this machine has. They were resolved from
-    /// `name`.
+    /// Listens on the first of `addresses` that belongs to this machine. The addresses were
+    /// resolved from `name`.
     pub(super) fn bind(name: &str, addresses: &[SocketAddr]) -> Result<Self, Error> {
         let mut failure = io::Error::from(io::ErrorKind::AddrNotAvailable);
         for &address in addresses {
@@ -25,8 +25,8 @@ impl Listener {
                 Ok(listener) => return Ok(listener),
                 Err(error) => failure = error,
             }
-            // Do not try the name's other addresses: that would hide that a second host uses the
-            // same address.
+            // If the address is in use, do not try the name's other addresses. Binding to one of
+            // them would hide that two hosts are configured with the same address.
             if failure.kind() == io::ErrorKind::AddrInUse {
                 break;
             }
@@ -45,7 +45,8 @@ impl Listener {
 }
 
 fn cure_for(failure: &io::Error) -> &'static str {
-    // ENFILE and EMFILE, or WSAEMFILE. They have no `ErrorKind`.
+    // The error codes for too many open files: ENFILE and EMFILE, or WSAEMFILE on Windows. They
+    // have no `ErrorKind`.
     let too_many_files: &[i32] = if cfg!(windows) { &[10024] } else { &[23, 24] };
     match failure.kind() {
         io::ErrorKind::AddrInUse => "stop the program that has the port, or choose another",
@@ -59,8 +60,9 @@ fn cure_for(failure: &io::Error) -> &'static str {
 
 #[cfg(unix)]
 impl Drop for Listener {
-    /// A child of `posix_spawn` has a copy of the socket until its `exec`. On Linux, `shutdown`
-    /// frees the port in spite of that.
+    /// Shuts the socket down before closing it. A child process created by `posix_spawn` holds a
+    /// copy of the socket until it calls `exec`. On Linux, `shutdown` frees the port even while
+    /// that copy exists.
     fn drop(&mut self) {
         use std::os::fd::AsFd;
         if let Ok(copy) = self.socket.as_fd().try_clone_to_owned() {

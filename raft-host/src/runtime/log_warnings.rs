@@ -9,21 +9,23 @@ use super::warnings::Warnings;
 use crate::calls::lock;
 use crate::event::Event;
 
-/// Buffers the log's messages until the host starts, because the folder is opened first.
+/// Buffers the messages of `raftcore_log` until the host has started. Messages can arrive earlier
+/// because the data folder is opened before the host starts.
 #[derive(Default)]
 pub(crate) struct LogWarnings(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
-    /// The host's shared state. The reference is weak, because that state can own the folder, which
-    /// owns this value.
+    /// The host's shared state. The reference is weak to avoid a cycle: the shared state can own
+    /// the data folder, which owns this struct.
     link: Weak<Link>,
     waiting: Vec<String>,
     given: Warnings,
 }
 
 impl LogWarnings {
-    /// The callback to put into the log's options.
+    /// Returns the callback that receives the messages of `raftcore_log`. It is passed in the
+    /// options for opening the data folder.
     pub(crate) fn receiver(&self) -> LogLine {
         let state = Arc::clone(&self.0);
         Arc::new(move |line| {
@@ -33,7 +35,8 @@ impl LogWarnings {
         })
     }
 
-    /// Reports the buffered messages, and all later ones, as events of this host.
+    /// Reports the buffered messages, and all later ones, as warning events of the host that `link`
+    /// belongs to.
     pub(crate) fn connect(self, link: &Arc<Link>) {
         let mut state = lock(&self.0);
         state.link = Arc::downgrade(link);

@@ -46,7 +46,7 @@ use sockets::Sockets;
 pub use tls::Tls;
 pub(crate) use workers::random;
 
-/// The threads of a host. They end when it is dropped.
+/// Owns the threads of a host. Dropping this value stops them.
 #[derive(Debug)]
 pub(crate) struct Runtime {
     link: Arc<Link>,
@@ -100,7 +100,8 @@ impl Runtime {
 
 #[cfg(unix)]
 impl Runtime {
-    /// Starts the control channel. A failure is only a warning.
+    /// Starts the control channel for the CLI. If that fails, the host reports a warning and keeps
+    /// running.
     fn start_control(&self, folder: &Path) {
         match control::Control::start(folder, &self.link) {
             Ok(control) => *crate::calls::lock(&self.control) = Some(control),

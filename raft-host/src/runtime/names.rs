@@ -1,8 +1,9 @@
 //! Resolves host names so that a slow resolver causes as little delay as possible.
 //!
-//! Each name has at most one lookup at a time, on its own thread. A dial normally waits for a fresh
-//! result. If the name's lookups are slow, the dial could time out first, so it gets the cached
-//! result immediately, and the lookup serves the next dial.
+//! Each DNS name has at most one lookup running, on its own thread. A connection attempt (dial)
+//! normally waits for a fresh result. For a name whose lookups are slow, that wait could make the
+//! dial time out. So a dial to such a name uses the cached result immediately, and the fresh result
+//! is cached for the next dial.
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -11,10 +12,10 @@ use std::time::Duration;
 /// A cached result that is unused for this long is dropped.
 const KEEP_UNUSED: Duration = Duration::from_secs(600);
 
-/// The addresses of a name, at least one, or why there are none.
+/// The result of a DNS lookup: at least one address, or an error message.
 pub(super) type Resolved = Result<Vec<SocketAddr>, String>;
 
-/// Asks the system's resolver for `name:port`. It can take many seconds.
+/// Resolves `name:port` with the system's resolver. The call can block for many seconds.
 pub(super) fn lookup(address: &str) -> Resolved {
     let cause = match address.to_socket_addrs().map(Vec::from_iter) {
         Ok(found) if !found.is_empty() => return Ok(found),
@@ -35,7 +36,7 @@ pub(super) struct Dial {
 struct Name {
     /// When the running lookup began.
     lookup_began: Option<Duration>,
-    /// The dials that wait for the running lookup.
+    /// The connection attempts that are waiting for the DNS lookup in progress.
     waiting: Vec<Dial>,
     last_answer: Option<Resolved>,
     was_slow: bool,
@@ -45,7 +46,8 @@ struct Name {
 }
 
 impl Name {
-    /// The address to try now. The next dial tries another one, unless this one connects.
+    /// Returns the resolved address to dial now. Successive dials rotate through the addresses
+    /// until one connects.
     fn choose(&mut self) -> Option<Result<SocketAddr, String>> {
         let addresses = match self.last_answer.as_ref()? {
             Ok(addresses) => addresses,
@@ -57,10 +59,11 @@ impl Name {
     }
 }
 
-/// The result of resolving the name that a dial is for.
+/// The result of [`Names::ask`], which resolves a DNS name for a connection attempt.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct Asked {
-    /// The address to dial. With `None`, the dial waits for [`Names::on_resolved`].
+    /// The address to dial, or the lookup error. `None` if the dial must wait until a lookup
+    /// finishes and [`Names::on_resolved`] is called.
     pub(super) address: Option<Result<SocketAddr, String>>,
     pub(super) must_start_lookup: bool,
 }
@@ -100,8 +103,8 @@ impl Names {
     ) -> Vec<(Dial, Result<SocketAddr, String>)> {
         let Some(entry) = self.names.get_mut(name) else { return Vec::new() };
         entry.was_slow = entry.lookup_began.take().is_some_and(|began| now > began + self.patience);
-        // A lookup that fails slowly means that the name server is down. The last address probably
-        // still works.
+        // If a lookup is slow and fails, the name server is probably down. Keep the cached
+        // addresses, which probably still work.
         let keeps_addresses =
             entry.was_slow && answer.is_err() && matches!(entry.last_answer, Some(Ok(_)));
         if !keeps_addresses {
@@ -137,7 +140,8 @@ mod tests {
         names.ask(NAME, Dial { connection, host: 1 }, Duration::from_secs(second))
     }
 
-    /// Completes the running lookup. Returns the addresses that the waiting dials get.
+    /// Completes the running name lookup with `answer`. Returns the result for each dial that was
+    /// waiting for the lookup.
     fn answer(names: &mut Names, answer: Resolved, second: u64) -> Vec<Result<SocketAddr, String>> {
         let dials = names.on_resolved(NAME, answer, Duration::from_secs(second));
         dials.into_iter().map(|(_, address)| address).collect()
@@ -148,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_with_fast_lookups_is_resolved_again_for_each_dial() {
+    fn a_promptly_resolved_host_name_is_not_cached() {
         let mut names = Names::new(Duration::from_secs(1));
         for round in 1..=2 {
             assert_eq!(ask(&mut names, 1, 0), Asked { address: None, must_start_lookup: true });

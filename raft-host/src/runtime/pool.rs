@@ -1,12 +1,13 @@
-//! The threads that run the engine and the program's code: state machines and callbacks.
+//! The thread pool that runs the engine and the application's code: state machines and callbacks.
 //!
-//! Most calls into the application take microseconds, less than waking a thread. So the thread that
-//! drives the engine runs them itself, but parks the engine first. If it does not return within a
-//! few milliseconds, the watchdog thread gives the engine to another thread. The slow call's lane
-//! (its task queue) then runs on other threads, until it has been fast for a while.
+//! Most calls into the application take microseconds, less time than it takes to wake a thread. So
+//! the thread that drives the engine releases (parks) the engine and makes these calls itself. If a
+//! call does not return within a few milliseconds, the watchdog thread hands the engine to another
+//! thread. Later tasks from the slow call's task queue (lane) then run on worker threads, until
+//! they have been fast for a while.
 //!
-//! The tasks of one lane run one at a time, in order. With the option `single_thread`, the pool
-//! passes state machine and callback tasks on to that thread.
+//! The tasks of one task queue (lane) run one at a time, in order. If the option `single_thread` is
+//! set, the pool forwards all state machine and callback tasks to one dedicated thread.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -24,17 +25,20 @@ use crate::event::Event;
 
 /// Limit for the threads of the pool. One of them drives the engine.
 const MAX_THREADS: usize = 64;
-/// A slow state machine gets a thread only while fewer threads than this are busy. The rest are
-/// reserved for taking over the engine.
+/// A slow state machine gets a worker thread only while fewer than this many threads are busy.
+/// Otherwise its tasks wait. The rest of `MAX_THREADS` is a reserve. The engine's thread runs tasks
+/// itself until they prove slow, so a task can block it. The engine then needs a spare thread to
+/// continue on.
 const MAX_WORKERS: usize = 56;
-/// State machines are called only while fewer threads than this are busy. The rest are reserved for
-/// callbacks, so that calls still time out on schedule.
+/// A state machine is called only while fewer than this many threads are busy. The remaining
+/// threads are reserved for completion callbacks. So even if state machines hang, timeouts are
+/// reported to callers without delay.
 const MAX_MACHINES: usize = 60;
 /// A thread without work ends after this time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A task that takes longer than this is slow. It is also the watchdog thread's polling interval.
 pub(super) const SLOW: Duration = Duration::from_millis(5);
-/// A task queue (lane) that was moved to other threads returns to the engine's thread after this
+/// A task queue (lane) with a slow task is moved off the engine's thread. It moves back after this
 /// many quick tasks in a row.
 const QUICK_TASKS: u32 = 32;
 /// A task that takes longer than this causes a warning.
@@ -52,20 +56,22 @@ pub(super) struct Pool {
 
 #[derive(Default)]
 struct State {
-    /// The engine while no thread drives it. The next free thread takes it, unless `loan` shows
-    /// that its own thread is only running an application task.
+    /// Holds the engine while no thread is running it. Normally the next free thread takes the
+    /// engine. The exception is when `loan` is set: the engine's thread is then running an
+    /// application task and will resume the engine afterwards, so free threads do not take it.
     parked: Option<Box<Driver>>,
     loan: Option<Loan>,
     loans: u64,
-    /// The tasks that the engine's thread is to run, and their results.
+    /// The application tasks queued to run on the engine's thread. `results` collects their
+    /// results.
     inline: VecDeque<Task>,
     results: Vec<Done>,
-    /// The task queues that do not run on the engine's thread, and those of them that wait for a
-    /// thread.
+    /// The task queues (lanes) that run on threads other than the engine's. `ready` lists the
+    /// queues that are waiting for a thread.
     lanes: BTreeMap<Lane, SlowLane>,
     ready: VecDeque<Lane>,
     threads: usize,
-    /// The number of idle threads, and of threads that are running a task queue.
+    /// `idle` counts the idle threads, and `busy` counts the threads that are running a task queue.
     idle: usize,
     busy: usize,
     /// Whether a thread was woken or started, and has not looked for work yet.
@@ -73,11 +79,12 @@ struct State {
     is_watch_asleep: bool,
 }
 
-/// Marks that the engine's thread has released (parked) the engine to run an application task.
+/// A period in which the thread that normally runs the engine runs application tasks instead. The
+/// thread releases the engine for this period, so that another thread can take over running it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Loan {
     number: u64,
-    /// How many tasks the engine's thread has started since it released the engine.
+    /// How many application tasks the thread has started during this loan.
     tasks: u64,
     lane: Lane,
     name: &'static str,
@@ -86,7 +93,8 @@ pub(super) struct Loan {
 #[derive(Default)]
 struct SlowLane {
     tasks: VecDeque<Task>,
-    /// Whether a thread is running this task queue, or the queue waits for a thread in `ready`.
+    /// Whether this task queue is scheduled: either a thread is running it, or it is listed in
+    /// `ready` and waits for a thread.
     is_scheduled: bool,
     /// The start time and name of this queue's current task.
     running: Option<(Instant, &'static str)>,
@@ -132,8 +140,10 @@ impl State {
         self.ready.front().is_some_and(|lane| self.busy < limit(lane))
     }
 
-    /// Whether the engine's thread may run a task of this lane. If the task is slow, another thread
-    /// must be free to take over the engine. The host's internal callbacks are never slow.
+    /// Whether the engine's thread may itself run a task from the task queue `lane`. If that task
+    /// turns out to be slow, a spare thread must take over the engine, so this requires a spare
+    /// thread. `Purpose::Wake` tasks, the host's internal callbacks, are never slow and are always
+    /// allowed.
     const fn may_lend_to(&self, lane: Lane) -> bool {
         match lane.purpose {
             Purpose::Machine | Purpose::Snapshot => self.busy < MAX_MACHINES,
@@ -156,13 +166,15 @@ impl Pool {
     pub(super) fn start(&self, driver: Driver, link: &Arc<Link>) -> io::Result<()> {
         let mut state = lock(&self.state);
         state.parked = Some(Box::new(driver));
-        // On failure drop the driver: it refers to the host's shared `Link`, and would form a
-        // reference cycle.
+        // `parked` now holds the driver, which runs the engine. The driver refers to `Link`, and
+        // `Link` owns this pool. If no thread starts, clear `parked`, or this reference cycle would
+        // leak.
         self.wake_worker(&mut state, link).inspect_err(|_| state.parked = None)
     }
 
-    /// Wakes or starts one thread if there is queued work. That thread does the same, so a queue of
-    /// fast tasks drains before many threads have started.
+    /// Wakes or starts one thread if there is queued work. That thread calls this function in turn,
+    /// so the number of working threads grows by one at a time. If the tasks are fast, the queue is
+    /// empty before many threads have started.
     fn wake_worker(&self, state: &mut State, link: &Arc<Link>) -> io::Result<()> {
         if state.is_worker_starting || !state.has_free_driver() && !state.has_free_lane() {
             return Ok(());
@@ -188,7 +200,8 @@ impl Pool {
     /// Runs tasks on threads other than the engine's.
     pub(super) fn run_aside(&self, tasks: impl IntoIterator<Item = Task>, link: &Arc<Link>) {
         let mut state = lock(&self.state);
-        // Earlier tasks of the same queues may still be waiting to run on the engine's thread.
+        // Enqueue the tasks in `inline` first. They were waiting to run on the engine's thread, and
+        // a new task must not overtake an earlier task of the same lane (task queue).
         if state.loan.is_none() {
             std::mem::take(&mut state.inline).into_iter().for_each(|task| state.enqueue(task));
         }
@@ -198,8 +211,9 @@ impl Pool {
         self.try_wake_worker(&mut state, link);
     }
 
-    /// Releases the engine, and runs its pending application tasks on this thread. Returns the
-    /// engine's driver, unless another thread has taken it over meanwhile.
+    /// Runs the pending application tasks on this thread, and lets another thread take over the
+    /// engine in the meantime. Returns the engine's driver, or `None` if another thread did take
+    /// over.
     pub(super) fn lend(&self, mut driver: Box<Driver>, link: &Arc<Link>) -> Option<Box<Driver>> {
         let mut state = lock(&self.state);
         state.inline.extend(driver.take_tasks().filter_map(|task| link.single.take(task)));
@@ -291,9 +305,12 @@ impl Pool {
         state
     }
 
-    /// For the watchdog thread: takes the engine away from a thread that has been in application
-    /// code since the last check. Then sleeps: for [`SLOW`] while the engine's thread runs tasks,
-    /// and otherwise for `pause` at most.
+    /// Checks once whether application code is blocking the engine, and then sleeps. The watchdog
+    /// thread calls this in a loop. The engine's thread sometimes parks the engine to run
+    /// application tasks. If it has not returned since the previous check, another thread takes
+    /// over the engine. If the engine is parked or was parked since that check, the next check
+    /// follows after [`SLOW`]. Otherwise there is nothing to watch, and the watchdog sleeps for up
+    /// to `pause`.
     pub(super) fn watch(&self, last: &mut WatchState, pause: Duration, link: &Arc<Link>) {
         let mut state = lock(&self.state);
         let same_loan = |loan: &Loan| last.loan.is_some_and(|seen| seen.number == loan.number);
@@ -340,8 +357,9 @@ impl Pool {
     }
 }
 
-/// Releases the engine for another thread. The old thread keeps the queue of its current task, and
-/// other threads get the remaining tasks.
+/// Called when the thread that drives the engine is still busy running an application task. Takes
+/// the engine away from that thread, so that another thread can drive it. The busy thread keeps
+/// serving the queue of its current task. Tasks of other queues go to other threads.
 fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
     let now = Instant::now();
     let began = now.checked_sub(SLOW).filter(|_| is_slow).unwrap_or(now);
@@ -362,7 +380,7 @@ fn report(lane: Lane, name: &str, verb: &str, time: Duration, link: &Link) {
     let waiting = match lane.purpose {
         Purpose::Machine => "commands and reads",
         Purpose::Callback | Purpose::Wake => "later callbacks",
-        // No warning, because no call waits for this task.
+        // Do not warn about a slow snapshot task, because it does not delay commands or reads.
         Purpose::Snapshot => return,
     };
     let (what, seconds) = (lane.describe(name), time.as_secs_f64());

@@ -1,8 +1,9 @@
-//! Validates addresses and certificates before a host touches its folder.
+//! Validates addresses and certificates before a host touches its data folder.
 //!
-//! An input that cannot work is an error. A defect is an input that can work by luck, such as a
-//! wrong address for a host that dials in by itself. Earlier releases accepted defects, so they are
-//! errors only for a new folder, and warnings for an existing folder.
+//! An option value that cannot work is always an error. A defect is a value that is wrong but may
+//! still work. For example, a wrong address for a peer goes unnoticed if that peer dials this host.
+//! A defect is an error if the data folder is new. If a host has used the folder before, a defect
+//! is only a warning, because earlier releases accepted defects.
 
 use std::net::SocketAddr;
 
@@ -98,7 +99,8 @@ fn address_defects(options: &Options) -> Vec<String> {
             Err(cause) => defects.push(in_members(host, text, &cause)),
         }
     }
-    // An empty `address` is valid: the groups then keep their stored address.
+    // An empty `address` option is valid. Each group then keeps the address that it has stored for
+    // this host.
     if let Some(text) = options.address.as_ref().filter(|text| !text.is_empty())
         && let Err(cause) = Address::parse_reachable(text)
     {
@@ -111,7 +113,8 @@ fn address_defects(options: &Options) -> Vec<String> {
 /// them.
 fn own_names(options: &Options) -> Vec<&str> {
     let given = [options.address.as_ref(), options.members.get(&options.id)];
-    // If `address` is set, other hosts never learn the listen address.
+    // If `address` is set, other hosts are told that address instead of the listen address. They
+    // never dial the listen address then, so a certificate for it would be of no use.
     let listen = options.listen.as_ref().filter(|_| options.address.is_none());
     let texts = given.into_iter().chain([listen]).flatten().map(String::as_str);
     texts.filter(|text| Address::parse(text).is_ok_and(|it| !it.is_unspecified())).collect()

@@ -1,5 +1,6 @@
-//! The thread of the option `single_thread`. It runs all state machines and callbacks, in the order
-//! in which they become due. The engine stays in the pool, so it never waits for them.
+//! The dedicated thread of the option `single_thread`. It runs all state machines and callbacks, in
+//! the order in which they become due. The engine keeps running in the thread pool, so it never
+//! waits for this application code.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -17,33 +18,37 @@ use super::task::{Lane, Purpose, Task};
 use crate::calls::{Callback, lock};
 use crate::event::Event;
 
-/// The settings that a language binding can change for the thread of the option `single_thread`.
+/// Settings for language bindings. They affect the dedicated thread that runs application code when
+/// the option `single_thread` is set.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ForBinding {
-    /// Whether all callbacks are internal to the binding. They then run in the pool, so that calls
-    /// time out on schedule while a state machine is slow.
+    /// Whether every callback is the binding's own code. The option `single_thread` promises one
+    /// thread for application code, so callbacks normally run on that thread. There they can be
+    /// stuck behind a slow state machine, even when they report a timeout. The binding's own
+    /// callbacks need no such promise, so they run in the thread pool.
     pub(crate) has_own_callbacks: bool,
-    /// Wraps the thread's main loop. It must call its argument, which returns when the thread
-    /// should exit.
+    /// A wrapper around the main loop of the thread that the option `single_thread` starts. The
+    /// wrapper receives the loop as a closure, and must call it. The closure returns when the
+    /// thread should exit.
     pub(crate) around: Option<Around>,
 }
 
 type Around = fn(&mut dyn FnMut());
 
-/// The thread's work queue. The thread exits when the last reference is dropped. The watchdog
-/// thread holds one until the engine has exited.
+/// The work queue of the `single_thread` thread. That thread exits when the last reference to the
+/// queue is dropped. The watchdog thread holds a reference until the engine has exited.
 pub(super) type Queue = Arc<Sender<Work>>;
 
 pub(super) enum Work {
     Task(Task),
-    /// A destructor, or a callback that belongs to no pending call.
+    /// A destructor, or a callback other than the completion callback of a pending call.
     Other(Box<dyn FnOnce() + Send>),
 }
 
 #[derive(Default)]
 pub(super) struct Single {
-    /// The single thread's work queue, and whether that thread also runs callbacks. Unset without
-    /// the option `single_thread`.
+    /// The work queue of the dedicated thread that the option `single_thread` starts. The flag is
+    /// true if that thread runs callbacks as well as state machines. Unset if the option is off.
     queue: OnceLock<(Weak<Sender<Work>>, bool)>,
     id: Arc<OnceLock<ThreadId>>,
     progress: Mutex<Progress>,
@@ -51,7 +56,7 @@ pub(super) struct Single {
 
 #[derive(Default)]
 struct Progress {
-    /// When the current task began, with its task queue and its name.
+    /// The start time, task queue and name of the running task.
     running: Option<(Instant, Lane, &'static str)>,
     last_report: Option<Instant>,
 }
@@ -72,7 +77,8 @@ pub(super) fn start(link: &Arc<Link>, binding: ForBinding) -> io::Result<Queue> 
 }
 
 impl Single {
-    /// Queues a task that belongs on the single thread. Any other task is returned to the caller.
+    /// If the task must run on the dedicated thread of the option `single_thread`, queues it there
+    /// and returns `None`. Otherwise returns the task.
     pub(super) fn take(&self, task: Task) -> Option<Task> {
         let Some((queue, takes_callbacks)) = self.queue.get() else { return Some(task) };
         let belongs = match task.lane.purpose {
@@ -81,7 +87,8 @@ impl Single {
             Purpose::Snapshot | Purpose::Wake => false,
         };
         let Some(queue) = queue.upgrade().filter(|_| belongs) else { return Some(task) };
-        // Sending cannot fail: the thread lives as long as its queue.
+        // Sending cannot fail, because the receiving thread runs until the last reference to this
+        // queue is dropped.
         let _ = queue.send(Work::Task(task));
         None
     }
@@ -122,29 +129,32 @@ impl Single {
 }
 
 impl Link {
-    /// A handle to the thread of the option `single_thread`. `None` without that option, after the
-    /// thread has ended, and in a forked process.
+    /// Returns a handle to the dedicated thread that the option `single_thread` starts. Returns
+    /// `None` if the option is off, if the thread has ended, or if this process is a forked child.
     pub(super) fn single_thread(&self) -> Option<SingleThread> {
         let queue = self.single.queue.get()?.0.upgrade()?;
         let id = Arc::clone(&self.single.id);
         (self.process == this_process()).then_some(SingleThread { queue, id })
     }
 
-    /// Wraps a callback so that it runs on the single thread, if there is one, after all work
-    /// queued there.
+    /// If the option `single_thread` is set, wraps a callback so that it runs on that option's
+    /// thread, after all work already queued there. Otherwise returns the callback unchanged.
     pub(crate) fn on_single_thread<T: Send + 'static>(&self, callback: Callback<T>) -> Callback<T> {
         let Some(thread) = self.single_thread() else { return callback };
         Box::new(move |answer| thread.run(Box::new(move || callback(answer))))
     }
 
-    /// Like `on_single_thread`, but leaves a binding's internal callback unwrapped.
+    /// Wraps a callback as `on_single_thread` does. If the option `has_own_callbacks` is set,
+    /// returns the callback unchanged, because it then belongs to a language binding and not to the
+    /// application.
     pub(crate) fn callback_on_single_thread(&self, callback: Callback<u64>) -> Callback<u64> {
         let takes_callbacks = self.single.queue.get().is_some_and(|(_, takes)| *takes);
         if takes_callbacks { self.on_single_thread(callback) } else { callback }
     }
 }
 
-/// A handle that keeps the single thread running, and so keeps the host from finishing its close.
+/// A handle to the thread that runs application code when the option `single_thread` is set. While
+/// the handle exists, the thread keeps running and the host cannot finish closing.
 pub(super) struct SingleThread {
     queue: Queue,
     id: Arc<OnceLock<ThreadId>>,
@@ -156,7 +166,8 @@ impl SingleThread {
     }
 
     pub(super) fn run(&self, run: Box<dyn FnOnce() + Send>) {
-        // Sending cannot fail: the thread lives as long as its queue.
+        // Sending cannot fail, because the receiving thread runs until the last reference to this
+        // queue is dropped.
         let _ = self.queue.send(Work::Other(run));
     }
 }

@@ -29,7 +29,7 @@ const LISTENER: Token = Token(usize::MAX - 1);
 const READ_BYTES: usize = 256 << 10;
 /// The maximum number of reads from one connection before the other connections get a turn.
 const MAX_READS: usize = 16;
-/// How often the certificate is checked while no connection is made.
+/// How often the host rechecks its own TLS certificate, even if it makes no new connections.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(10);
 /// The pause after `accept` has failed.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
@@ -44,9 +44,9 @@ pub(super) struct Sockets {
     connections: BTreeMap<u64, Connection>,
     /// Closed connections that have not been reported to the engine yet.
     ended: Vec<(u64, String)>,
-    /// The TLS sessions of connections that have ended in this turn of the event loop. The engine
-    /// has not read their last bytes yet, and a handshake frame among those bytes still needs the
-    /// peer's certificate checked.
+    /// The TLS sessions of the connections that ended in this iteration of the event loop. The
+    /// engine has yet to read the last bytes from these connections. Those bytes may contain a
+    /// handshake frame, and checking the peer's certificate then requires the session.
     ended_sessions: BTreeMap<u64, Box<rustls::Connection>>,
     buffer: Vec<u8>,
     names: Names,
@@ -86,7 +86,8 @@ impl Sockets {
         Ok(sockets)
     }
 
-    /// Waits for socket events or until `until`, and reports the events to the engine.
+    /// Waits until socket events arrive or the deadline `until` passes, and reports the events to
+    /// the engine.
     pub(super) fn wait(&mut self, engine: &mut Engine, until: Duration) -> io::Result<()> {
         let (now, until) = (self.link.now(), self.next_accept.map_or(until, |at| at.min(until)));
         let is_busy = until <= now
@@ -186,8 +187,8 @@ impl Sockets {
         match error.kind() {
             io::ErrorKind::WouldBlock => self.next_accept = None,
             io::ErrorKind::Interrupted | io::ErrorKind::ConnectionAborted => {}
-            // Retry later. The usual cause is a lack of descriptors, and the OS reports a pending
-            // connection only once.
+            // Schedule a retry of `accept`, because the OS signals a pending connection only once.
+            // The usual cause of the error is a shortage of file descriptors.
             _ => {
                 self.next_accept = Some(self.link.now() + ACCEPT_PAUSE);
                 let mut unidentified = self.clients();
@@ -222,7 +223,8 @@ impl Sockets {
     }
 
     pub(super) fn dial(&mut self, dial: Dial, name: &str) {
-        // Earlier releases replicated addresses without trimming them.
+        // Trim whitespace, because the replicated member addresses from earlier releases may
+        // contain some.
         let name = name.trim();
         if let Ok(address) = name.parse() {
             return self.connect(dial, name, Ok(address));
@@ -349,7 +351,8 @@ fn descriptor_number(socket: &TcpStream) -> usize {
     usize::try_from(std::os::fd::AsRawFd::as_raw_fd(socket)).unwrap_or(0)
 }
 
-/// Always zero: Windows has no descriptor limit that the number of a socket could be compared with.
+/// Always zero. On Unix, the descriptor number shows how close the process is to its limit on open
+/// files. Windows has no such limit.
 #[cfg(not(unix))]
 const fn descriptor_number(_: &TcpStream) -> usize {
     0

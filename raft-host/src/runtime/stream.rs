@@ -38,8 +38,9 @@ impl Stream {
         let Some(tls) = &mut self.tls else {
             let len = received(|| self.socket.read(out))?;
             let is_first = len > 0 && !std::mem::replace(&mut self.has_received, true);
-            // Detect a TLS alert or handshake record. These bytes cannot start a plain connection:
-            // as a frame length, they exceed the limit for the first frame.
+            // Detect a peer that uses TLS: its first bytes are a TLS alert or handshake record. A
+            // peer without TLS never starts with these bytes, because as a frame length they would
+            // exceed the limit for the first frame.
             if is_first && matches!(out[..len], [0x15 | 0x16, 3, 1..=4, ..]) {
                 return Err(Broken::UnexpectedTls);
             }
@@ -57,8 +58,9 @@ impl Stream {
                 Err(broken) => return Err(broken),
             }
             let processed = tls.process_new_packets();
-            // Send the alert, which tells the peer what was wrong. If writing fails, reading will
-            // too.
+            // Send the pending TLS records. If processing failed, they include an alert that tells
+            // the peer why. Ignore a write error, because reading from the socket will then fail as
+            // well.
             let _ = flush(tls, &mut self.socket);
             processed.map_err(Broken::Tls)?;
         }
@@ -121,9 +123,10 @@ fn flush(tls: &mut Connection, socket: &mut TcpStream) -> Result<bool, Broken> {
 
 /// A socket whose vectored writes do not raise SIGPIPE.
 ///
-/// rustls writes its records with `write_vectored`, which is `writev` and raises the signal when
-/// the peer is gone. `write` is `send` with `MSG_NOSIGNAL`, or on Apple's systems uses a socket
-/// with `SO_NOSIGPIPE`. Copying the records costs less than one system call for each.
+/// rustls writes its records with `write_vectored`, which calls `writev` and raises SIGPIPE if the
+/// peer has disconnected. A plain `write` does not: it calls `send` with `MSG_NOSIGNAL`, or on
+/// Apple's systems uses a socket with `SO_NOSIGPIPE`. So this wrapper copies the records into one
+/// buffer for `write`, which costs less than one system call per record.
 struct WithoutSigpipe<'a>(&'a mut TcpStream);
 
 impl Write for WithoutSigpipe<'_> {

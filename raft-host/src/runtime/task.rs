@@ -23,7 +23,8 @@ pub(super) enum Purpose {
     /// Writes a snapshot from a point-in-time copy of the state.
     Snapshot,
     Callback,
-    /// Completes a [`Pending`](crate::Pending). It need not wait for the program's callbacks.
+    /// The task completes a [`Pending`](crate::Pending). Such tasks have their own queue, so that
+    /// they do not wait behind the application's callbacks.
     Wake,
 }
 
@@ -32,7 +33,8 @@ impl Lane {
         matches!(self.purpose, Purpose::Machine | Purpose::Snapshot)
     }
 
-    /// Describes this queue's task with the given name, for a warning.
+    /// Describes a task of this queue for a warning message. `name` is the state machine method
+    /// that the task calls, if any.
     pub(super) fn describe(self, name: &str) -> String {
         if self.is_for_machine() {
             format!("the state machine's {name}")
@@ -50,7 +52,8 @@ pub(super) struct Task {
 enum Work {
     /// Boxed, because a job is large and a task is moved several times.
     Job(Box<Job>),
-    /// Results that completed together. One task per result would cost as much as a fast read.
+    /// The results of calls that completed together. They are delivered in one task, because a
+    /// separate task for each result would cost as much as a fast read.
     Replies(Vec<Reply>),
 }
 
@@ -73,16 +76,18 @@ impl From<Reply> for Task {
 }
 
 impl Task {
-    /// Adds one of `count` replies to a list of tasks. The reply joins the last task if both belong
-    /// to the same task queue.
+    /// Adds `reply` to `tasks`, packing consecutive replies into one task where possible. Every
+    /// task and every reply belongs to one queue, its lane. The reply joins the last task if that
+    /// task holds replies, has room, and is in the reply's lane. Otherwise the reply becomes a new
+    /// task. `count` is the size of the caller's batch of replies, and is used to reserve memory.
     #[inline(always)]
     pub(super) fn add_reply(tasks: &mut Vec<Self>, reply: Reply, count: usize) {
         match tasks.last_mut() {
             Some(Self { lane, work: Work::Replies(replies) })
                 if *lane == lane_of(&reply) && replies.len() < MAX_REPLIES =>
             {
-                // After a few replies for one task queue, the rest are probably for that queue too,
-                // so reserve space.
+                // Four replies in a row went to the same task queue, so the remaining replies
+                // probably will too. Reserve space for them in one allocation.
                 if replies.len() == 4 {
                     replies.reserve_exact(count.min(MAX_REPLIES).saturating_sub(4));
                 }
@@ -102,7 +107,7 @@ impl Task {
         }
     }
 
-    /// The name of the state machine method that the task calls, if any.
+    /// The name of the state machine method that the task calls. Empty if it calls none.
     pub(super) fn name(&self) -> &'static str {
         match &self.work {
             Work::Job(job) => job.method().unwrap_or_default(),
@@ -121,7 +126,8 @@ impl Task {
                 }
                 return Some(done);
             }
-            // A closing host drops the jobs that have not begun. The next start repeats them.
+            // A closing host drops the jobs that have not begun. The host redoes their work when it
+            // next starts.
             Work::Job(job) => drop(catch_unwind(AssertUnwindSafe(|| drop(job)))),
         }
         None

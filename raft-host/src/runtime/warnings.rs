@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 const REPEAT_AFTER: Duration = Duration::from_secs(600);
-/// At most this many different warnings are given in `REPEAT_AFTER`.
+/// At most this many distinct warnings are reported within one `REPEAT_AFTER` interval.
 const MAX_TOPICS: usize = 100;
 
 /// When each topic was last reported.
@@ -13,7 +13,8 @@ const MAX_TOPICS: usize = 100;
 pub(super) struct Warnings(BTreeMap<String, Duration>);
 
 impl Warnings {
-    /// Whether a warning on this topic is to be given now.
+    /// Whether the rate limit allows a warning on this topic now. If it does, the warning is
+    /// counted as reported.
     pub(super) fn is_due(&mut self, topic: &str, now: Duration) -> bool {
         self.0.retain(|_, last| now < *last + REPEAT_AFTER);
         let is_due = self.0.len() < MAX_TOPICS && !self.0.contains_key(topic);
@@ -29,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn warnings_are_rate_limited_per_topic_and_topics_are_bounded() {
+    fn warnings_are_rate_limited_per_topic_and_the_number_of_topics_is_capped() {
         let (mut warnings, start) = (Warnings::default(), Duration::ZERO);
         assert!(warnings.is_due("a", start) && !warnings.is_due("a", REPEAT_AFTER / 2));
         let others = (0..1000).filter(|topic| warnings.is_due(&topic.to_string(), start));

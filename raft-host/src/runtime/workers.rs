@@ -16,10 +16,12 @@ use crate::engine::Job;
 
 /// How often the watchdog thread checks for a stall, and for calls that have timed out.
 pub(super) const WATCH_INTERVAL: Duration = Duration::from_millis(500);
-/// How long after a call's deadline the watchdog waits for the engine to time the call out.
+/// Normally the engine fails a call when its deadline passes. If the call is still pending this
+/// long after its deadline, the watchdog thread fails it.
 const GRACE: Duration = Duration::from_secs(1);
-/// With an election timeout of at least this length, a tick is as long as [`GRACE`]. The engine
-/// checks deadlines only at a tick, so it may miss a deadline without hanging.
+/// The watchdog normally concludes that the engine hangs when a call is overdue by [`GRACE`]. But
+/// the engine checks deadlines only once per tick. From this election timeout on, a tick lasts at
+/// least [`GRACE`]. Even a healthy engine can then be that late.
 const LONG_ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A random number from the operating system.
@@ -32,7 +34,8 @@ pub(crate) fn random() -> u64 {
 pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
     let (sender, jobs) = channel::<Job>();
     link.spawn(ThreadKind::Files, move |link| {
-        // A closing host drops the jobs that have not begun. The next start repeats them.
+        // A closing host drops the jobs that have not begun. The host redoes their work when it
+        // next starts.
         for job in jobs.into_iter().filter(|_| !link.is_closing()) {
             link.send_done(job.run());
         }
@@ -40,10 +43,11 @@ pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
     Ok(sender)
 }
 
-/// Starts the watchdog thread. It frees the engine from slow application calls, warns about long
-/// ones, and times out calls while the engine hangs on the disk. It runs no application code
-/// itself. It keeps the thread of the option `single_thread` alive while it may still have
-/// callbacks for that thread.
+/// Starts the watchdog thread. If a call into the application is slow, the watchdog moves the
+/// engine to another thread. It also warns about long calls, and times out pending requests while
+/// the engine is blocked on the disk. The watchdog never runs application code itself. If the
+/// option `single_thread` is set, callbacks go to one dedicated thread. `single` is that thread's
+/// queue, which the watchdog holds to keep the thread alive.
 pub(super) fn start_watch(
     link: &Arc<Link>,
     election_timeout: Duration,
@@ -71,7 +75,8 @@ pub(super) fn start_watch(
     })
 }
 
-/// Why the engine may have missed the deadline of a call.
+/// Returns the error message for an overdue call: its deadline has passed, but the engine has not
+/// failed it with a timeout. The message lists the likely causes.
 fn overdue_reason(election_timeout: Duration) -> String {
     let hang = "the disk of this host hangs, or its process was paused";
     if election_timeout < LONG_ELECTION_TIMEOUT {
@@ -79,8 +84,8 @@ fn overdue_reason(election_timeout: Duration) -> String {
     }
     format!(
         "no answer in time: `election_timeout` is {} seconds, so the group may have no leader \
-         yet: lower it, or give the call more time. If it has one, a majority may be \
-         down, or {hang}",
+         yet: lower `election_timeout`, or give the call more time. If the group has a leader, a \
+         majority may be down, or {hang}",
         election_timeout.as_secs()
     )
 }

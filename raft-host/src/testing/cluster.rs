@@ -1,5 +1,5 @@
-//! The harness of the test kit: the members of one group, and the calls of their handles. Member
-//! `n` is host `n - 1` of the world.
+//! The simulated cluster behind `Simulation`: the members of one group, and the calls made through
+//! their group handles. Member `n` has the host index `n - 1` in the simulated `World`.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -20,10 +20,11 @@ use crate::event::Event;
 use crate::options::{FirstStart, Options};
 use crate::runtime::Link;
 
-/// The test cannot heal a partition during a call, so a call without a timeout would run forever.
+/// The upper limit for the timeout of a call. A test cannot heal a partition while a call is
+/// running, so a call without a timeout could run forever.
 const MAX_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The event of a scheduled crash of the member with this id.
+/// A scheduled simulation event that crashes the member with this id.
 pub(super) struct Crash(pub(super) u64);
 
 pub(super) struct Cluster {
@@ -31,14 +32,16 @@ pub(super) struct Cluster {
     referee: Arc<Mutex<Referee>>,
     /// The members by host index. `None` while a host is down.
     members: Vec<Option<Member>>,
-    /// The call results of the engine's current turn, which are delivered after the turn.
+    /// The call results from the current iteration of an engine's event loop. They are delivered
+    /// when the iteration ends.
     answers: Vec<(u64, Answer)>,
 }
 
-/// One incarnation of a member, from a start to a crash.
+/// The state of a simulated member's process, which lasts from a start until the next crash.
 struct Member {
     link: Arc<Link>,
-    /// When the member's last job is due. Jobs run in order.
+    /// The virtual time at which the member's most recently submitted background job is due. Later
+    /// jobs are scheduled after it, so that jobs run in order.
     last_job: u64,
     last_call: u64,
     replies: BTreeMap<u64, Reply>,
@@ -75,12 +78,14 @@ impl Cluster {
         self.world.is_up(host_of(member))
     }
 
-    /// Whether a member is partitioned. Such a member cannot even reach its own address.
+    /// Whether a member is partitioned from the other members. Checking the member's link to itself
+    /// is enough, because the method `cut` severs that link along with all the others.
     pub(super) fn is_cut(&self, member: u64) -> bool {
         self.world.network.is_cut(host_of(member), host_of(member))
     }
 
-    /// The member that leads in the highest term that any running member has.
+    /// Returns the running member that considers itself the leader. If several do, returns the one
+    /// with the highest term.
     pub(super) fn leader(&self) -> Option<u64> {
         let statuses = self.members.iter().flatten().map(|member| member.link.status(GROUP));
         let leaders = statuses.filter(|status| status.leader == Some(status.host));
@@ -116,7 +121,7 @@ impl Cluster {
         }
     }
 
-    /// Starts a member that is down. Its calls come through `port`.
+    /// Starts a member that is down. The member receives the test's calls through `port`.
     pub(super) fn start(&mut self, id: u64, port: Port) -> Result<Arc<Link>, Error> {
         let mut options = Options::new(id, (1..=self.size()).map(|id| (id, address_text(id))));
         options.first_start = FirstStart::Found;
@@ -138,8 +143,9 @@ impl Cluster {
         member.filter(|member| member.link.port.as_ref().is_some_and(|port| port.life == life))
     }
 
-    /// Makes a call, and runs the simulation until the call completes. A watch, which waits for a
-    /// later call, is only started.
+    /// Makes a call on a member, and runs the simulation until the call completes. A watch
+    /// (`wait_for_newer` or `watch_leadership`) is only started, because it may not complete until
+    /// the test makes a later call.
     pub(super) fn call(
         &mut self,
         (id, life): (u64, u64),
@@ -170,24 +176,28 @@ impl Cluster {
         }
     }
 
-    /// Advances virtual time. Not generic, so that a caller's crate gets no second copy of the
-    /// simulation's event loop.
+    /// Advances virtual time. This method is not generic, so the simulation's event loop is not
+    /// compiled a second time in the caller's crate.
     pub(super) fn advance(&mut self, time: Duration) {
         self.run_for(time.as_micros() as u64);
     }
 
-    /// Fails the calls that are still pending while the simulation is idle. Only watches can be
-    /// pending then.
+    /// Fails the pending watches (`wait_for_newer` and `watch_leadership`), so that a blocked test
+    /// does not hang forever. A watch does not advance virtual time, so it cannot finish while the
+    /// test is idle. The driver runs this method once the test has been idle for `MAX_IDLE`. All
+    /// other calls have finished by then, because they do advance virtual time.
     pub(super) fn refuse_watches(&mut self) {
         let error = Error::misuse(
-            "a watch does not advance virtual time, and the test has done nothing for 30 seconds: \
-             begin the watch without waiting or in another thread, then propose or advance",
+            "the test has been idle for 30 seconds while a watch call waits, and a watch does \
+             not advance virtual time: start the watch asynchronously or in another thread, then \
+             propose a command or advance the time",
         );
         self.members.iter_mut().flatten().for_each(|member| member.fail_calls(&error));
     }
 }
 
-/// Whether an operation waits for something that a later call of the test causes.
+/// Whether an operation waits for a change of the state or of the leadership. Usually that change
+/// happens only after the test makes another call.
 const fn is_watch(operation: &Operation) -> bool {
     matches!(operation.kind, OperationKind::WaitForNewer(_) | OperationKind::WatchLeadership(_))
 }
@@ -231,7 +241,8 @@ impl Harness for Cluster {
         }
     }
 
-    /// Delivers results after the turn, so that callers see the status that the turn has published.
+    /// Delivers call results after an iteration of the engine's event loop, so that callers see the
+    /// status that the iteration has published.
     fn after_turn(&mut self, host: usize) {
         let Some(member) = &mut self.members[host] else { return };
         for (call, answer) in self.answers.drain(..) {

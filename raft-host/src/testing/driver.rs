@@ -1,5 +1,5 @@
-//! The thread that runs a simulation. It runs each task to completion before the next, so a run
-//! depends on the order of the test's calls and not on thread timing.
+//! The thread that runs a simulation. It runs each task to completion before starting the next, so
+//! the outcome depends on the order of the test's calls and not on thread timing.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -18,15 +18,17 @@ use crate::stack::thread_for_program;
 
 pub(super) const ENDED: &str = "the simulation has ended";
 
-/// After this much real time without a request from the test, the test is probably blocked in a
-/// watch call.
+/// If the test sends no request for this much real time, it is probably blocked in a watch call.
+/// The simulation then fails the pending watches.
 const MAX_IDLE: Duration = Duration::from_secs(30);
 
-/// Makes a call from its number and its deadline.
+/// A function that builds a `Call`, given the call's number and deadline.
 pub(super) type MakeCall = Box<dyn FnOnce(u64, Duration) -> Call + Send>;
 
 enum Task {
-    /// A call on a member during one run of that member, between a start and a crash.
+    /// A call on a member. The pair holds the member's id and its `Port::life`, a number that
+    /// changes with each start of the member. Comparing that number keeps a call made before a
+    /// crash from reaching the restarted member.
     Call((u64, u64), Duration, Reply, MakeCall),
     Run(Box<dyn FnOnce(&mut Cluster) + Send>),
     End,
@@ -38,7 +40,8 @@ pub(super) struct Reply(Option<Callback>);
 impl Reply {
     pub(super) fn send(&mut self, answer: Answer) {
         if let Some(callback) = self.0.take() {
-            // The panic hook reports a panic, and the simulation continues.
+            // Ignore a panic in the callback, so that the simulation continues. The panic hook
+            // reports it.
             let _ = guarded(|| callback(answer));
         }
     }
@@ -52,12 +55,14 @@ impl Drop for Reply {
     }
 }
 
-/// Receives the calls from a member's group handles, during one run of that member.
+/// Forwards the calls from a member's group handles to the simulation's thread. Each start of the
+/// member gets a new `Port`.
 pub(crate) struct Port {
     member: u64,
     pub(super) life: u64,
     tasks: Sender<Task>,
-    /// The virtual time of the member's last turn, in microseconds since its start.
+    /// The member's virtual clock as of the latest iteration of its event loop, in microseconds
+    /// since the member started.
     clock: AtomicU64,
 }
 
@@ -102,7 +107,7 @@ impl Driver {
         Ok(Self { tasks, thread: Some(thread), starts: 0 })
     }
 
-    /// Creates the receiver of calls for the next run of a member.
+    /// Creates the `Port` through which a member receives calls after its next start.
     pub(super) fn port(&mut self, member: u64) -> Port {
         self.starts += 1;
         Port { member, life: self.starts, tasks: self.tasks.clone(), clock: AtomicU64::new(0) }
@@ -120,7 +125,8 @@ impl Driver {
         lock(&result).take().ok_or_else(|| Error::stopped(ENDED))
     }
 
-    /// Not generic, so that the library has only one compiled copy of this function.
+    /// The non-generic part of `run`. It is separate so that the library has only one compiled copy
+    /// of it.
     fn run_boxed(&self, act: Box<dyn FnOnce(&mut Cluster) + Send>) {
         let (pending, callback) = Pending::new();
         let reply = Reply(Some(callback));
@@ -128,7 +134,7 @@ impl Driver {
             act(cluster);
             drop(reply);
         })));
-        // The wait also ends if the task is dropped without running.
+        // Wait until the task has run, or has been dropped without running.
         let _ = pending.wait();
     }
 }

@@ -1,4 +1,5 @@
-//! Runs one turn of a simulated host, and implements the engine's `Environment` for it.
+//! Runs one iteration (turn) of a simulated host's event loop, and implements the engine's
+//! `Environment` for that iteration.
 
 use std::time::Duration;
 
@@ -11,7 +12,8 @@ use crate::calls::Answer;
 use crate::engine::{Done, Environment, Job, Operation, Request};
 use crate::metrics::Metrics;
 
-/// Lets the engine of a running host do its work, and plans its next turn.
+/// Runs one iteration of the event loop of a running host's engine, and schedules the next
+/// iteration.
 pub(super) fn run_turn(harness: &mut impl Harness, host: usize) {
     let state = &mut harness.world().hosts[host];
     let Some(mut engine) = state.engine.take() else { return };
@@ -27,12 +29,14 @@ pub(super) fn run_turn(harness: &mut impl Harness, host: usize) {
     state.engine = Some(engine);
 }
 
-/// The engine's environment for one turn of its event loop. Only disk operations take time, and the
-/// simulation's global clock stays at the turn's start.
+/// The engine's environment for one iteration of its event loop. During the iteration, only disk
+/// operations advance this host's time. The simulation's global clock does not advance.
 struct Turn<'a, H> {
     harness: &'a mut H,
     host: usize,
-    /// The disk's operation count, and the turn's elapsed time, when they were last read.
+    /// Disk operations take virtual time, which the method `elapsed()` adds up. The field
+    /// `operations` holds the disk's operation count as of that method's last call. The field
+    /// `elapsed` holds the time that this iteration had taken by then.
     operations: u64,
     elapsed: u64,
 }
@@ -42,7 +46,7 @@ impl<H: Harness> Turn<'_, H> {
         &mut self.harness.world().hosts[self.host]
     }
 
-    /// How much virtual time the engine's current turn has taken.
+    /// How much virtual time the current iteration of the engine's event loop has taken.
     fn elapsed(&mut self) -> u64 {
         let operations = self.state().disk.operations() - self.operations;
         self.operations += operations;
@@ -50,7 +54,8 @@ impl<H: Harness> Turn<'_, H> {
         self.elapsed
     }
 
-    /// The global virtual time that the engine's current turn has reached.
+    /// The simulation's virtual time, plus the time that the current iteration of the engine's
+    /// event loop has taken.
     fn moment(&mut self) -> u64 {
         self.harness.world().now + self.elapsed()
     }
@@ -59,7 +64,8 @@ impl<H: Harness> Turn<'_, H> {
         (self.host, self.state().life, connection)
     }
 
-    /// Schedules an event at the other end of a connection, after the bytes that were sent before.
+    /// Schedules an event at the other end of a connection. The event arrives after all bytes that
+    /// were already sent on the connection.
     fn reach(&mut self, connection: u64, event: fn(End) -> Event<H::Event>) -> Option<End> {
         let end = self.end(connection);
         let other = self.harness.world().network.other(end)?;
@@ -82,7 +88,8 @@ impl<H: Harness> Environment for Turn<'_, H> {
     }
 
     fn dial(&mut self, connection: u64, _host: u64, address: &str) {
-        // The host at the address is known only when the dial arrives, so use the latency from the
+        // The latency normally depends on both hosts. The target host is not known yet, because its
+        // address is resolved only when the connection request arrives. So use the latency from the
         // dialing host to itself.
         let at = self.moment() + self.harness.latency(self.host, self.host);
         let event = Event::Accept(self.end(connection), parse_address(address));

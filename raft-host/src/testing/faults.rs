@@ -1,18 +1,19 @@
-//! The random faults of a simulation, chosen by its seed. A majority stays up and connected, so
-//! that calls succeed.
+//! The random faults of a simulation, chosen by its seed. A majority of the members stays up and
+//! connected, so that calls succeed.
 
 use super::cluster::{Cluster, Crash};
 use super::world::{MILLIS, SECONDS};
 
-/// The actions of a random simulation step that the test's thread must perform, because it creates
-/// the state machines.
+/// The actions of a random simulation step that the test's own thread must perform. They cannot run
+/// on the simulation's thread, because only the test's thread can create state machines.
 pub(super) struct Step {
-    /// The member that should take a snapshot first.
+    /// The member that should take a snapshot before the members in `restarts` are restarted.
     pub(super) snapshot: Option<u64>,
     pub(super) restarts: Vec<u64>,
     /// How much virtual time passes after the step's actions.
     pub(super) pause: u64,
-    /// The member that gets the test's next calls. It is running once the step's restarts are done.
+    /// The member to which the test sends its next calls. It is guaranteed to be running once the
+    /// test has restarted the members in `restarts`.
     pub(super) client: u64,
     pub(super) number: u64,
 }
@@ -49,7 +50,8 @@ impl Cluster {
         let longest = if self.world.random.percent(10) { 5 * SECONDS } else { 100 * MILLIS };
         let pause = self.world.random.between(0, longest);
         if is_doomed {
-            // Schedule the crash during the calls that follow the pause.
+            // The test first idles for `pause`, and then makes its calls. Schedule the crash just
+            // after `pause`, so that it happens during those calls.
             let after = pause + self.world.random.between(1, 2 * MILLIS);
             self.world.add(after, Crash(victim));
         }

@@ -1,5 +1,6 @@
-//! The traits that a simulation implements on top of the [`World`], and the event loop. The test
-//! kit is one harness, and the host's own simulator is another.
+//! The event loop of a simulation, and the traits that a test harness implements on top of the
+//! simulated [`World`]. There are two harnesses: the public `Simulation`, and this crate's own
+//! simulator.
 
 use super::environment::run_turn;
 use super::network::End;
@@ -10,7 +11,7 @@ use crate::metrics::Metrics;
 
 /// After this time the network retries delivering bytes across a partition.
 const RETRANSMISSION: u64 = 100 * MILLIS;
-/// After this time a host learns that its dial has failed.
+/// The delay between a failed connection attempt and its report to the dialing host.
 const REFUSAL: u64 = 10 * MILLIS;
 
 /// The latencies and faults of a simulation. The default methods inject no faults.
@@ -21,12 +22,14 @@ pub trait Conditions {
     /// When a job that a host submits at time `at` completes.
     fn job_due(&mut self, host: usize, job: &Job, at: u64) -> u64;
 
-    /// The delay between an input's arrival and the engine's turn that handles it.
+    /// The delay between the arrival of an input and the iteration of the engine's event loop that
+    /// handles it.
     fn reaction_time(&mut self) -> u64 {
         0
     }
 
-    /// Whether a state machine call that usually runs at once is delayed like a background job.
+    /// Whether to simulate a slow state machine call. If true, a call that the engine would run
+    /// immediately is scheduled as a background job instead.
     fn is_call_slow(&mut self, _host: usize) -> bool {
         false
     }
@@ -37,22 +40,24 @@ pub trait Conditions {
         0
     }
 
-    /// How many of `len` bytes a connection accepts now.
+    /// How many bytes a connection accepts when a host tries to send `len` bytes.
     fn sendable(&mut self, len: usize) -> usize {
         len
     }
 
-    /// May corrupt bytes before they arrive.
+    /// Called with bytes that are about to be delivered to a host. An implementation may corrupt
+    /// them.
     fn damage(&mut self, _bytes: &mut [u8]) {}
 
-    /// Whether two hosts may connect, if the network lets them.
+    /// Whether the harness allows a connection between two hosts. It is checked in addition to the
+    /// network's partitions.
     fn may_connect(&self, _from: usize, _to: usize) -> bool {
         true
     }
 }
 
-/// The test code that owns a simulated world: it makes the calls, injects the faults, and receives
-/// the hosts' outputs.
+/// A test driver, which owns a simulated [`World`]. It makes calls on the simulated hosts, injects
+/// faults, and receives the hosts' results and events.
 ///
 /// `on_answer`, `on_event` and `on_publish` are called while a host's engine is running. They may
 /// queue calls, but must not stop a host.
@@ -84,8 +89,8 @@ pub trait Harness: Conditions + Sized {
         self.world().now = end;
     }
 
-    /// Handles the next event or engine turn, unless it is due after the time `end`. Returns
-    /// whether there was one.
+    /// Handles the next event, or runs the next iteration of an engine's event loop, unless that is
+    /// due after the time `end`. Returns whether anything ran.
     fn step(&mut self, end: u64) -> bool {
         let world = self.world();
         let turn = world.next_turn().filter(|(at, _)| *at <= end);
@@ -138,8 +143,8 @@ fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
     }
 }
 
-/// Runs a job at the virtual time `at`. Returns its result, unless the result is delayed to a later
-/// event.
+/// Runs a job at the virtual time `at`. If the job takes no virtual time, returns its result.
+/// Otherwise schedules an `Event::Done` with the result, and returns `None`.
 pub(super) fn run_job(harness: &mut impl Harness, host: usize, job: Job, at: u64) -> Option<Done> {
     let done = job.run();
     let time = harness.work_time(host);
@@ -150,15 +155,20 @@ pub(super) fn run_job(harness: &mut impl Harness, host: usize, job: Job, at: u64
     None
 }
 
-/// Returns the engine of a running host, and schedules a turn for it.
+/// Returns the engine of a running host so that it can be given an input, and schedules an
+/// iteration of its event loop.
 fn engine_for_input<H: Harness>(harness: &mut H, host: usize) -> &mut Engine {
     let after = harness.reaction_time();
     let world = harness.world();
     world.wake(host, after);
-    world.hosts[host].engine.as_mut().expect("inputs come between the turns of a running host")
+    world.hosts[host].engine.as_mut().expect(
+        "an input should arrive only while the host is up and between two iterations of its \
+         event loop",
+    )
 }
 
-/// Gives an input to the engine at this end of a connection, unless its process has ended.
+/// Calls `tell` on the engine at the connection end `at`. Does nothing if the simulated process
+/// that opened this end has stopped.
 fn tell_end(harness: &mut impl Harness, at: End, tell: &mut dyn FnMut(&mut Engine)) {
     if harness.world().is_alive(at) {
         tell(engine_for_input(harness, at.0));
@@ -185,8 +195,9 @@ fn arrive(harness: &mut impl Harness, at: End) {
     let Some(other) = world.network.other(at) else { return };
     let held_until = world.network.held_until(at);
     if held_until > world.now {
-        // Requeue as a new arrival, so that a later close of the connection does not overtake the
-        // bytes.
+        // Delivery to this end is paused, so reschedule the arrival for the end of the pause.
+        // `Network::arrival` keeps a connection's events in order, so a later close cannot overtake
+        // these bytes.
         let arrival = world.network.arrival(at, held_until, 0);
         world.add_at(arrival, Event::Arrive(at));
     } else if world.network.is_cut(other.0, at.0) {

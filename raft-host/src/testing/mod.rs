@@ -26,20 +26,22 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! After each command and each `restore`, the simulation compares the result, the state and the
-//! next deadline with those of the member that applied the command first.
+//! After a member applies a command or restores a snapshot, the simulation checks that the member
+//! has not diverged. The reference is the first member that applied the same command. The two must
+//! have the same command result, state and next deadline.
 //!
 //! # Time
 //!
-//! Time passes only in the methods of [`Simulation`], and in calls on its groups. Each call runs to
-//! completion before the next one starts, even if its caller does not wait. So the same seed with
-//! the same calls gives the same run.
+//! Virtual time passes only in the methods of [`Simulation`], and in calls on its groups. Each call
+//! runs to completion before the next one starts, even if its caller does not wait. So the same
+//! seed and the same calls always reproduce the same behaviour.
 //!
-//! The exceptions are `wait_for_newer` and `watch_leadership`: they do not advance time, and
-//! complete during a later call. Use their non-blocking forms.
+//! Unlike other calls, `wait_for_newer` and `watch_leadership` do not advance virtual time. They
+//! complete only when a later call advances the time. So in a simulation, use their non-blocking
+//! forms, or call them on another thread.
 
-// The building blocks of any host simulation. Their exports in `parts` are hidden from the
-// documentation.
+// General modules that any host simulation builds on. The module `parts` re-exports their types,
+// and is hidden from the documentation.
 mod environment;
 #[doc(hidden)]
 mod harness;
@@ -52,7 +54,8 @@ mod referee;
 #[doc(hidden)]
 mod world;
 
-// The test kit for applications, which is built on the modules above.
+// The modules behind `Simulation`, the API for testing applications. They build on the general
+// simulation modules, such as `world` and `harness`.
 mod cluster;
 mod driver;
 mod faults;
@@ -63,7 +66,7 @@ pub use self::observed::Subject;
 pub use self::referee::Failure;
 pub use self::simulation::{Setup, Simulation, Start};
 
-/// For the host's own simulator in `tests/sim`. These parts are unstable.
+/// Internals exported for this crate's simulator in `tests/sim`. They are not a stable API.
 #[doc(hidden)]
 pub mod parts {
     pub use super::harness::{Conditions, Harness};

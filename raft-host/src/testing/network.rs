@@ -2,23 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// One end of a connection: a host, the number of its current run, and its number for the
-/// connection.
+/// One end of a connection, as (host index, process, connection number on that host). The process
+/// is identified by `SimHost::life`, the number of times that the host has stopped.
 pub type End = (usize, u64, u64);
 
 #[derive(Debug, Default)]
 pub struct Network {
     /// Maps each end of a connection to the other end.
     ends: BTreeMap<End, End>,
-    /// The arrival time of the last bytes in each direction. Later bytes arrive after it.
+    /// For each connection end, the arrival time of the bytes most recently sent to it. Bytes sent
+    /// later arrive after that time.
     arrivals: BTreeMap<End, u64>,
     /// The bytes in transit to each end. They keep their order, however long a chunk is delayed.
     in_transit: BTreeMap<End, VecDeque<Vec<u8>>>,
-    /// No bytes arrive at these connection ends before the given time.
+    /// Maps each connection end at which delivery is paused to the time when the pause ends.
     holds: BTreeMap<End, u64>,
-    /// No bytes pass from the first host of a pair to the second.
+    /// The one-way network partitions, as `(from, to)` pairs of hosts. No bytes pass from `from` to
+    /// `to`.
     pub cuts: BTreeSet<(usize, usize)>,
-    /// A host that can dial but cannot be dialed.
+    /// The host behind a simulated firewall, if any. It can open connections, but receives no
+    /// incoming ones.
     pub firewalled: Option<usize>,
 }
 
@@ -79,7 +82,8 @@ impl Network {
         !self.is_cut(from, to) && !self.is_cut(to, from) && self.firewalled != Some(to)
     }
 
-    /// Delays what a host sends on its present connections. New connections are not delayed.
+    /// Holds back the bytes that a host sends on its existing connections until the time `until`.
+    /// Connections that are opened later are not affected.
     pub fn hold(&mut self, host: usize, until: u64) {
         let others = self.ends.iter().filter(|(end, _)| end.0 == host);
         self.holds.extend(others.map(|(_, &other)| (other, until)));

@@ -1,5 +1,5 @@
-//! Wraps a program's state machine, and after each command reports its state to the referee, which
-//! compares the members.
+//! Wraps an application's state machine. After each command, the wrapper reports the state to the
+//! `Referee`, which checks that all members agree.
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
@@ -11,8 +11,8 @@ use crate::calls::lock;
 use crate::engine::guarded;
 use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
 
-/// A state machine under test, with the methods that compare its state and format its values for a
-/// failure report. Typed layers and language bindings implement this trait.
+/// A state machine under test, with extra methods to compare its state and to format values for a
+/// failure report. The typed API and the language bindings implement this trait.
 #[doc(hidden)]
 pub trait Subject: Send {
     /// The state machine.
@@ -21,8 +21,8 @@ pub trait Subject: Send {
     /// The state machine, mutably.
     fn machine_mut(&mut self) -> &mut dyn StateMachine;
 
-    /// Bytes that are equal for equal states. With `None`, `state_digest` or the output of `save`
-    /// is used.
+    /// Returns a digest of the state. Equal states must have equal digests. If this returns `None`,
+    /// the simulation compares `state_digest` or the output of `save`.
     fn digest(&self) -> Option<io::Result<Vec<u8>>>;
 
     /// Called before each command, and with `None` before each call of `on_deadline`.
@@ -35,12 +35,14 @@ pub trait Subject: Send {
         command.to_vec()
     }
 
-    /// Describes the function that the last read ran on the state machine, for a failure report.
+    /// Describes the closure that the most recent read ran on the state machine. Failure reports
+    /// show this text.
     fn show_read_function(&self) -> Vec<u8> {
         b"a function".to_vec()
     }
 
-    /// Bytes that are equal for equal results, or for equal rejections.
+    /// Converts a command's result or rejection into the bytes that are compared between members.
+    /// Equal results, and equal rejections, must give equal bytes.
     fn show_result(&self, result: &[u8], is_rejection: bool) -> Vec<u8> {
         let _ = is_rejection;
         result.to_vec()
@@ -49,16 +51,16 @@ pub trait Subject: Send {
 
 type Outcome = Result<Vec<u8>, ApplyError>;
 
-/// A state machine wrapper that reports to the referee, which compares the members. Its snapshots
-/// and persisted metadata start with the index of the last command, so that a restored state can be
-/// compared immediately.
+/// Wraps a state machine and reports its behaviour to the `Referee`, which compares the members.
+/// The wrapper prefixes snapshots and persisted metadata with the index of the last applied
+/// command. With that index, the referee can check a restored state immediately.
 #[doc(hidden)]
 pub struct Observed {
     subject: Box<dyn Subject>,
     member: u64,
     referee: Arc<Mutex<Referee>>,
     compare_results: bool,
-    /// The index of the last command in the state.
+    /// The index of the last command that the state machine's state includes.
     index: u64,
     restored: Option<u64>,
     has_read: Cell<bool>,
@@ -78,8 +80,8 @@ impl Observed {
         Self { subject, member, referee, compare_results, index: 0, restored, has_read, version: 1 }
     }
 
-    /// The digest of the state, and the state machine's next deadline. A failure to compute them is
-    /// reported as a failure of the simulation.
+    /// Returns the digest of the state, and the state machine's next deadline. If the digest cannot
+    /// be computed, fails the simulation and returns `None`.
     fn look(&self) -> Option<(Value, Value)> {
         let machine = self.subject.machine();
         let saved = || {
@@ -104,7 +106,8 @@ impl Observed {
         }
     }
 
-    /// An observation of this member's current state, without a command or a result.
+    /// Returns an `Observation` of this member's current state. Its `command` and `result` fields
+    /// are empty.
     fn observation(&self) -> Option<Observation> {
         let (state, deadline) = self.look()?;
         let (member, restored, has_read) = (self.member, self.restored, self.has_read.get());
@@ -119,8 +122,9 @@ impl Observed {
         read();
         self.has_read.set(true);
         let after = self.look();
-        // A digest that differs between two calls on the same state is no evidence that the read
-        // changed the state.
+        // Different digests mean that the read changed the state, or that the digest function is
+        // not deterministic. To tell which, compute a third digest. Blame the read only if the
+        // third digest equals `after`.
         if before != after
             && self.look() == after
             && let Some((before, after)) = before.zip(after)
@@ -131,8 +135,9 @@ impl Observed {
         }
     }
 
-    /// Runs a command, or `on_deadline` if the command is `None`, and reports the result and the
-    /// new state.
+    /// Runs the closure `apply` on the state machine, and reports the result and the new state to
+    /// the `Referee`. The closure must apply `command`. If `command` is `None`, the closure must
+    /// call `StateMachine::on_deadline` instead.
     fn observe(
         &mut self,
         command: Option<&[u8]>,
@@ -168,18 +173,22 @@ impl StateMachine for Observed {
         self.observe(Some(command), at, &mut |machine| machine.apply(command, at))
     }
 
-    /// Passes the commands to the state machine one per batch, so that each command is compared.
+    /// Passes the commands to the state machine in batches of one, so that the members can be
+    /// compared after each command.
     fn apply_many(&mut self, commands: &[(&[u8], At)], results: &mut Vec<Outcome>) {
         for &(command, at) in commands {
             let outcome = self.observe(Some(command), at, &mut |machine| {
                 let mut one = Vec::new();
                 machine.apply_many(&[(command, at)], &mut one);
-                // If the whole batch fails, the state machine appends that failure after the
-                // command's result.
+                // A state machine reports a failure of the whole batch by appending an extra
+                // `Failed` after the commands' results.
                 if let [_, Err(ApplyError::Failed(reason))] = &one[..] {
                     return Err(ApplyError::Failed(reason.clone()));
                 }
-                let wrong = ApplyError::Failed(format!("{} results for one command", one.len()));
+                let wrong = ApplyError::Failed(format!(
+                    "`apply_many` returned {} results for one command",
+                    one.len()
+                ));
                 one.pop().filter(|_| one.is_empty()).unwrap_or(Err(wrong))
             });
             results.push(outcome);
@@ -226,8 +235,9 @@ impl StateMachine for Observed {
         self.subject.machine_mut().restore(from)?;
         self.index = u64::from_le_bytes(index);
         self.restored = Some(self.index);
-        // With a state machine version above 1, a restored state is complete only after the next
-        // `on_version`.
+        // The host calls `on_version` after a restore, and the state machine may convert its state
+        // in that call. So above version 1, the restored state may not be final yet. In that case
+        // `on_version` compares it with the other members' states. At version 1, compare it now.
         if self.version == 1
             && let Some((state, deadline)) = self.look()
         {
@@ -264,7 +274,8 @@ impl StateMachine for Observed {
 
     fn on_version(&mut self, version: u32) -> io::Result<()> {
         self.subject.machine_mut().on_version(version)?;
-        // `on_version` repeats the current version only after `restore`.
+        // The host calls `on_version` after a version change, and right after a `restore`. So if
+        // the version is unchanged, the state was just restored.
         let restored = self.restored.filter(|_| version == self.version);
         self.version = version;
         if let Some(seen) = self.observation() {

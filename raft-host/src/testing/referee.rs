@@ -12,10 +12,10 @@ const SHOWN_BYTES: usize = 200;
 #[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Failure {
-    /// The seed that repeats the run.
+    /// The seed that reproduces the failed simulation.
     pub seed: u64,
-    /// The `at.index` of the first command after which the members differ. `None` for other
-    /// failures, such as a member that has stopped.
+    /// The index (`at.index`) of the first command after which the members differ in their results,
+    /// states or next deadlines. `None` for other failures, such as a member that has stopped.
     pub index: Option<u64>,
     /// A description of the failure.
     pub reason: String,
@@ -27,7 +27,8 @@ impl fmt::Display for Failure {
     }
 }
 
-/// `unwrap` and `?` in a test print this form, so it keeps the lines of the report.
+/// A test that uses `unwrap` or `?` prints the `Debug` form. So `Debug` prints the same multi-line
+/// report as `Display`.
 impl fmt::Debug for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
@@ -71,7 +72,8 @@ impl Value {
         text
     }
 
-    /// The offset from which a report shows the first difference.
+    /// Returns the offset at which a failure report starts to print two values, so that their first
+    /// difference is visible.
     fn offset_of_difference(&self, other: &Self) -> usize {
         let same = self.start.iter().zip(&other.start).take_while(|(a, b)| a == b).count();
         same.saturating_sub(SHOWN_BYTES / 2)
@@ -82,7 +84,8 @@ impl Value {
 #[derive(Clone)]
 pub(super) struct Observation {
     pub(super) member: u64,
-    /// The last command of the snapshot that this state machine restored last.
+    /// The index of the last command in the snapshot that this state machine restored most
+    /// recently. `None` if it has restored no snapshot.
     pub(super) restored: Option<u64>,
     /// Whether this state machine has answered a read.
     pub(super) has_read: bool,
@@ -95,11 +98,11 @@ pub(super) struct Observation {
 #[doc(hidden)]
 pub struct Referee {
     seed: u64,
-    /// For each command index: the active state machine version, and the result and state on the
-    /// first member that applied the command.
+    /// For each command index, what the first member to apply the command observed: the active
+    /// state machine version, and the command's result and resulting state.
     history: BTreeMap<u64, (u32, Observation)>,
-    /// For each command index and version: the state on the first member whose `on_version`
-    /// converted it.
+    /// The state right after `on_version` has converted it to another state machine version, keyed
+    /// by (command index, version). The first member that makes each conversion supplies the state.
     converted: BTreeMap<(u64, u32), Observation>,
     /// The command that each member has begun and not finished, with its index.
     unfinished: BTreeMap<u64, (u64, Value)>,
@@ -126,15 +129,15 @@ impl Referee {
         self.failure.clone().map_or(Ok(()), Err)
     }
 
-    /// Forgets the history after this index, so that other commands may reuse the indexes, as after
-    /// a quorum recovery.
+    /// Forgets the commands recorded after `index`, so that different commands may be applied at
+    /// their indexes. That happens after a quorum recovery, for example.
     pub fn forget_after(&mut self, index: u64) {
         self.history.retain(|at, _| *at <= index);
         self.converted.retain(|(at, _), _| *at <= index);
     }
 
-    /// Records a failure. Returns the simulation's first failure, which may be the cause of this
-    /// one.
+    /// Records a failure, unless one is already recorded. Returns the simulation's first failure,
+    /// which may have caused the later ones.
     pub(super) fn fail(&mut self, index: Option<u64>, reason: String) -> Failure {
         self.failure.get_or_insert(Failure { seed: self.seed, index, reason }).clone()
     }
@@ -179,8 +182,9 @@ impl Referee {
         self.fail(Some(index), text);
     }
 
-    /// Reports that a read has changed a member's state or deadline, after the command with this
-    /// index.
+    /// Reports that a read modified the state machine of `member`. The read changed either the
+    /// state or the result of `next_deadline`. `index` identifies the last command that was applied
+    /// before the read.
     pub(super) fn on_changed_by_read(
         &mut self,
         (member, index): (u64, u64),
@@ -204,8 +208,8 @@ impl Referee {
         self.fail(None, text);
     }
 
-    /// Checks the state of a member that has restored the snapshot taken after the command with
-    /// this index.
+    /// Checks a member's state after it has restored a snapshot. `index` is the index of the
+    /// snapshot's last command.
     pub(super) fn on_restored(&mut self, index: u64, member: u64, state: Value, deadline: Value) {
         let Some((1, first)) = self.history.get(&index) else { return };
         let seen = Observation { member, state, deadline, ..first.clone() };
@@ -217,7 +221,8 @@ impl Referee {
         self.fail(Some(index), text);
     }
 
-    /// Records a member's state after `on_version`, which followed the command with this index.
+    /// Records a member's state after a call of `on_version`. `index` is the index of the last
+    /// command before that call.
     pub(super) fn on_version(&mut self, index: u64, version: u32, seen: Observation) {
         let command = Value::new(format!("on_version({version})").as_bytes());
         let first = match self.history.get(&index) {

@@ -18,24 +18,29 @@ use crate::state_machine::StateMachine;
 /// The id of the simulated group.
 pub(super) const GROUP: u64 = 1;
 const MAX_MEMBERS: u64 = 9;
-/// The longest time for one [`Simulation::advance`]. Heartbeats continue, so virtual time costs CPU
-/// time.
+/// The longest time for one [`Simulation::advance`]. It is limited because the members keep sending
+/// heartbeats, so advancing virtual time costs CPU time.
 const MAX_ADVANCE: Duration = Duration::from_secs(7 * 24 * 3600);
-/// A healthy cluster answers within this virtual time.
+/// How long the simulation waits for the members to catch up, in virtual time. A healthy cluster
+/// catches up sooner.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// How a [`Simulation`] of the state machine `M` is set up.
 #[non_exhaustive]
 pub struct Setup<M> {
-    /// Decides the timing, the elections, and the faults of [`Simulation::step`].
+    /// The random seed. It determines the timing, the elections, and the faults of
+    /// [`Simulation::step`].
     pub seed: u64,
     /// The number of members, 1 to 9. Their ids count from one. Default 3.
     pub members: u64,
-    /// Returns bytes that are equal for equal states, preferably readable text. Default none: the
-    /// members are compared by their `state_digest`, or else by the output of `save`, which must
-    /// then not depend on the order of a `HashMap`.
+    /// A function that returns a digest of a state, preferably as readable text. The simulation
+    /// uses the digests to compare the members, so equal states must have equal digests. With the
+    /// default, `None`, the simulation uses the state machine's `state_digest`. If that gives no
+    /// digest, it compares the output of `save`, which then must not depend on the iteration order
+    /// of a `HashMap`.
     pub digest: Option<fn(&M) -> Vec<u8>>,
-    /// Whether the bytes of results and rejections are compared. Default on.
+    /// Whether the simulation compares the bytes of command results and rejections between members.
+    /// Default `true`.
     pub compare_results: bool,
 }
 
@@ -57,7 +62,8 @@ impl<M> fmt::Debug for Setup<M> {
     }
 }
 
-/// A new state machine, and the function that makes the program's handle of its group.
+/// What is needed to start a simulated member: a new state machine, and a function that wraps the
+/// member's `Group` in the application's handle type `G`.
 #[doc(hidden)]
 pub type Start<G> = (Box<dyn Subject>, Box<dyn FnOnce(Group) -> G>);
 
@@ -69,13 +75,15 @@ pub struct Simulation<G = Group> {
     driver: Driver,
     referee: Arc<Mutex<Referee>>,
     make: Box<dyn FnMut(u64) -> Result<Start<G>, String> + Send>,
-    /// The latest handles of each member, in the order of their ids.
+    /// For each member, in order of id: the `Group` handle from its latest start, and the
+    /// application's wrapper of that handle.
     groups: Vec<(Group, G)>,
     compare_results: bool,
     has_stepped: bool,
 }
 
-/// A state machine that takes and returns bytes.
+/// Wraps an untyped (byte-based) state machine, with an optional function that computes a digest of
+/// its state.
 struct Plain<M>(M, Option<fn(&M) -> Vec<u8>>);
 
 impl<M: StateMachine> Subject for Plain<M> {
@@ -93,8 +101,9 @@ impl<M: StateMachine> Subject for Plain<M> {
 }
 
 impl Simulation {
-    /// Starts the members, and runs until they have a leader. `make` gets the id of a member at
-    /// each of its starts, and returns a fresh state machine, as a new process would.
+    /// Starts the members, and runs the simulation until they have a leader. `make` is called with
+    /// a member's id each time that member starts. It must return a fresh state machine, as a new
+    /// process would create one.
     ///
     /// # Errors
     /// Fails if the number of members is out of range, or a state machine fails at its start.
@@ -110,7 +119,7 @@ impl Simulation {
 }
 
 impl<G> Simulation<G> {
-    /// As `new`, for typed layers and language bindings. It ignores the digest of `setup`.
+    /// Like `new`, but for typed state machines and language bindings. Ignores `setup.digest`.
     #[doc(hidden)]
     pub fn of_subjects<M>(
         setup: &Setup<M>,
@@ -133,7 +142,8 @@ impl<G> Simulation<G> {
         Ok(this)
     }
 
-    /// The group on a member. Every restart creates a new handle; calls on older handles fail.
+    /// Returns a member's group handle. Every restart of the member creates a new handle, and calls
+    /// on older handles fail.
     ///
     /// # Errors
     /// Fails if there is no such member.
@@ -171,7 +181,7 @@ impl<G> Simulation<G> {
     /// Ends all partitions.
     ///
     /// # Errors
-    /// See [`Simulation`].
+    /// Fails if called from a state machine or a callback.
     pub fn heal(&mut self) -> Result<(), Error> {
         self.driver.run(Cluster::heal)
     }
@@ -196,9 +206,10 @@ impl<G> Simulation<G> {
         Ok(())
     }
 
-    /// Runs `steps` random [steps](Self::step), and then [checks](Self::check). After each step,
-    /// `client` gets the group on a member and a random number, from which it makes one or a few
-    /// calls. Calls may fail, because faults are injected.
+    /// Runs `steps` random [steps](Self::step), and then the final [check](Self::check). After each
+    /// step, `client` is called with a member's group handle and a random number. It should use the
+    /// number to choose one or a few calls to make. Those calls may fail, because faults are
+    /// injected.
     ///
     /// # Errors
     /// Fails with the first difference between members, or if a member has stopped.
@@ -210,11 +221,14 @@ impl<G> Simulation<G> {
         self.check()
     }
 
-    /// Randomly partitions, heals, crashes, snapshots or restarts a member, or does nothing, and
-    /// advances the time. Returns a running member, and a random number for the next command.
+    /// Takes one random action, and then advances the time. The action is to partition the network,
+    /// heal it, crash a member, make a member take a snapshot, restart a member, or do nothing.
+    /// Returns the id of a running member, and a random number from which to derive the next
+    /// command.
     ///
     /// # Errors
-    /// As [`run`](Self::run), for the simulation so far.
+    /// Like [`run`](Self::run), fails if the members' states have diverged at any point so far, or
+    /// if a member has stopped.
     pub fn step(&mut self) -> Result<(u64, u64), Failure> {
         self.has_stepped = true;
         self.checked(|this| {
@@ -230,8 +244,8 @@ impl<G> Simulation<G> {
     /// member makes a snapshot and is restarted from it.
     ///
     /// # Errors
-    /// As [`run`](Self::run), for the whole simulation. It also fails if steps ran but no command
-    /// was applied.
+    /// Like [`run`](Self::run), fails if the members have differed at any point, or if a member has
+    /// stopped. Also fails if the simulation has run random steps without applying any command.
     pub fn check(&mut self) -> Result<(), Failure> {
         self.checked(|this| {
             this.driver.run(Cluster::crash_if_planned)?;
@@ -255,8 +269,8 @@ impl<G> Simulation<G> {
         })
     }
 
-    /// Runs `act` unless the simulation has already failed, and returns the simulation's first
-    /// failure.
+    /// Runs `act` unless the simulation has already failed. If the simulation fails before or
+    /// during `act`, returns its first failure.
     fn checked<T>(&mut self, act: fn(&mut Self) -> Result<T, Error>) -> Result<T, Failure> {
         lock(&self.referee).verdict()?;
         let result = act(self);

@@ -19,7 +19,8 @@ pub const SECONDS: u64 = 1000 * MILLIS;
 pub const FIRST_DATE: u64 = 1_893_456_000 * SECONDS;
 
 pub(super) enum Event<E> {
-    /// A connection request from this dialing end arrives at the dialed address.
+    /// A connection request arrives at its destination. The fields are the dialing side of the
+    /// connection and the dialed address.
     Accept(End, Option<u64>),
     Connected(End),
     Arrive(End),
@@ -34,10 +35,11 @@ pub(super) enum Event<E> {
 pub struct SimHost {
     pub address: u64,
     pub disk: SimDisk,
-    /// How long each operation of the disk takes during a turn.
+    /// The virtual time that each disk operation of the engine's event loop takes.
     pub disk_latency: u64,
-    /// At most this many disk operations add to virtual time between two readings of the host's
-    /// clock.
+    /// Limits how much a slow disk delays the host, so that a slow leader can stay leader. After
+    /// each reading of the host's clock, only this many disk operations cost `disk_latency` each.
+    /// Further operations take no virtual time until the next reading.
     pub timed_operations: u64,
     /// How much faster the host's clock runs than the world's, in parts per million.
     pub drift: u64,
@@ -45,12 +47,13 @@ pub struct SimHost {
     pub date_error: i64,
     /// The host's engine does not run and takes no input before this time.
     pub busy_until: u64,
-    /// Identifies the host's current process by counting its stops. Events for one process must not
-    /// reach the next.
+    /// The number of times that the host has stopped. It identifies the host's current process, so
+    /// that events meant for one process do not reach the next.
     pub life: u64,
     /// When the process was started. `None` while the host is down.
     started: Option<u64>,
-    /// The host's engine. `None` while the host is down, and while the engine is running a turn.
+    /// The host's engine. `None` while the host is down, and while an iteration of the engine's
+    /// event loop is running.
     pub(super) engine: Option<Engine>,
     pub(super) turn_at: u64,
     /// The calls that the engine has not taken yet.
@@ -109,7 +112,8 @@ impl<E> World<E> {
         self.hosts[host].started.is_some()
     }
 
-    /// The time since the start of a host by its own clock. Deadlines of calls count from there.
+    /// Returns the time since a host started, measured by that host's own clock. Call deadlines are
+    /// expressed in this clock.
     pub fn clock(&self, host: usize) -> Duration {
         let SimHost { started, drift, .. } = self.hosts[host];
         let age = started.map_or(0, |started| self.now - started);
@@ -121,7 +125,7 @@ impl<E> World<E> {
         self.add_at(self.now + after, Event::Harness(event));
     }
 
-    /// Takes the next event of the harness out of the queue.
+    /// Removes and returns the earliest `Event::Harness` in the queue. Other events stay queued.
     pub(super) fn take_planned(&mut self) -> Option<E> {
         let planned = self.queue.iter().find(|(_, event)| matches!(event, Event::Harness(_)));
         let key = *planned?.0;
@@ -134,7 +138,7 @@ impl<E> World<E> {
         self.queue.insert((at, self.added), event);
     }
 
-    /// Creates an engine with the address of a host, on the given disk.
+    /// Creates an engine that uses `disk` and has the network address of `host`.
     pub fn open(&mut self, host: usize, disk: SimDisk, options: &Options) -> Result<Engine, Error> {
         let seed = self.random.next();
         let folder = Folder::open_on(Arc::new(disk), &options.log)?;
@@ -149,15 +153,16 @@ impl<E> World<E> {
         Ok(host.engine.insert(engine))
     }
 
-    /// Ends the process of a host, and returns its engine. In a power loss, the host's disk loses
-    /// what was not synced. The host's connections stay until the harness drops them.
+    /// Ends the process of a host, and returns its engine. If `loss` is set, simulates a power
+    /// loss, in which the host's disk loses unsynced data. The host's connections stay open until
+    /// the harness drops them.
     pub fn stop(&mut self, host: usize, loss: Option<PowerLoss>) -> Option<Engine> {
         let state = &mut self.hosts[host];
         if let Some(loss) = loss {
             state.disk = state.disk.restart(loss);
         }
-        // Drop the host's jobs: one may own the state machine, which must be dropped before the
-        // next state machine is created.
+        // Drop the host's queued jobs. A job may own the state machine, which must be dropped
+        // before a restart creates a new one.
         self.queue.retain(|_, event| match event {
             Event::Job(owner, _) | Event::Done(owner, _) => *owner != host,
             _ => true,
@@ -169,32 +174,34 @@ impl<E> World<E> {
         state.engine.take()
     }
 
-    /// Queues a call. A host that is down takes it after its start.
+    /// Queues a call for a host. If the host is down, it handles the call after its next start.
     pub fn request(&mut self, host: usize, request: Request) {
         self.hosts[host].requests.push(request);
         self.wake(host, 0);
     }
 
-    /// Like `request`, for an operation.
+    /// Like `request`, but queues an `Operation` instead of a `Request`.
     pub fn operate(&mut self, host: usize, operation: Operation) {
         let SimHost { requests, operations, .. } = &mut self.hosts[host];
         operations.push(Operation { requests_before: requests.len(), ..operation });
         self.wake(host, 0);
     }
 
-    /// Schedules a turn of a host's engine within this time.
+    /// Schedules the next event loop iteration of a host's engine for no later than `after`
+    /// microseconds from now.
     pub(super) fn wake(&mut self, host: usize, after: u64) {
         let host = &mut self.hosts[host];
         host.turn_at = host.turn_at.min(self.now + after);
     }
 
-    /// The time and the host of the next engine turn.
+    /// Returns the time of the next event loop iteration among all running hosts, and the host that
+    /// runs it.
     pub(super) fn next_turn(&self) -> Option<(u64, usize)> {
         let running = self.hosts.iter().zip(0..).filter(|(host, _)| host.started.is_some());
         running.map(|(host, place)| (host.turn_at.max(host.busy_until).max(self.now), place)).min()
     }
 
-    /// Whether the process that had this end of a connection still runs.
+    /// Whether the simulated process that opened this end of a connection is still running.
     pub(super) fn is_alive(&self, (host, life, _): End) -> bool {
         self.is_up(host) && self.hosts[host].life == life
     }

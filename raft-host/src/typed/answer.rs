@@ -9,7 +9,7 @@ use super::codec::decode_answer;
 use super::machine::StateMachine;
 use crate::error::ErrorKind;
 
-/// The result of a command, or why there is none.
+/// The result of a typed command: the state machine's output, or an error.
 pub type Answer<S> = Result<<S as StateMachine>::Output, Error<<S as StateMachine>::Rejection>>;
 
 /// Why a typed command has no result.
@@ -18,7 +18,8 @@ pub type Answer<S> = Result<<S as StateMachine>::Output, Error<<S as StateMachin
 pub enum Error<R> {
     /// The state machine rejected the command, before it changed anything.
     Rejected(R),
-    /// Any other error. Its kind tells whether the command may have been applied.
+    /// An error other than a rejection by the state machine. The error's `kind` shows whether the
+    /// command may have been applied.
     Host(crate::Error),
 }
 
@@ -66,7 +67,7 @@ impl<S: StateMachine> Proposal<S> {
     /// Waits for the result, as [`Pending::wait`](crate::Pending::wait) does.
     ///
     /// # Errors
-    /// Fails with the error of the proposal.
+    /// Fails if the proposed command was rejected, or if the call failed.
     pub fn wait(self) -> Answer<S> {
         decode::<S>(self.pending.wait())
     }
@@ -86,7 +87,8 @@ impl<S> fmt::Debug for Proposal<S> {
     }
 }
 
-/// The future result of a read: wait for it, or await it.
+/// The pending result of a read. Call [`wait`](Self::wait) to block until it arrives, or use
+/// `.await` in async code.
 #[derive(Debug)]
 pub struct Reading<T>(pub(super) crate::Pending<crate::Answer<T>>);
 
@@ -94,7 +96,7 @@ impl<T: Send + 'static> Reading<T> {
     /// Waits for the result, as [`Pending::wait`](crate::Pending::wait) does.
     ///
     /// # Errors
-    /// Fails with the error of the read.
+    /// Fails with the same errors as [`Group::read`](super::Group::read).
     pub fn wait(self) -> crate::Answer<T> {
         self.0.wait()?
     }
@@ -117,7 +119,8 @@ pub(super) fn decoding<S: StateMachine>(
 
 pub(super) fn decode<S: StateMachine>(answer: crate::Answer) -> Answer<S> {
     match answer {
-        // A decoding error must not use a kind that promises that nothing was changed.
+        // If the result cannot be decoded, report `OutcomeUnknown`. The command was applied, so the
+        // error kind must not promise that nothing was changed.
         Ok(bytes) => decode_answer(&bytes).map_err(|why| {
             let reason = format!("the command was applied, but its result {why}");
             crate::Error::new(ErrorKind::OutcomeUnknown, reason).into()

@@ -1,5 +1,5 @@
-//! Encodes values as MessagePack with field and variant names, so that types can evolve. An error
-//! names the path to the value.
+//! Encodes values as MessagePack with field and variant names, so that types can evolve. Error
+//! messages include the field path of the value that failed.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 
@@ -10,8 +10,9 @@ use serde::de::{Deserialize, DeserializeOwned, IgnoredAny};
 use super::nulls;
 use crate::error::Error;
 
-/// The deepest nesting of a command. Decoding is recursive: a command that fits the caller's stack
-/// must not overflow that of a host's thread, on every member and at every restart.
+/// The maximum nesting depth of a command. Decoding is recursive, so without a limit a command
+/// could fit the caller's stack but overflow the stack of a host thread. That would crash every
+/// member, and crash it again at every restart.
 const MAX_COMMAND_DEPTH: usize = 128;
 
 /// MessagePack never uses this byte. It marks a result that could not be encoded.
@@ -32,22 +33,29 @@ pub(super) fn encode_command<T: Serialize + DeserializeOwned>(
     Ok(bytes)
 }
 
-/// Decodes a committed command, which another program may have written.
+/// Decodes a committed command, which another version of the application may have encoded.
 pub(super) fn decode_command<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     let command = decode(bytes)?;
     let mut len = Length(0);
     if rmp_serde::encode::write_named(&mut len, &command).is_err() || len.0 == bytes.len() {
         return Ok(command);
     }
-    // This program has different fields, so defaults may have been filled in. Decode twice and
-    // compare, with sorted bytes to ignore the order of a `HashMap`.
+    // The re-encoded command differs in length from `bytes`, so the sender's command type had
+    // different fields. Decoding may have filled in missing fields with defaults, which must be
+    // constant. To detect a default that varies, decode `bytes` again and compare the encodings of
+    // both decoded commands. Sort each encoding's bytes, so that the iteration order of a `HashMap`
+    // does not matter.
     let [first, second] = [&command, &decode(bytes)?].map(|command| {
         let mut bytes = encode(command).unwrap_or_default();
         bytes.sort_unstable();
         bytes
     });
     if first != second {
-        return Err("it lacks a field whose default varies: make that default constant".to_owned());
+        return Err(
+            "the encoded value is missing a field whose default varies: make that default \
+             constant"
+                .to_owned(),
+        );
     }
     Ok(command)
 }
@@ -66,8 +74,9 @@ impl Write for Length {
     }
 }
 
-/// Encodes a result or a rejection. A failure goes to the caller, and does not stop the member:
-/// all members would stop at this command.
+/// Encodes a command's result or rejection. If encoding fails, the error is returned to the
+/// proposer in place of the result. The failure must not stop the member: it would occur on every
+/// member, and so stop the whole group.
 pub(super) fn encode_answer(answer: &impl Serialize) -> Vec<u8> {
     encode(answer).unwrap_or_else(|why| [&[NOT_ENCODED], why.as_bytes()].concat())
 }
@@ -84,8 +93,10 @@ pub(super) fn decode_answer<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Stri
 fn encode(value: &impl Serialize) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
     let Err(error) = rmp_serde::encode::write_named(&mut bytes, value) else { return Ok(bytes) };
-    // The output ends before the value that failed, so reading it gives the path. Tracking the
-    // encoder would lose the path inside a variant such as `Put(Item)`.
+    // Encoding failed, and the error should name the field that caused it. The partial output ends
+    // just before that field's value. So decode the output with path tracking, and take the path at
+    // which decoding stops. Tracking the path during encoding would not work, because the path is
+    // lost inside an enum variant such as `Put(Item)`.
     let mut written = Deserializer::from_read_ref(&bytes);
     written.set_max_depth(MAX_COMMAND_DEPTH);
     Err(match serde_path_to_error::deserialize::<_, IgnoredAny>(&mut written) {
@@ -96,7 +107,8 @@ fn encode(value: &impl Serialize) -> Result<Vec<u8>, String> {
 
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     let mut rest = bytes;
-    // Tracking the path to the failing field costs time, so only a second decoding attempt does it.
+    // Decode first without tracking the path to the current field, because tracking is slow. If
+    // decoding fails, repeat it with tracking, so that the error names the failing field.
     let value = T::deserialize(&mut Deserializer::new(&mut rest)).map_err(|first| {
         let second = serde_path_to_error::deserialize::<_, T>(&mut Deserializer::new(bytes));
         second.map_or_else(|error| error.to_string(), |_| first.to_string())
@@ -107,10 +119,11 @@ pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     }
 }
 
-/// Checks the nesting depth. The decoder's own limit skips enums, unless it reads the value
-/// untyped.
+/// Checks the nesting depth by decoding the bytes as an untyped value. This separate pass is needed
+/// because the decoder does not count enums towards its depth limit when it decodes into a concrete
+/// type.
 fn check_depth(bytes: &[u8]) -> Result<(), String> {
-    // Each nesting level takes at least one byte.
+    // Each nesting level takes at least one byte, so a short input cannot exceed the depth limit.
     if bytes.len() <= MAX_COMMAND_DEPTH {
         return Ok(());
     }
@@ -126,7 +139,8 @@ fn check_depth(bytes: &[u8]) -> Result<(), String> {
     }
 }
 
-/// Writes a state. Fails if restoring it would give a different state.
+/// Serialises a state machine's state. Fails if restoring the output would turn a `Some(None)` or
+/// `Some(())` in the state into `None`.
 pub(super) fn write_state<T: Serialize + DeserializeOwned>(
     state: &T,
     out: &mut dyn Write,
@@ -154,7 +168,8 @@ fn write_unchecked(state: &impl Serialize, out: &mut dyn Write) -> io::Result<()
 
 pub(super) fn read_state<T: DeserializeOwned>(from: &mut dyn Read) -> io::Result<T> {
     let mut deserializer = Deserializer::new(BufReader::new(from));
-    // The encoder has no depth limit, and its output must be readable.
+    // Lift the decoder's depth limit. The encoder has no such limit, and every state that it writes
+    // must be readable.
     deserializer.set_max_depth(usize::MAX);
     serde_path_to_error::deserialize(&mut deserializer)
         .map_err(|error| invalid("the state cannot be read", &error))

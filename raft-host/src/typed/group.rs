@@ -13,11 +13,13 @@ use crate::calls::lock;
 use crate::error::Error;
 use crate::pending::Pending;
 
-/// A [group](crate::Group) whose commands and reads have the types of its state machine. It also
-/// has the calls of that group that need no types, such as `status`, `lead` and `add_member`.
+/// A [group](crate::Group) whose commands and reads use the types of its state machine. It
+/// dereferences to the untyped group, which provides the methods that need no types, such as
+/// `status`, `lead` and `add_member`.
 pub struct Group<S> {
     group: crate::Group,
-    /// The host owns the state, and drops it when the group closes.
+    /// A weak reference to the state machine, because the host owns it and drops it when the group
+    /// closes.
     state: Weak<Mutex<S>>,
 }
 
@@ -26,33 +28,36 @@ impl<S: StateMachine> Group<S> {
         Self { group, state }
     }
 
-    /// As [`crate::Group::with_timeout`].
+    /// The typed version of [`crate::Group::with_timeout`].
     #[must_use]
     pub fn with_timeout(&self, timeout: Duration) -> Self {
         Self::new(self.group.with_timeout(timeout), self.state.clone())
     }
 
-    /// As [`crate::Group::local`].
+    /// The typed version of [`crate::Group::local`].
     #[must_use]
     pub fn local(&self, min_index: u64) -> Self {
         Self::new(self.group.local(min_index), self.state.clone())
     }
 
-    /// As [`crate::Group::propose`].
+    /// Replicates a typed command and returns its result, like [`crate::Group::propose`].
     ///
     /// # Errors
-    /// Also [`ErrorKind::Misuse`](crate::ErrorKind::Misuse), with the path to the value, when the
-    /// command cannot be encoded and decoded again, or is nested more than 128 levels deep.
+    /// Fails with the errors of [`crate::Group::propose`]. Also fails with
+    /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if the command cannot be encoded and decoded
+    /// again, or is nested more than 128 levels deep. For a value that cannot be encoded or
+    /// decoded, the message gives the field path.
     pub fn propose(&self, command: &S::Command) -> Answer<S> {
         decode::<S>(self.group.propose(encode_command(command)?))
     }
 
-    /// As [`propose`](Self::propose), without waiting.
+    /// Like [`propose`](Self::propose), but does not wait for the result.
     pub fn propose_async(&self, command: &S::Command) -> Proposal<S> {
         Proposal::new(encode_command(command).map(|bytes| self.group.propose_async(bytes)))
     }
 
-    /// As [`propose`](Self::propose). The result goes to a callback, on a thread of the host.
+    /// Like [`propose`](Self::propose), but passes the result to a callback, which runs on one of
+    /// the host's threads.
     pub fn propose_with(
         &self,
         command: &S::Command,
@@ -64,16 +69,17 @@ impl<S: StateMachine> Group<S> {
         }
     }
 
-    /// As [`crate::Group::propose_once`]. A repeated command must encode to the same bytes, which
-    /// a `HashMap` does not.
+    /// The typed version of [`crate::Group::propose_once`]. A retried command must encode to the
+    /// same bytes as the first attempt. A command that contains a `HashMap` does not guarantee
+    /// that.
     ///
     /// # Errors
-    /// Also the errors of [`propose`](Self::propose).
+    /// Fails with the errors of [`crate::Group::propose_once`] and of [`propose`](Self::propose).
     pub fn propose_once(&self, request_id: impl AsRef<[u8]>, command: &S::Command) -> Answer<S> {
         decode::<S>(self.group.propose_once(request_id.as_ref(), encode_command(command)?))
     }
 
-    /// As [`propose_once`](Self::propose_once), without waiting.
+    /// Like [`propose_once`](Self::propose_once), but does not wait for the result.
     pub fn propose_once_async(
         &self,
         request_id: impl AsRef<[u8]>,
@@ -83,7 +89,7 @@ impl<S: StateMachine> Group<S> {
         Proposal::new(bytes.map(|bytes| self.group.propose_once_async(request_id.as_ref(), bytes)))
     }
 
-    /// As [`propose_once`](Self::propose_once), with a callback for the result.
+    /// Like [`propose_once`](Self::propose_once), but passes the result to a callback.
     pub fn propose_once_with(
         &self,
         request_id: impl AsRef<[u8]>,
@@ -98,11 +104,12 @@ impl<S: StateMachine> Group<S> {
         }
     }
 
-    /// Runs a function on the state, and returns its result. The state has every command that any
-    /// member has acknowledged before this call, unless the handle is [`local`](Self::local).
+    /// Runs a function on the state, and returns the function's result. The state includes every
+    /// command that any member has acknowledged before this call, unless the handle is
+    /// [`local`](Self::local).
     ///
-    /// The function runs on a thread of the host, never concurrently with `apply`. It may run, or
-    /// be dropped, after the call has timed out.
+    /// The `read` function runs on one of the host's threads, never concurrently with `apply`. It
+    /// may run, or be dropped, after the call has timed out.
     ///
     /// # Errors
     /// Fails with the same errors as [`crate::Group::read_fn`].
@@ -113,7 +120,7 @@ impl<S: StateMachine> Group<S> {
         self.group.read_fn(self.on_state(read))?
     }
 
-    /// As [`read`](Self::read), without waiting.
+    /// Like [`read`](Self::read), but does not wait for the result.
     pub fn read_async<T: Send + 'static>(
         &self,
         read: impl FnOnce(&S) -> T + Send + 'static,
@@ -121,7 +128,8 @@ impl<S: StateMachine> Group<S> {
         Reading(self.group.read_fn_async(self.on_state(read)))
     }
 
-    /// As [`read`](Self::read). The result goes to a callback, on a thread of the host.
+    /// Like [`read`](Self::read), but passes the result to a callback, which runs on one of the
+    /// host's threads.
     pub fn read_with<T: Send + 'static>(
         &self,
         read: impl FnOnce(&S) -> T + Send + 'static,
@@ -137,14 +145,15 @@ impl<S: StateMachine> Group<S> {
     ) -> impl FnOnce() -> Result<T, Error> + use<S, T, F> {
         let state = self.state.clone();
         move || {
-            let closed = "this handle's group was closed: use the handle from opening it again";
+            let closed =
+                "this handle's group was closed: open the group again, and use the new handle";
             let state = state.upgrade().ok_or_else(|| Error::misuse(closed))?;
             let result = read(&lock(&state));
             Ok(result)
         }
     }
 
-    /// As [`crate::Group::session`].
+    /// Opens a client session for typed commands, like [`crate::Group::session`].
     ///
     /// # Errors
     /// Fails with the same errors as [`crate::Group::propose`].
@@ -152,12 +161,12 @@ impl<S: StateMachine> Group<S> {
         self.group.session().map(Session::new)
     }
 
-    /// As [`session`](Self::session), without waiting.
+    /// Like [`session`](Self::session), but does not wait for the result.
     pub fn session_async(&self) -> Pending<Session<S>> {
         Pending::of(|callback| self.session_with(callback))
     }
 
-    /// As [`session`](Self::session), with a callback for the result.
+    /// Like [`session`](Self::session), but passes the result to a callback.
     pub fn session_with(&self, callback: impl FnOnce(Result<Session<S>, Error>) + Send + 'static) {
         self.group.session_with(Box::new(|session| callback(session.map(Session::new))));
     }

@@ -1,4 +1,5 @@
-//! The traits of a typed state machine, and the adapter that gives it to the host.
+//! The traits of a typed state machine, and the adapter to the byte-level trait that the host
+//! calls.
 
 use std::io::{self, Read, Write};
 use std::sync::{Arc, Mutex};
@@ -11,11 +12,12 @@ use super::codec;
 use crate::calls::lock;
 use crate::state_machine::{At, Frozen};
 
-/// A [state machine](crate::StateMachine) with the program's own types. The same rules hold:
-/// `apply` must be deterministic, and the host calls one method at a time.
+/// A [state machine](crate::StateMachine) that uses the application's own types instead of bytes.
+/// The rules of the byte-level trait apply: `apply` must be deterministic, and the host calls one
+/// method at a time.
 pub trait StateMachine: Snapshot + Send + 'static {
-    /// The argument of `propose`. The log keeps commands, so later program versions must still
-    /// decode them.
+    /// The argument of `propose`. Commands are stored in the log, so later versions of the
+    /// application must still be able to decode them.
     type Command: Serialize + DeserializeOwned;
     /// The result of `propose`.
     type Output: Serialize + DeserializeOwned + Send;
@@ -25,20 +27,21 @@ pub trait StateMachine: Snapshot + Send + 'static {
     /// Applies a command.
     ///
     /// # Errors
-    /// [`ApplyError::Rejected`] goes to the caller; it must be returned before anything is changed.
-    /// [`ApplyError::Failed`] stops this member.
+    /// Return [`ApplyError::Rejected`] to send a rejection to the caller of `propose`. It must be
+    /// returned before the state is changed. Returning [`ApplyError::Failed`] stops this member.
     fn apply(
         &mut self,
         command: Self::Command,
         at: At,
     ) -> Result<Self::Output, ApplyError<Self::Rejection>>;
 
-    /// As [`crate::StateMachine::next_deadline`].
+    /// Returns when `on_deadline` is due next. See [`crate::StateMachine::next_deadline`].
     fn next_deadline(&self) -> Option<Duration> {
         None
     }
 
-    /// As [`crate::StateMachine::on_deadline`].
+    /// Called when the time from `next_deadline` is reached. See
+    /// [`crate::StateMachine::on_deadline`].
     ///
     /// # Errors
     /// An error stops this member.
@@ -47,61 +50,69 @@ pub trait StateMachine: Snapshot + Send + 'static {
         Ok(())
     }
 
-    /// As [`crate::StateMachine::freeze`]. The function calls [`Snapshot::save`] on a copy.
+    /// Like [`crate::StateMachine::freeze`], returns a function that saves a point-in-time copy of
+    /// the state. The function should call [`Snapshot::save`] on the copy.
     fn freeze(&self) -> Option<Frozen> {
         None
     }
 
-    /// As [`crate::StateMachine::persist`].
+    /// Makes the applied commands durable in the state machine's own storage. See
+    /// [`crate::StateMachine::persist`].
     ///
     /// # Errors
-    /// An error stops this member.
+    /// Returning an error stops this member of the group.
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
         let _ = mark;
         Ok(false)
     }
 
-    /// As [`crate::StateMachine::persisted`].
+    /// Returns the `mark` that the last successful `persist` stored. See
+    /// [`crate::StateMachine::persisted`].
     ///
     /// # Errors
-    /// An error stops this member.
+    /// If this method returns an error, this member stops.
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
 
-    /// As [`crate::StateMachine::machine_version`].
+    /// Returns the newest supported state machine version. See
+    /// [`crate::StateMachine::machine_version`].
     fn machine_version(&self) -> u32 {
         1
     }
 
-    /// As [`crate::StateMachine::on_version`].
+    /// Sets the active state machine version. See [`crate::StateMachine::on_version`].
     ///
     /// # Errors
-    /// An error stops this member.
+    /// If this method returns an error, this member stops.
     fn on_version(&mut self, version: u32) -> io::Result<()> {
         let _ = version;
         Ok(())
     }
 
-    /// As [`crate::StateMachine::state_digest`]. A state with a `HashMap` or a `HashSet` needs it.
+    /// Returns a digest of the state, like [`crate::StateMachine::state_digest`]. Override this
+    /// method if the state contains a `HashMap` or a `HashSet`. Otherwise equal states can appear
+    /// to differ.
     ///
     /// # Errors
-    /// After an error this member reports no digest, and keeps running.
+    /// If this method returns an error, the member reports no digest and keeps running.
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
 }
 
-/// Writes and reads the whole state. Every type that derives `Serialize` and `Deserialize` has this
-/// trait. Implement it for a state that serde cannot encode, such as a database.
+/// Saves and restores the whole state. This trait is implemented automatically for every type that
+/// derives `Serialize` and `Deserialize`. Implement it yourself for a state that serde cannot
+/// encode, such as a database.
 pub trait Snapshot {
-    /// As [`crate::StateMachine::save`].
+    /// Writes the whole state as a snapshot. See [`crate::StateMachine::save`].
     ///
     /// # Errors
     /// After an error, the host retries the snapshot later.
     fn save(&self, out: &mut dyn Write) -> io::Result<()>;
 
-    /// As [`crate::StateMachine::restore`].
+    /// Replaces the whole state with a snapshot that `save` wrote. See
+    /// [`crate::StateMachine::restore`].
     ///
     /// # Errors
     /// An error stops this member.
@@ -125,7 +136,7 @@ impl<T: Serialize + DeserializeOwned> Snapshot for T {
 pub enum ApplyError<R> {
     /// The command is rejected and nothing was changed. The value goes to the caller.
     Rejected(R),
-    /// A local failure, which other members may not have. This member stops, and reports the
+    /// A local failure, which may not occur on other members. This member stops, and reports the
     /// message.
     Failed(String),
 }
@@ -136,14 +147,15 @@ impl<R> From<io::Error> for ApplyError<R> {
     }
 }
 
-/// Adapts a typed state machine to the byte-level trait. Reads share the state, but never run
-/// concurrently with a method, so the lock is uncontended.
+/// Adapts a typed state machine to the byte-level trait. The state is in a mutex because read
+/// functions share it. They never run concurrently with a state machine method, so the lock is
+/// uncontended.
 pub(super) struct Adapter<S>(pub(super) Arc<Mutex<S>>);
 
 impl<S: StateMachine> crate::StateMachine for Adapter<S> {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, crate::ApplyError> {
-        // Fail instead of rejecting: a rejection would make this member diverge from members that
-        // can decode the command.
+        // Stop this member if it cannot decode the command. Rejecting the command would make this
+        // member diverge from members that can decode it.
         let command = codec::decode_command(command).map_err(|why| {
             crate::ApplyError::Failed(format!("command {} cannot be decoded: {why}", at.index))
         })?;

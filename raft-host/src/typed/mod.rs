@@ -1,5 +1,5 @@
-//! State machines whose commands, results, rejections and state have the program's own types. It
-//! needs the feature `serde`.
+//! State machines whose commands, results, rejections and state are the application's own Rust
+//! types. This module needs the feature `serde`.
 //!
 //! ```
 //! use raftcore_host::typed::{ApplyError, Error, StateMachine};
@@ -34,13 +34,13 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Values are stored as MessagePack, with the names of fields and variants. So their order may
-//! change, and a later program may add a field that is an `Option` or has `#[serde(default)]`. A
-//! default must be constant.
+//! Values are stored as MessagePack, with the names of fields and variants. So fields and variants
+//! may be reordered. A later version of the application may add a field that is an `Option` or has
+//! `#[serde(default)]`. Such a default must be constant.
 //!
-//! `propose` refuses a command that cannot be encoded and decoded again. A member that cannot
-//! decode a committed command stops. Give commands `#[serde(deny_unknown_fields)]`, so that an old
-//! member also stops at a new field, and does not skip it.
+//! `propose` refuses a command that cannot be encoded and decoded again. A member stops if it
+//! cannot decode a committed command. Put `#[serde(deny_unknown_fields)]` on command types, so that
+//! a member with an older application version stops at an unknown field instead of ignoring it.
 
 mod answer;
 mod codec;

@@ -1,5 +1,5 @@
-//! Finds `Some(None)` and `Some(())`. MessagePack writes them as nil, so they come back as `None`
-//! unless the type has its own way to read them.
+//! Finds `Some(None)` and `Some(())` in a value. MessagePack encodes both as nil, so they decode as
+//! `None` unless the type has custom deserialisation.
 
 use rmp_serde::encode::Error;
 use serde::Serialize;
@@ -8,7 +8,7 @@ use serde::ser::{self, Error as _};
 /// Counts the `Some` values in `value` whose content encodes as nil.
 pub(super) fn count(value: &impl Serialize) -> usize {
     let mut search = Search { count: 0, fails: false };
-    // Ignore serialization errors here: the real encoder reports them.
+    // Ignore serialisation errors here: the real encoder reports them.
     _ = value.serialize(&mut search);
     search.count
 }
@@ -19,11 +19,12 @@ pub(super) fn describe(value: &impl Serialize) -> String {
     found.err().map(|error| error.to_string()).unwrap_or_default()
 }
 
-/// A serializer that writes nothing. Its result says whether the value is nil.
+/// A serializer that writes nothing, and only looks for `Some` values that encode as nil. Each
+/// method returns whether the value that it was given encodes as nil.
 struct Search {
     count: usize,
-    /// Whether the first `Some` that encodes as nil is reported as an error, which carries its
-    /// field path.
+    /// If true, the search returns an error when it finds a `Some` that encodes as nil. The error
+    /// carries the path of the field that holds that `Some`.
     fails: bool,
 }
 

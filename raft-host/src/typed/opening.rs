@@ -15,14 +15,15 @@ pub struct NewGroup<S> {
 }
 
 impl<S: StateMachine> NewGroup<S> {
-    /// A group with its state before the first command.
+    /// Describes a group to open. `state` is the state machine's initial state, before the first
+    /// command.
     pub fn new(id: u64, state: S) -> Self {
         let shared = Arc::new(Mutex::new(state));
         let state = Arc::downgrade(&shared);
         Self { group: crate::NewGroup::new(id, Box::new(Adapter(shared))), state }
     }
 
-    /// As [`crate::NewGroup::with_members`].
+    /// The typed version of [`crate::NewGroup::with_members`].
     #[must_use]
     pub fn with_members<A: Into<String>>(
         self,
@@ -39,8 +40,8 @@ impl<S> fmt::Debug for NewGroup<S> {
 }
 
 impl Host {
-    /// As [`group`](Self::group), for a typed state machine. `state` is the state before the first
-    /// command.
+    /// Opens a group like [`group`](Self::group), but with a typed state machine. `state` is the
+    /// initial state, before the first command.
     ///
     /// # Errors
     /// Fails with the same errors as [`group`](Self::group).
@@ -71,8 +72,8 @@ impl Host {
         Ok(join(self.groups(groups)?, states))
     }
 
-    /// As [`typed_groups`](Self::typed_groups), without waiting. If the future is dropped, the
-    /// groups are closed again as soon as they are open.
+    /// Like [`typed_groups`](Self::typed_groups), but returns a future. If the future is dropped,
+    /// the groups are closed again as soon as they are open.
     pub fn typed_groups_async<S: StateMachine>(
         &self,
         groups: Vec<NewGroup<S>>,

@@ -7,8 +7,9 @@ use super::answer::{Answer, Proposal, decode, decoding};
 use super::codec::encode_command;
 use super::machine::StateMachine;
 
-/// A [session](crate::Session) of a typed group. A command that is refused before it is sent has
-/// the number 0.
+/// A [session](crate::Session) of a typed group. `propose` returns the command's number together
+/// with its result. The number is 0 if the command was refused before it was sent, for example
+/// because it cannot be encoded.
 pub struct Session<S> {
     session: crate::Session,
     machine: PhantomData<fn() -> S>,
@@ -19,7 +20,7 @@ impl<S: StateMachine> Session<S> {
         Self { session, machine: PhantomData }
     }
 
-    /// As [`crate::Session::propose`].
+    /// The typed version of [`crate::Session::propose`].
     pub fn propose(&self, command: &S::Command) -> (u64, Answer<S>) {
         let (number, answer) = match encode_command(command) {
             Ok(bytes) => self.session.propose(bytes),
@@ -28,13 +29,14 @@ impl<S: StateMachine> Session<S> {
         (number, decode::<S>(answer))
     }
 
-    /// As [`propose`](Self::propose), without waiting.
+    /// Like [`propose`](Self::propose), but does not wait for the result.
     pub fn propose_async(&self, command: &S::Command) -> (u64, Proposal<S>) {
         let sent = encode_command(command).map(|bytes| self.session.propose_async(bytes));
         (sent.as_ref().map_or(0, |(number, _)| *number), Proposal::new(sent.map(|sent| sent.1)))
     }
 
-    /// As [`propose`](Self::propose). The result goes to a callback, on a thread of the host.
+    /// Like [`propose`](Self::propose), but passes the result to a callback, which runs on one of
+    /// the host's threads.
     pub fn propose_with(
         &self,
         command: &S::Command,
@@ -49,20 +51,22 @@ impl<S: StateMachine> Session<S> {
         }
     }
 
-    /// As [`crate::Session::repeat`].
+    /// Retries a command whose outcome was unknown, like [`crate::Session::repeat`].
     ///
     /// # Errors
-    /// An error describes only this attempt: an earlier attempt may have been applied.
+    /// An error applies only to this retry. The command may still have been applied by an earlier
+    /// attempt.
     pub fn repeat(&self, number: u64, command: &S::Command) -> Answer<S> {
         decode::<S>(self.session.repeat(number, encode_command(command)?))
     }
 
-    /// As [`repeat`](Self::repeat), without waiting.
+    /// Like [`repeat`](Self::repeat), but does not wait for the result.
     pub fn repeat_async(&self, number: u64, command: &S::Command) -> Proposal<S> {
         Proposal::new(encode_command(command).map(|bytes| self.session.repeat_async(number, bytes)))
     }
 
-    /// As [`repeat`](Self::repeat). The result goes to a callback, on a thread of the host.
+    /// Like [`repeat`](Self::repeat), but passes the result to a callback, which runs on one of the
+    /// host's threads.
     pub fn repeat_with(
         &self,
         number: u64,

@@ -1,4 +1,4 @@
-//! Typed state machines in the test kit.
+//! Support for testing typed state machines in a `Simulation`.
 
 use std::fmt::Debug;
 use std::io;
@@ -15,11 +15,11 @@ impl<S> Simulation<Group<S>>
 where
     S: StateMachine<Command: Debug, Output: Debug, Rejection: Debug>,
 {
-    /// As [`Simulation::new`], for a typed state machine. Results are compared by their `Debug`
-    /// form, which reports show too.
+    /// Like [`Simulation::new`], but for a typed state machine. Command results are compared
+    /// between members by their `Debug` form, and failure reports print that form.
     ///
     /// # Errors
-    /// As [`Simulation::new`].
+    /// Fails with the same errors as [`Simulation::new`].
     pub fn typed(
         setup: &Setup<S>,
         mut make: impl FnMut(u64) -> S + Send + 'static,

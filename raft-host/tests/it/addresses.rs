@@ -42,7 +42,7 @@ fn an_invalid_address_in_members_is_explained_and_no_folder_is_created() {
 }
 
 #[test]
-fn a_wrong_address_of_the_host_itself_names_its_option() {
+fn an_error_for_the_hosts_own_invalid_address_names_the_option() {
     let cluster = Cluster::new(&[1]);
     let [mut listen, mut address] = [1, 1].map(|host| cluster.options(host));
     listen.listen = Some("7100".to_owned());
@@ -53,7 +53,7 @@ fn a_wrong_address_of_the_host_itself_names_its_option() {
 }
 
 #[test]
-fn a_wrong_address_in_members_is_only_a_warning_for_an_existing_folder() {
+fn an_invalid_peer_address_only_causes_a_warning_on_a_restart() {
     let mut cluster = Cluster::started(&[1, 2]);
     cluster.group(1).propose("a").unwrap();
     cluster.stop(1);
@@ -73,11 +73,15 @@ fn add_member_explains_a_wrong_address_and_changes_nothing() {
     for (address, cause) in WRONG.into_iter().chain([duplicate]) {
         assert_explains(&group.add_member(2, address).unwrap_err(), &[address, "host 2", cause]);
     }
-    assert_eq!(group.add_member(3, "127.0.0.1:1"), Ok(2), "no member number was used up");
+    assert_eq!(
+        group.add_member(3, "127.0.0.1:1"),
+        Ok(2),
+        "the failed calls should not have used up a member number"
+    );
 }
 
 #[test]
-fn add_member_refuses_the_address_of_a_founder_in_a_new_group() {
+fn add_member_refuses_the_address_of_an_initial_member_in_a_new_group() {
     for founders in [&[1][..], &[1, 2]] {
         let mut cluster = Cluster::new(founders);
         founders.iter().for_each(|&host| cluster.start(host));
@@ -99,7 +103,7 @@ fn an_id_missing_from_members_is_named_in_the_error() {
 }
 
 #[test]
-fn the_address_of_a_removed_member_is_free_at_once() {
+fn the_address_of_a_removed_member_can_be_reused_at_once() {
     let cluster = Cluster::started(&[1]);
     let group = cluster.group(1);
     group.add_member(2, "127.0.0.1:1").unwrap();
@@ -109,7 +113,7 @@ fn the_address_of_a_removed_member_is_free_at_once() {
 }
 
 #[test]
-fn the_address_of_a_removed_member_is_free_on_a_host_that_is_behind() {
+fn a_lagging_host_can_add_a_member_at_the_address_of_a_removed_member() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     cluster.change = |options| options.election_timeout *= 5;
     (1..=3).for_each(|host| cluster.start(host));
@@ -137,7 +141,7 @@ fn a_member_whose_removal_was_refused_keeps_its_address() {
 }
 
 #[test]
-fn a_folder_with_only_the_programs_own_log_files_is_new() {
+fn a_data_folder_with_only_the_applications_text_logs_counts_as_new() {
     let cluster = Cluster::new(&[1]);
     std::fs::create_dir_all(cluster.path(1)).unwrap();
     for name in ["service.log", "20310517.log"] {
@@ -166,7 +170,7 @@ fn spaces_around_addresses_are_ignored() {
 #[test]
 fn a_closed_port_is_reported_with_advice() {
     let mut cluster = Cluster::new(&[1, 2]);
-    // Windows takes two seconds to detect a closed port.
+    // Lengthen the election timeout, because Windows takes two seconds to detect a closed port.
     cluster.change = |options| options.election_timeout *= 10;
     cluster.start(1);
     cluster.wait_for_event("start that host, or correct its address");

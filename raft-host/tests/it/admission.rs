@@ -1,4 +1,6 @@
-//! Which folders may act as a member, in virtual time: founders, old copies, and re-added hosts.
+//! A host may act as a member of a group only if it runs on the right data folder. These tests
+//! check that rule in virtual time. They cover initial members, outdated copies of a data folder,
+//! and hosts that are removed and added again.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,7 +14,7 @@ use crate::engines::{Call, Engines};
 use crate::pair::ELECTION_TIMEOUT;
 use crate::probe::{Controls, Probe};
 
-/// The group that the tests open later.
+/// The id of a second group, which the tests open after the cluster's first group.
 const SECOND: u64 = 2;
 
 fn open_second(engines: &mut Engines, host: u64, founders: &[u64]) {
@@ -50,9 +52,10 @@ fn remove(engines: &mut Engines, host: u64) {
     engines.wait(call).unwrap();
 }
 
-/// Host 3 is rolled back to a copy of its folder from before it joined the second group. The copy
-/// is refused, and a recovery lifts the refusal. Of the other hosts, only host 1 has the command
-/// "paid". All hosts are stopped.
+/// Builds a stopped cluster of three hosts with two groups. In the second group, host 1 has the
+/// command "paid" and host 2 does not. Host 3 is rolled back to a copy of its data folder from
+/// before the second group existed. The other hosts refuse that outdated copy. A quorum recovery
+/// then makes them accept it again.
 fn with_recovered_copy(founders: &[u64]) -> Engines {
     let mut engines = Engines::founded(3);
     let copy = engines.disks[&3].copy();
@@ -70,8 +73,8 @@ fn with_recovered_copy(founders: &[u64]) -> Engines {
     engines
 }
 
-/// Starts host 3 on this old copy of its folder until it is refused, then stops all hosts and
-/// recovers `survivors`.
+/// Runs host 3 on `copy`, an outdated copy of its data folder, until its peers refuse it. Then
+/// stops all hosts, and runs a quorum recovery on the hosts in `survivors`.
 fn recover_copy(engines: &mut Engines, copy: SimDisk, survivors: &[u64]) {
     engines.stop(3);
     engines.disks.insert(3, copy);
@@ -89,7 +92,7 @@ fn recover_copy(engines: &mut Engines, copy: SimDisk, survivors: &[u64]) {
 }
 
 #[test]
-fn a_folder_copy_older_than_a_group_is_not_admitted_if_the_recovery_missed_that_group() {
+fn a_host_with_rolled_back_data_stops_a_group_that_the_recovery_left_out() {
     let mut engines = Engines::founded(5);
     let copy = engines.disks[&3].copy();
     [1, 3].into_iter().for_each(|host| open_second(&mut engines, host, &[1, 3]));
@@ -106,7 +109,7 @@ fn a_folder_copy_older_than_a_group_is_not_admitted_if_the_recovery_missed_that_
 }
 
 #[test]
-fn a_folder_copy_older_than_a_group_does_not_vote_in_it_after_a_recovery() {
+fn a_host_with_rolled_back_data_does_not_vote_in_a_group_it_forgot() {
     for founders in [&[1, 2, 3][..], &[1, 2]] {
         let mut engines = with_recovered_copy(founders);
         for host in [2, 3] {
@@ -129,7 +132,7 @@ fn a_folder_copy_older_than_a_group_does_not_vote_in_it_after_a_recovery() {
 }
 
 #[test]
-fn a_folder_copy_older_than_a_group_does_not_found_it_again_after_a_recovery() {
+fn a_host_with_rolled_back_data_does_not_recreate_a_group_it_forgot() {
     let mut engines = with_recovered_copy(&[3]);
     engines.start(3);
     open_second(&mut engines, 3, &[3]);
@@ -139,11 +142,12 @@ fn a_folder_copy_older_than_a_group_does_not_found_it_again_after_a_recovery() {
 }
 
 #[test]
-fn an_accepted_invitation_survives_a_restart() {
+fn an_accepted_invitation_to_join_a_group_survives_a_restart() {
     let mut engines = Engines::founded(3);
     engines.start(4);
-    // The new host accepts the leader's invitation, but the leader has no majority to commit that
-    // host's folder id.
+    // Host 4 accepts the leader's invitation to join. The leader then appends an entry with the id
+    // of host 4's data folder, but cannot commit it, because the replies of hosts 2 and 3 are held
+    // back.
     engines.add_member(1, 4);
     [2, 3].into_iter().for_each(|host| engines.hold(host, 1, true));
     let last = engines.status(1).last;
@@ -156,7 +160,7 @@ fn an_accepted_invitation_survives_a_restart() {
 }
 
 #[test]
-fn a_founder_with_a_shorter_member_list_waits_until_the_list_is_corrected() {
+fn a_host_that_lists_too_few_initial_members_waits_until_its_list_is_corrected() {
     for shorter in [&[1][..], &[1, 2]] {
         let mut engines = Engines::founded(3);
         engines.options.first_start = FirstStart::Auto;
@@ -180,7 +184,7 @@ fn a_founder_with_a_shorter_member_list_waits_until_the_list_is_corrected() {
 }
 
 #[test]
-fn a_founder_with_a_shorter_member_list_starts_when_the_others_adopt_that_list() {
+fn a_group_starts_only_once_the_hosts_list_the_same_initial_members() {
     let mut engines = Engines::founded(2);
     engines.options.first_start = FirstStart::Auto;
     engines.stop(1);
@@ -196,7 +200,7 @@ fn a_founder_with_a_shorter_member_list_starts_when_the_others_adopt_that_list()
 }
 
 #[test]
-fn a_group_that_was_deleted_before_its_first_start_can_be_founded() {
+fn a_group_that_was_deleted_before_its_first_start_can_be_created_again() {
     let mut engines = Engines::founded(3);
     open_second(&mut engines, 1, &[1, 9]);
     close_second(&mut engines, 1, true);
@@ -205,7 +209,7 @@ fn a_group_that_was_deleted_before_its_first_start_can_be_founded() {
 }
 
 #[test]
-fn a_host_that_was_removed_and_added_while_it_was_down_joins_with_one_start() {
+fn a_host_that_was_removed_and_added_while_down_rejoins_when_it_starts() {
     for (is_durable, is_compacted) in [(true, false), (true, true), (false, false), (false, true)] {
         let mut engines = Engines::founded(3);
         engines.write(1, "a");
@@ -231,7 +235,8 @@ fn a_host_that_was_removed_and_added_while_it_was_down_joins_with_one_start() {
         assert_eq!(engines.wait(early).unwrap(), b"a b c d");
         engines.write(3, "e");
 
-        // Restart, because the state machine's database may still carry the old member number.
+        // Check that host 3 also works after a restart. Its state machine's database may still hold
+        // the member number (Raft node id) that host 3 had before it was removed.
         engines.stop(3);
         engines.start(3);
         assert_eq!(engines.commands(3), "a b c d e");
@@ -239,7 +244,7 @@ fn a_host_that_was_removed_and_added_while_it_was_down_joins_with_one_start() {
 }
 
 #[test]
-fn a_late_notice_of_removal_does_not_cancel_the_next_invitation() {
+fn a_late_notice_of_removal_does_not_keep_a_host_from_being_added_again() {
     let mut removals = 0;
     for rounds in 0..12 {
         let mut engines = Engines::founded(4);
@@ -247,7 +252,8 @@ fn a_late_notice_of_removal_does_not_cancel_the_next_invitation() {
         engines.stop(3);
         remove(&mut engines, 3);
         engines.run(ELECTION_TIMEOUT);
-        // Host 2 knows that host 3 was removed, but not that it was added again.
+        // Host 2 has seen the removal of host 3. Cut host 2 off from hosts 1 and 3, so that it does
+        // not learn that host 3 is added again.
         [[1, 2], [2, 3]].into_iter().for_each(|hosts| engines.part(hosts));
         engines.add_member(1, 3);
         engines.start_without_groups(3);
@@ -266,7 +272,10 @@ fn a_late_notice_of_removal_does_not_cancel_the_next_invitation() {
         (1..=4).for_each(|host| engines.start(host));
         engines.run_until(|engines| engines.status(3).member == 5 && votes(engines.status(3)));
     }
-    assert!((1..12).contains(&removals), "the rounds do not cover the invitation: {removals}");
+    assert!(
+        (1..12).contains(&removals),
+        "host 3 should stop as removed in some of the 12 timings but not all, got {removals}"
+    );
 }
 
 #[test]
@@ -279,7 +288,7 @@ fn a_host_that_was_removed_while_it_was_down_learns_of_its_removal() {
 }
 
 #[test]
-fn a_host_keeps_its_database_through_two_changes_of_its_member_number() {
+fn a_host_keeps_its_database_when_its_raft_node_id_changes_twice() {
     let mut engines = Engines::founded(3);
     engines.write(3, "a");
     let snapshot = engines.operate(3, OperationKind::Snapshot);
@@ -297,7 +306,7 @@ fn a_host_keeps_its_database_through_two_changes_of_its_member_number() {
 }
 
 #[test]
-fn a_host_on_a_recovered_folder_copy_can_rejoin_a_group_that_skips_a_command() {
+fn a_rolled_back_host_can_rejoin_a_group_that_skipped_a_failing_command() {
     let founders = &[1, 2, 3];
     let mut engines = with_recovered_copy(founders);
     let start = |engines: &mut Engines, host| {

@@ -1,4 +1,5 @@
-//! The engine asks to be woken no more often than it needs. These tests drive it in virtual time.
+//! Tests that the engine schedules no more wake-ups than it needs. They drive the engine in virtual
+//! time.
 
 use std::time::Duration;
 
@@ -55,19 +56,21 @@ impl Environment for Alone {
 }
 
 #[test]
-fn a_watch_in_a_resting_group_ends_at_its_deadline_without_a_busy_loop() {
+fn a_watch_in_an_idle_group_times_out_at_its_deadline_without_a_busy_loop() {
     let cluster = Cluster::new(&[1]);
     let mut options = cluster.options(1);
     options.first_start = FirstStart::Found;
     let folder = Folder::open(cluster.path(1), &options.log).unwrap();
     let mut engine = Engine::new(&options, folder, &cluster.addresses[&1], 1).unwrap();
     let open = OperationKind::Open { machine: Box::new(List::default()), members: None };
-    // The deadline lies between two ticks.
+    // Choose a deadline that falls between two ticks.
     let deadline = Duration::from_millis(3001);
     let watch = Operation::new(1, 1, deadline, OperationKind::WaitForNewer(0));
     let operations = vec![Operation::new(1, 0, Duration::MAX, open), watch];
     let mut alone = Alone { operations, ..Alone::default() };
-    // The loop covers 100 ticks. Time passes only if the engine asks to be woken later.
+    // The deadline is 100 ticks away. Each iteration advances virtual time only to the wake-up time
+    // that the engine requests. If the engine kept requesting an immediate wake-up, the loop would
+    // end before the deadline and the test would fail.
     for _ in 0..200 {
         engine.turn(&mut alone);
         if !alone.answers.is_empty() {

@@ -74,7 +74,7 @@ impl Authority {
     }
 }
 
-#[allow(deprecated, reason = "it is the provider that the host has")]
+#[allow(deprecated, reason = "the tests use the same crypto provider as the host")]
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }

@@ -1,4 +1,5 @@
-//! Taking backups of a running group. `restores` tests restoring them.
+//! Tests of taking backups of a running group. Restoring backups is tested in the module
+//! `restores`.
 
 use std::io::{self, Read, Write};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -33,7 +34,8 @@ impl<F: FnMut(&[u8]) -> io::Result<()>> Write for Calling<F> {
     }
 }
 
-/// A writer that reports its first write, and then waits until the sender is dropped.
+/// Returns a writer that blocks in its first write, a receiver that is notified when that write
+/// begins, and a sender. Dropping the sender unblocks the writer.
 fn held(written: &Arc<Mutex<Vec<u8>>>) -> (Box<dyn Write + Send>, Receiver<()>, Sender<()>) {
     let ((begins, has_begun), (hold, released)) = (channel(), channel());
     let written = Arc::clone(written);
@@ -55,7 +57,7 @@ fn a_backup_on_any_member_contains_all_acknowledged_commands() {
 }
 
 #[test]
-fn without_a_quorum_only_a_local_handle_backs_up() {
+fn without_a_quorum_a_backup_succeeds_only_through_a_local_read_handle() {
     let mut cluster = Cluster::founded(&[1, 2]);
     cluster.stop(2);
     let (group, mut written) = (cluster.group(1), Vec::new());
@@ -64,7 +66,7 @@ fn without_a_quorum_only_a_local_handle_backs_up() {
 }
 
 #[test]
-fn a_slow_backup_survives_writes_newer_snapshots_and_the_close_of_its_group() {
+fn a_slow_backup_completes_even_if_its_group_is_changed_and_deleted() {
     let cluster = Cluster::founded(&[1]);
     // Make the snapshot larger than one read buffer.
     cluster.write(1, &"x".repeat(3 << 19));
@@ -79,7 +81,11 @@ fn a_slow_backup_survives_writes_newer_snapshots_and_the_close_of_its_group() {
     cluster.group(1).delete().unwrap();
     drop(hold);
     assert_eq!(backup.wait(), Ok(2));
-    assert_eq!(Arc::strong_count(&written), 1, "the writer is dropped before the answer");
+    assert_eq!(
+        Arc::strong_count(&written),
+        1,
+        "the writer should be dropped before the backup returns its result"
+    );
     assert_eq!(check_backup(&mut &written.lock().unwrap()[..]).unwrap().index, 2);
 }
 
@@ -91,7 +97,9 @@ fn closing_the_host_aborts_a_backup_and_waits_for_its_callback() {
     let (writer, has_begun, hold) = held(&written);
     group.backup_with(writer, Box::new(move |result| answers.send(result).unwrap()));
     has_begun.recv_timeout(2 * TIMEOUT).unwrap();
-    wait_for("the writer to be named", || host.try_close().unwrap_err().reason.contains("backup"));
+    wait_for("`try_close` to report that the backup is blocking it", || {
+        host.try_close().unwrap_err().reason.contains("backup")
+    });
     drop(hold);
     wait_for("the host to close", || host.try_close().is_ok());
     let error = answer.try_recv().unwrap().unwrap_err();
@@ -101,7 +109,7 @@ fn closing_the_host_aborts_a_backup_and_waits_for_its_callback() {
 }
 
 #[test]
-fn a_writer_that_fails_or_panics_ends_only_its_backup() {
+fn a_failing_or_panicking_backup_writer_fails_only_that_backup() {
     let cluster = Cluster::founded(&[1]);
     let group = cluster.group(1);
     let mut full = Calling(|_: &[u8]| Err(io::Error::other("no space")));
@@ -136,13 +144,14 @@ impl StateMachine for Saving {
 }
 
 #[test]
-fn a_backup_outlasts_the_call_timeout_while_save_runs_and_reports_a_failed_save() {
+fn backup_waits_past_its_timeout_for_a_slow_snapshot_save_and_returns_its_error() {
     let cluster = Cluster::new(&[1]);
     let host = Host::open(cluster.path(1), &cluster.founder_options(1)).unwrap();
     let ((results, result), (begins, has_begun)) = (channel(), channel());
     let group = host.group(1, Box::new(Saving(Mutex::new(result), begins))).unwrap();
     group.propose("a").unwrap();
-    // A backup through a local handle that has caught up waits only for the snapshot.
+    // Make the backup through a local-read handle, which does not wait for a quorum. This member
+    // has caught up, so the backup waits only for the snapshot to be saved.
     let impatient = group.local(0).with_timeout(Duration::from_millis(100));
     let (answers, answer) = channel();
     let begin = || {
@@ -151,7 +160,8 @@ fn a_backup_outlasts_the_call_timeout_while_save_runs_and_reports_a_failed_save(
     };
     begin();
     wait_for("the snapshot to begin", || {
-        // Retry: on a busy machine the backup can time out before its snapshot starts.
+        // On a busy machine, the backup can time out before its snapshot starts. If the backup has
+        // already ended, start another one.
         answer.try_recv().into_iter().for_each(|_| begin());
         has_begun.try_recv().is_ok()
     });
@@ -174,7 +184,11 @@ fn the_backup_of_a_stopped_host_is_its_last_snapshot() {
         )?;
         check_backup(&mut &backup[..]).map(|info| (index, info.state_bytes))
     };
-    assert_eq!(stored(&cluster, 1).unwrap_err().kind, ErrorKind::CannotContinue, "it is in use");
+    assert_eq!(
+        stored(&cluster, 1).unwrap_err().kind,
+        ErrorKind::CannotContinue,
+        "the data folder of a running host should be locked"
+    );
     cluster.close(1);
     assert!(stored(&cluster, 1).unwrap_err().reason.contains("no snapshot of group 1"));
     cluster.start(1);
@@ -187,7 +201,7 @@ fn the_backup_of_a_stopped_host_is_its_last_snapshot() {
 }
 
 #[test]
-fn a_group_of_the_test_kit_makes_backups() {
+fn a_simulated_group_can_take_a_backup() {
     let simulation = Simulation::new(&Setup::new(1), |_| List::default()).unwrap();
     simulation.group(1).unwrap().propose("a").unwrap();
     assert_eq!(simulation.group(2).unwrap().backup(&mut io::sink()), Ok(1));
@@ -195,7 +209,7 @@ fn a_group_of_the_test_kit_makes_backups() {
 }
 
 impl Cluster {
-    /// Closes a host, and waits until its folder is free.
+    /// Closes a host, and waits until it has released its data folder.
     pub(crate) fn close(&mut self, host: u64) {
         let (host, _) = self.hosts.remove(&host).unwrap();
         wait_for("the host to close", || host.try_close().is_ok());

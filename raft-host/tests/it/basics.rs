@@ -25,32 +25,33 @@ fn every_member_answers_commands_and_reads() {
 }
 
 #[test]
-fn a_call_with_the_longest_timeout_is_answered() {
+fn a_call_with_the_maximum_timeout_is_answered() {
     let cluster = Cluster::started(&[1]);
     assert_eq!(cluster.group(1).with_timeout(Duration::MAX).propose("a"), Ok(b"0".to_vec()));
 }
 
 #[test]
-fn a_founder_with_an_invalid_id_is_rejected() {
+fn an_initial_member_with_host_id_zero_is_rejected() {
     let cluster = Cluster::new(&[0, 1]);
     let error = Host::open(cluster.path(1), &cluster.options(1)).unwrap_err();
     assert_eq!(error.kind, ErrorKind::Misuse, "{error}");
 }
 
 #[test]
-fn a_timeout_error_mentions_a_very_long_election_timeout() {
+fn a_timeout_error_points_out_that_the_election_timeout_is_very_long() {
     let mut cluster = Cluster::new(&[1, 2]);
     cluster.change = |options| options.election_timeout = Duration::from_secs(1000);
     cluster.start(1);
     let group = cluster.group(1).with_timeout(Duration::from_millis(1));
-    // Wait for the first tick, which would otherwise fail the proposal with a different reason.
+    // Wait until the engine's first tick has passed. If that tick came after the proposal, it would
+    // fail the proposal with a different message than the one under test.
     cluster.wait_for_event("host 2: not connected");
     let error = group.propose("a").unwrap_err();
     assert!(error.reason.contains("is 1000 seconds"), "{error}");
 }
 
 #[test]
-fn the_longest_election_timeout_is_refused() {
+fn an_election_timeout_of_duration_max_is_refused() {
     let cluster = Cluster::new(&[1]);
     let mut options = cluster.options(1);
     options.election_timeout = Duration::MAX;
@@ -84,11 +85,12 @@ fn a_group_keeps_working_after_its_leader_stops() {
 #[test]
 fn without_a_quorum_a_call_times_out_and_lists_the_silent_hosts() {
     let mut cluster = watched(|| Cluster::founded_with(&[1, 2, 3], without_timeout));
-    // The status may lag behind the call's result.
+    // Wait until the status shows a leader, because the status may lag behind the results of
+    // earlier calls.
     cluster.leader();
     cluster.stop(2);
     cluster.stop(3);
-    wait_for("the leader to give up", || cluster.group(1).status().leader.is_none());
+    wait_for("host 1 to report no leader", || cluster.group(1).status().leader.is_none());
     let group = cluster.group(1).with_timeout(Duration::from_millis(500));
     let (error, read) = watched(move || (group.propose("b").unwrap_err(), group.read("")));
     assert_eq!((error.kind, &error.silent[..]), (ErrorKind::NotAccepted, &[2, 3][..]), "{error}");
@@ -96,7 +98,7 @@ fn without_a_quorum_a_call_times_out_and_lists_the_silent_hosts() {
 }
 
 #[test]
-fn a_rejection_reaches_the_caller_and_a_failure_stops_the_member() {
+fn a_state_machine_can_reject_a_command_but_its_panic_stops_the_member() {
     let cluster = Cluster::started(&[1]);
     let group = cluster.group(1);
     let error = group.propose("reject").unwrap_err();
@@ -110,7 +112,7 @@ fn a_rejection_reaches_the_caller_and_a_failure_stops_the_member() {
 }
 
 #[test]
-fn a_call_that_would_wait_inside_a_callback_fails_at_once() {
+fn a_blocking_call_inside_a_callback_fails_at_once() {
     let cluster = Cluster::started(&[1]);
     let (sender, answers) = channel();
     let group = cluster.group(1).clone();
@@ -119,12 +121,12 @@ fn a_call_that_would_wait_inside_a_callback_fails_at_once() {
     group.propose_with("a", Box::new(callback));
     let error = answers.recv_timeout(TIMEOUT).unwrap().unwrap_err();
     assert_eq!(error.kind, ErrorKind::Misuse, "{error}");
-    // The failed call had no effect.
+    // The refused proposal of "b" must not have been applied.
     assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
 }
 
 #[test]
-fn closing_a_host_fails_its_pending_calls() {
+fn closing_a_host_leaves_no_call_pending() {
     let mut cluster = watched(|| Cluster::founded_with(&[1, 2, 3], without_timeout));
     let pending: Vec<_> = (0..100).map(|_| cluster.group(1).propose_async("b")).collect();
     let (host, group) = cluster.hosts.remove(&1).unwrap();
@@ -175,10 +177,12 @@ fn when_a_state_machine_hangs_callers_are_answered_and_another_host_leads() {
     cluster.group(1).propose("a").unwrap();
     let leader = cluster.leader();
     let other = cluster.group(1 + leader % 3);
-    // The command hangs only on that host, and until the test has ended.
+    // This command blocks the state machine on the leader's host until the test ends. The other
+    // hosts are not affected.
     cluster.write(1 + leader % 3, &format!("hang {leader}"));
     let hasty = cluster.group(leader).with_timeout(Duration::from_millis(500));
-    // On a busy machine the command may not start before its deadline.
+    // The error is normally `OutcomeUnknown`. On a busy machine, the call may time out before the
+    // command is even proposed. The error is then `NotAccepted`.
     let answer = watched(move || hasty.propose("x"));
     assert!(matches!(kind(answer), ErrorKind::OutcomeUnknown | ErrorKind::NotAccepted));
     wait_for("another leader", || other.status().leader.is_some_and(|new| new != leader));
@@ -201,23 +205,25 @@ fn each_connection_error_of_a_member_is_reported_once() {
 }
 
 #[test]
-fn a_refused_connection_has_the_same_reason_at_each_dial() {
+fn repeatedly_refused_dials_are_reported_as_one_event() {
     let mut cluster = Cluster::new(&[1, 2]);
     cluster.start(1);
     let refusals = || cluster.told().iter().filter(|line| line.contains("start that host")).count();
     wait_for("a refused dial", || refusals() > 0);
-    // Allow time for several more dials. A varying error message would be reported for each.
+    // Allow time for several more connection attempts. If the error message varied between
+    // attempts, each attempt would be reported as a new event.
     std::thread::sleep(Duration::from_secs(2));
     assert_eq!(refusals(), 1, "{:#?}", cluster.told());
 }
 
 #[test]
 #[cfg(unix)]
-fn after_a_fork_calls_fail_and_say_why() {
+fn calls_in_a_forked_child_fail_with_an_error_that_mentions_the_fork() {
     let cluster = Cluster::started(&[1]);
     let group = cluster.group(1);
     group.propose("a").unwrap();
-    // SAFETY: the child only calls the host, which must not touch its threads, and exits.
+    // SAFETY: the child only makes calls on the host and then exits. In a forked child, those calls
+    // must not use the host's threads.
     let child = unsafe { libc::fork() };
     if child == 0 {
         let error = group.propose("b").unwrap_err();
@@ -231,7 +237,7 @@ fn after_a_fork_calls_fail_and_say_why() {
     let mut status = -1;
     // SAFETY: `child` is this test's child, and `status` is a valid pointer.
     assert_eq!(unsafe { libc::waitpid(child, &raw mut status, 0) }, child);
-    assert_eq!(status, 0, "the child did not get the right answers");
+    assert_eq!(status, 0, "the calls in the forked child did not fail with the expected errors");
     assert_eq!(group.read(""), Ok(b"a".to_vec()));
 }
 
@@ -248,7 +254,8 @@ fn garbage_on_a_connection_does_not_affect_the_group() {
             bytes = (round * round).to_le_bytes().to_vec();
             bytes.extend((0..2000).map(|_| random.u8(..)));
         }
-        // The host may close the connection before it has read all of it.
+        // Ignore write errors, because the host may close the connection before it has read all of
+        // the garbage.
         let _ = stream.write_all(&bytes);
     }
     assert_eq!(cluster.group(2).propose("b"), Ok(b"1".to_vec()));
@@ -258,7 +265,8 @@ fn garbage_on_a_connection_does_not_affect_the_group() {
 #[test]
 fn eof_is_noticed_when_it_arrives_with_the_last_bytes() {
     let mut cluster = Cluster::new(&[1]);
-    // The host must not close the connection only because it is silent.
+    // Use a long election timeout, so that the host closes the connection because of the EOF, and
+    // not because the connection is silent.
     cluster.change = |options| options.election_timeout = TIMEOUT;
     cluster.start(1);
     for _ in 0..50 {

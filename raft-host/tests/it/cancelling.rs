@@ -9,11 +9,11 @@ use crate::engines::{Engines, TICK};
 use crate::probe::{Member, commands, index_of, kind};
 use crate::support::{Cluster, TIMEOUT, wait_for, without_timeout};
 
-/// One more than the limit for the watches of a group.
+/// One more than the maximum number of pending watch calls in a group.
 const TOO_MANY: usize = 65_537;
 
 #[test]
-fn dropped_watches_leave_room_for_a_new_one() {
+fn dropped_watches_do_not_count_towards_the_watch_limit() {
     let cluster = Cluster::founded_with(&[1], without_timeout);
     let Member { group, .. } = cluster.probe(1);
     let index = index_of(&group, "x");
@@ -25,7 +25,7 @@ fn dropped_watches_leave_room_for_a_new_one() {
 }
 
 #[test]
-fn a_dropped_local_read_releases_its_function() {
+fn dropping_a_pending_local_read_drops_its_closure() {
     let (cluster, captured) = (Cluster::founded_with(&[1], without_timeout), Arc::new(()));
     let moved = Arc::clone(&captured);
     drop(cluster.group(1).local(u64::MAX).read_fn_async(move || drop(moved)));

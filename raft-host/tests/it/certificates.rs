@@ -15,7 +15,7 @@ use crate::support::Cluster;
 
 const IP: &str = "127.0.0.1";
 
-/// One host with valid TLS files, which a test then changes.
+/// A test fixture: one host with valid TLS files, which a test can then change.
 struct Site {
     cluster: Cluster,
     authority: Authority,
@@ -26,7 +26,8 @@ struct Site {
 impl Site {
     fn new() -> Self {
         let mut cluster = Cluster::new(&[1]);
-        // Under an emulator, a handshake takes longer than the usual timeout of these tests.
+        // Lengthen the election timeout. Under a CPU emulator, a TLS handshake takes longer than
+        // the timeout that these tests normally use.
         cluster.change = |options| options.election_timeout *= 10;
         let authority = Authority::new(&cluster.folder);
         let issued = authority.issue(IP, |_| {});
@@ -48,7 +49,8 @@ impl Site {
         session.peer_certificates().unwrap()[0] == *certificate.der()
     }
 
-    /// Asserts that opening fails, names the file and the cause, and creates no folder.
+    /// Asserts that opening the host fails with an error that names `file` and `cause`, and that no
+    /// data folder is created.
     fn refuses(&self, file: &Path, cause: &str) {
         let error = self.open().unwrap_err();
         let names_file = error.reason.starts_with(&format!("{}: ", file.display()));
@@ -88,13 +90,14 @@ fn der_files_are_accepted() {
 }
 
 #[test]
-fn a_file_that_cannot_be_used_is_named_with_the_cause() {
+fn the_error_for_an_unusable_tls_file_names_the_file_and_the_cause() {
     let site = Site::new();
     let Tls { authority, certificate, key } = &site.tls;
     let (pem, key_pem) = (site.issued.0.pem(), site.issued.1.serialize_pem());
     let encrypted = key_pem.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY");
     let with_header = key_pem.replacen("KEY-----", "KEY-----\nProc-Type: 4,ENCRYPTED", 1);
-    // The identifier of the curve P-256 ends with these bytes.
+    // Make a key with an unsupported curve by altering the object identifier of P-256, which ends
+    // with the bytes searched for below.
     let mut other_curve = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).unwrap().serialize_der();
     let place = other_curve.windows(4).position(|bytes| bytes == [0x3d, 3, 1, 7]).unwrap();
     other_curve[place + 3] = 6;
@@ -156,7 +159,7 @@ fn a_certificate_of_another_authority_is_refused() {
 }
 
 #[test]
-fn a_renewal_is_noticed_when_the_file_times_stay_the_same() {
+fn a_renewed_certificate_is_loaded_even_if_the_file_times_are_unchanged() {
     let site = Site::new();
     let _host = site.open().unwrap();
     let files = [&site.tls.certificate, &site.tls.key];
@@ -170,11 +173,12 @@ fn a_renewal_is_noticed_when_the_file_times_stay_the_same() {
 }
 
 #[test]
-fn the_days_until_expiry_follow_the_files_in_use() {
+fn the_expiry_metrics_reflect_the_certificate_that_is_in_use() {
     let site = Site::new();
     let host = site.open().unwrap();
-    // Compare the two expiry dates, because their difference does not depend on today's date.
-    // rcgen's certificates expire on 4096-01-01.
+    // The metrics give the days until expiry, which depend on today's date. So compare two metrics:
+    // the difference between the CA's expiry and the host certificate's expiry is constant. By
+    // default, rcgen's certificates expire on 4096-01-01.
     let days_before_authority = || {
         let metrics = host.metrics();
         (metrics.authority_days.unwrap() - metrics.certificate_days.unwrap()).round() as i64
@@ -221,7 +225,7 @@ fn a_failed_renewal_is_reported_once_and_the_old_certificate_stays() {
 }
 
 #[test]
-fn a_failed_renewal_is_reported_without_a_new_connection() {
+fn a_failed_certificate_reload_is_reported_even_without_a_new_connection() {
     let site = Site::new();
     let _host = site.open().unwrap();
     fs::write(&site.tls.key, "").unwrap();

@@ -1,4 +1,4 @@
-//! What a program can rely on after it has closed a host.
+//! Tests of the guarantees that an application has after it closes a host.
 
 use std::io::{self, Read, Write};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::SeqCst};
@@ -10,7 +10,8 @@ use raftcore_host::{ApplyError, At, ErrorKind, Host, StateMachine};
 
 use crate::support::{Cluster, List, wait_for};
 
-/// Counts the callbacks that have started, and blocks them until the gate is opened.
+/// A gate that blocks callbacks until the test opens it, and counts the callbacks that have reached
+/// it.
 #[derive(Default)]
 struct Gate {
     entered: AtomicU32,
@@ -28,7 +29,8 @@ impl Gate {
     }
 }
 
-/// A state machine whose `save` and whose command "wait" block at the gate.
+/// A state machine that blocks in `save`, and when it applies the command "wait", until the test
+/// opens the `Gate`.
 struct Gated(Arc<Gate>);
 
 impl StateMachine for Gated {
@@ -60,7 +62,7 @@ fn open(cluster: &Cluster) -> Host {
 }
 
 #[test]
-fn saves_that_are_queued_do_not_begin_after_close() {
+fn queued_snapshot_saves_do_not_start_after_the_host_closes() {
     let (cluster, gate) = (Cluster::new(&[1]), Arc::<Gate>::default());
     let host = open(&cluster);
     let group = |id| host.group(id, Box::new(Gated(Arc::clone(&gate)))).unwrap();
@@ -77,17 +79,20 @@ fn saves_that_are_queued_do_not_begin_after_close() {
     wait_for("the folder", || Host::open(cluster.path(1), &cluster.options(1)).is_ok());
 }
 
-/// Asserts that closing the host reports the blocked callback, and succeeds once that callback has
-/// returned.
+/// Asserts that `try_close` fails while a callback is blocked, with an error that contains
+/// `blocker`. Then unblocks the callback, and asserts that closing succeeds.
 fn close_reports(blocker: &str, cluster: &Cluster, host: &Host, gate: &Arc<Gate>) {
     gate.wait_for_a_callback();
     let error = host.try_close().unwrap_err();
     assert_eq!(error.kind, ErrorKind::CannotContinue, "{error}");
     assert!(error.reason.contains(blocker), "{error}");
-    assert!(!error.reason.contains("again"), "a C program must not close twice: {error}");
+    assert!(
+        !error.reason.contains("again"),
+        "the error must not advise closing again, which C callers cannot do: {error}"
+    );
     gate.is_open.store(true, SeqCst);
     wait_for("closing to succeed", || host.try_close().is_ok());
-    assert_eq!(Arc::strong_count(gate), 1, "the host still has a callback");
+    assert_eq!(Arc::strong_count(gate), 1, "the closed host still holds a callback");
     drop(open(cluster));
 }
 
@@ -107,7 +112,7 @@ fn close_reports_a_command_or_a_save_that_hangs() {
 }
 
 #[test]
-fn close_reports_a_receiver_of_events_that_hangs() {
+fn close_reports_an_event_handler_that_hangs() {
     let (cluster, gate) = (Cluster::new(&[1]), Arc::<Gate>::default());
     let (mut options, inner) = (cluster.options(1), Arc::clone(&gate));
     options.on_event = Some(Arc::new(move |_| inner.pass()));
@@ -118,7 +123,7 @@ fn close_reports_a_receiver_of_events_that_hangs() {
 }
 
 #[test]
-fn a_slow_receiver_gets_no_event_after_close() {
+fn a_slow_event_handler_gets_no_event_after_close() {
     let (cluster, received) = (Cluster::new(&[1]), Arc::new(()));
     let (mut options, held) = (cluster.options(1), Arc::clone(&received));
     options.on_event = Some(Arc::new(move |_| {
@@ -134,7 +139,7 @@ fn a_slow_receiver_gets_no_event_after_close() {
         group.propose("a").unwrap();
     }
     host.close();
-    assert_eq!(Arc::strong_count(&received), 1, "the host still has the receiver");
+    assert_eq!(Arc::strong_count(&received), 1, "the closed host still holds the event handler");
 }
 
 #[test]
@@ -149,7 +154,7 @@ fn close_inside_a_callback_is_rejected_and_the_host_stays_open() {
 }
 
 #[test]
-fn each_of_several_threads_that_close_finds_the_folder_free() {
+fn concurrent_close_calls_succeed_only_after_the_state_machine_is_dropped() {
     let cluster = Cluster::new(&[1]);
     let (host, gate) = (open(&cluster), Arc::<Gate>::default());
     host.group(1, Box::new(Gated(Arc::clone(&gate)))).unwrap();
@@ -200,7 +205,8 @@ fn a_destructor_that_panics_does_not_keep_the_host_open() {
 fn a_panic_that_ends_the_host_shows_in_an_event_and_in_the_status() {
     let cluster = Cluster::started(&[1]);
     cluster.leader();
-    // The group is open already, so the host drops this state machine at once.
+    // Group 1 is already open, so the host drops this second state machine at once, and its
+    // destructor panics.
     cluster.hosts[&1].0.group(1, Box::new(PanicsWhenDropped)).unwrap_err();
     cluster.wait_for_event("this host has stopped: a thread of the host panicked");
     let status = cluster.group(1).status();

@@ -7,7 +7,7 @@ use raftcore_host::{ErrorKind, Host};
 use crate::support::Cluster;
 
 #[test]
-fn hosts_that_dial_a_reused_address_do_not_disturb_its_new_cluster() {
+fn a_new_cluster_is_not_disturbed_when_old_hosts_dial_an_address_it_reuses() {
     let mut old = Cluster::founded(&[1, 2, 3]);
     old.write(1, "old");
     old.hosts.clear();
@@ -17,15 +17,15 @@ fn hosts_that_dial_a_reused_address_do_not_disturb_its_new_cluster() {
     [1, 2].into_iter().for_each(|host| old.start(host));
     new.wait_until_told(3, "another cluster");
     [1, 2].into_iter().for_each(|host| old.wait_until_told(host, "another cluster"));
-    // Stop host 2, so that host 3 needs its connection to the host 1 of its own cluster for a
-    // quorum.
+    // Check that the new cluster's host 3 is connected to its own host 1, and not to the old
+    // cluster's host 1. With host 2 stopped, the write gets a quorum only over that connection.
     new.stop(2);
     new.write(3, "new");
     assert_eq!((old.list(1), new.list(3)), ("a old".to_owned(), "a new".to_owned()));
 }
 
-/// Two clusters: one has lost host 3 and still dials its address, and the other uses that address
-/// for its own host 3.
+/// Returns two clusters. The first has lost its host 3, and still dials that host's address. The
+/// second uses the same address for its own host 3.
 fn with_reused_address() -> (Cluster, Cluster) {
     let mut old = Cluster::founded(&[1, 2, 3]);
     old.stop(3);
@@ -36,9 +36,12 @@ fn with_reused_address() -> (Cluster, Cluster) {
 }
 
 #[test]
-fn a_new_host_joins_the_cluster_in_its_members_and_not_one_that_had_its_address() {
+fn new_host_at_a_reused_address_joins_its_own_cluster_not_the_old_one() {
     let (old, mut new) = with_reused_address();
-    // Host 3 waits two election timeouts for the hosts in its `members`.
+    // Before host 3 accepts an invitation, it asks the hosts in its `members` option which group
+    // they belong to. Their answers reveal that the old cluster is the wrong one. Host 3 waits only
+    // two election timeouts for these answers. Lengthen the election timeout, so that it does not
+    // decide without them.
     let mut options = new.options(3);
     options.election_timeout = Duration::from_secs(5);
     new.start_with(3, &options);
@@ -56,7 +59,9 @@ fn a_host_with_a_cluster_name_joins_only_that_cluster() {
     let other = Cluster::founded_with(&[1], |options| options.cluster = Some("red".to_owned()));
     let mut own = Cluster::founded_with(&[1], |options| options.cluster = Some("blue".to_owned()));
     own.write(1, "blue");
-    // No host in its `members` is running to contradict the invitation.
+    // Host 2 is meant for the blue cluster, but the red cluster invites it. Host 2 would normally
+    // ask blue host 1 which group is the right one. Stop blue host 1, so that only the cluster name
+    // keeps host 2 out of the red cluster.
     own.stop(1);
     own.start_new(2);
     other.group(1).add_member(2, &own.addresses[&2]).unwrap();
@@ -93,7 +98,7 @@ fn the_name_of_a_cluster_has_1_to_255_bytes() {
 }
 
 #[test]
-fn a_group_that_was_founded_again_by_mistake_does_not_mix_with_the_first() {
+fn a_group_created_a_second_time_by_mistake_does_not_mix_with_the_original() {
     let mut cluster = Cluster::founded(&[1]);
     for host in [2, 3] {
         cluster.start_new(host);

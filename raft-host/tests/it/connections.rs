@@ -11,8 +11,8 @@ use crate::pair::{ACCEPTED, DIALED, ELECTION_TIMEOUT, RAFT, Side, deliver, frame
 use crate::probe::{Controls, Probe};
 use crate::support::List;
 
-/// Pairs of hosts that have dialed each other: one after the other in both orders, and at the same
-/// time.
+/// Returns three pairs of hosts that have dialed each other: with host 1 dialing first, with host 2
+/// dialing first, and with both dialing at the same time.
 fn pairs() -> [[Side; 2]; 3] {
     let [a, b] = [0, 1].map(|from| [(from, DIALED), (1 - from, ACCEPTED), (from, DIALED)]);
     [[a, b].concat(), [b, a].concat(), vec![a[0], b[0], a[1], b[1], a[2], b[2]]].map(|order| {
@@ -31,7 +31,7 @@ fn hosts_that_dial_each_other_keep_one_connection() {
 }
 
 #[test]
-fn a_forwarded_command_is_sent_again_on_the_connection_that_is_left() {
+fn a_forwarded_command_lost_with_one_connection_is_resent_on_the_other() {
     for mut pair in pairs() {
         run(&mut pair, 30);
         let place = usize::from(pair[0].outside.metrics.groups[0].leader.unwrap() == 1);
@@ -48,7 +48,7 @@ fn a_forwarded_command_is_sent_again_on_the_connection_that_is_left() {
 }
 
 #[test]
-fn a_frame_before_the_hello_only_closes_the_connection() {
+fn a_frame_before_the_handshake_closes_the_connection_and_has_no_other_effect() {
     let (welcome, refusal_of_an_old_copy) = (&[2][..], &[3, 2, 0, 0, 0, 0][..]);
     for body in [refusal_of_an_old_copy, welcome] {
         let mut side = Side::new::<List>(1);
@@ -58,7 +58,7 @@ fn a_frame_before_the_hello_only_closes_the_connection() {
     }
 }
 
-/// The handshake frame that this host would send to host 1.
+/// The handshake frame that the host with the id `host` would send to host 1.
 pub(crate) fn hello(host: u64) -> Vec<u8> {
     let (kind, versions, life) = (&[1][..], [1u32; 2].map(u32::to_le_bytes), [1; 41]);
     let hosts = [host, 1].map(u64::to_le_bytes);
@@ -72,13 +72,13 @@ fn is_accepted(side: &mut Side, host: u64) -> bool {
 }
 
 #[test]
-fn a_hello_with_an_invalid_id_is_refused() {
+fn a_handshake_with_an_invalid_host_id_is_refused() {
     let mut side = Side::new::<List>(1);
     assert_eq!([0, 1 << 63, 3].map(|host| is_accepted(&mut side, host)), [false, false, true]);
 }
 
 #[test]
-fn after_many_unknown_hosts_only_members_are_accepted() {
+fn after_1024_unknown_hosts_have_connected_only_members_are_accepted() {
     let mut side = Side::new::<List>(1);
     assert_eq!((3..1100).filter(|host| is_accepted(&mut side, *host)).count(), 1024);
     assert!(is_accepted(&mut side, 2));
@@ -105,7 +105,8 @@ fn calls_that_wait_for_a_slow_peer_take_limited_memory() {
     for (place, ask) in [0, 1].into_iter().flat_map(|place| asks.map(|ask| (place, ask))) {
         let [mut pair, ..] = pairs();
         run(&mut pair, 30);
-        // The fourth call exceeds the limit of 10,000 bytes for pending calls.
+        // The first three calls fill the limit of 10,000 bytes for pending calls, so the fourth is
+        // refused.
         (10..14).for_each(|call| pair[place].ask(call, ask(vec![b'a'; 4000])));
         let refusal = pair[place].outside.answers[&13].clone().unwrap_err();
         assert_eq!(refusal.to_string(), "not accepted: too many calls wait on this host");
@@ -117,7 +118,7 @@ fn calls_that_wait_for_a_slow_peer_take_limited_memory() {
 }
 
 #[test]
-fn a_replaced_snapshot_transfer_has_its_connection_closed() {
+fn a_newer_snapshot_transfer_closes_the_connection_of_the_older_one() {
     let [mut pair, ..] = pairs();
     run(&mut pair, 30);
     let [side, _] = &mut pair;
@@ -133,7 +134,7 @@ fn a_replaced_snapshot_transfer_has_its_connection_closed() {
 }
 
 #[test]
-fn a_lone_founder_that_is_replaced_without_closing_its_connections_founds_no_second_group() {
+fn a_groups_creator_does_not_create_it_again_after_losing_its_disk() {
     let mut engines = Engines::founded(1);
     for host in [2, 3] {
         engines.start(host);
@@ -179,7 +180,8 @@ fn connections_to_a_host_that_falls_silent_again_and_again_do_not_pile_up() {
 #[test]
 fn commands_are_forwarded_again_if_the_connection_changes_while_no_leader_is_known() {
     let mut engines = Engines::founded(3);
-    // The leader is resting, and does not receive the `Wake` frames of host 2.
+    // Hold back the messages from host 2 to the leader, including host 2's `Wake` frames. The
+    // leader is resting (idle, sending no heartbeats), and without a `Wake` it keeps resting.
     engines.hold(2, 1, true);
     engines.propose(2, "a");
     engines.run_until(|engines| engines.status(2).leader.is_none());
@@ -189,12 +191,12 @@ fn commands_are_forwarded_again_if_the_connection_changes_while_no_leader_is_kno
 }
 
 #[test]
-fn founders_join_a_group_whose_leader_has_dialed_them_but_was_never_dialed() {
+fn initial_members_join_an_existing_group_whose_leader_they_have_never_dialed() {
     let mut engines = Engines::founded(3);
     engines.stop(1);
     engines.run(5 * ELECTION_TIMEOUT);
     engines.start(1);
-    // Host 1 has the group already, as after a restore.
+    // Create group 2 on host 1 alone, as if host 1 had restored it from a backup.
     let machine = || Probe::boxed(&Controls::durable());
     let members = Some([(1, "host-1:1".to_owned())].into());
     let open = OperationKind::Open { machine: machine(), members };
@@ -206,7 +208,9 @@ fn founders_join_a_group_whose_leader_has_dialed_them_but_was_never_dialed() {
         let call = engines.ask_in(2, 1, Ask::Propose(CommandKind::AddMember, command));
         engines.wait(call).unwrap();
     }
-    // Hold back the invitations until both hosts are founding.
+    // The test needs hosts 2 and 3 to start creating the group, as its initial members, before they
+    // learn that it exists. So delay host 1's messages, which invite them to join, until both have
+    // started.
     [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
     [2, 3].into_iter().for_each(|host| _ = engines.ask_in(2, host, Ask::Open(machine())));
     engines.run(2 * TICK);

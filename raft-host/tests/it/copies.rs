@@ -1,4 +1,5 @@
-//! Misplaced folders: old copies, clones, and folders of other hosts.
+//! Tests of hosts that start on the wrong data folder: an outdated copy, a clone of a running
+//! host's folder, or another host's folder.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,8 +11,9 @@ use raftcore_host::{ErrorKind, Host, inspect_survivor, recover_lost_quorum, reco
 use crate::operator::{copy, remove};
 use crate::support::{Cluster, List, free_address, wait_for};
 
-/// Adds the command "b" to a group of three, and returns a copy of host 2's folder that lacks it.
-/// Both other hosts have seen a later start of host 2.
+/// Makes an outdated copy of host 2's data folder in a group of three, and returns its path. After
+/// the copy is made, host 2 restarts and the command "b" is applied. Hosts 1 and 3 have both seen
+/// that restart.
 fn with_old_backup(mut cluster: Cluster) -> (Cluster, PathBuf) {
     let backup = cluster.folder.join("backup");
     cluster.stop(2);
@@ -31,19 +33,22 @@ fn assert_does_not_open(cluster: &Cluster, host: u64) {
 }
 
 #[test]
-fn an_old_copy_is_refused_after_an_empty_start_and_the_host_rejoins_on_an_empty_folder() {
+fn a_host_on_an_old_folder_copy_stays_refused_until_it_is_wiped_and_added_again() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
     cluster.stop(1);
     cluster.wipe(2);
     cluster.start(2);
-    wait_for("the loss to show", || cluster.member(3, 2).is_some_and(|member| member.is_lost));
+    wait_for("the status to show that host 2 has lost its data", || {
+        cluster.member(3, 2).is_some_and(|member| member.is_lost)
+    });
     cluster.restart(3);
     cluster.wipe(2);
     copy(&backup, &cluster.path(2));
     let reason = cluster.start_refused(2);
     assert!(reason.contains("older copy") && reason.contains("add_member"), "{reason}");
 
-    // A supervisor restarts the refused host, even while no other host is running to refuse it.
+    // Restart the refused host repeatedly, as a process supervisor would. It must stay refused,
+    // even though no other host is running.
     cluster.hosts.clear();
     (0..5).for_each(|_| assert_does_not_open(&cluster, 2));
     cluster.wipe(2);
@@ -53,10 +58,11 @@ fn an_old_copy_is_refused_after_an_empty_start_and_the_host_rejoins_on_an_empty_
 }
 
 #[test]
-fn an_old_copy_is_refused_after_many_starts_that_no_host_has_seen() {
+fn a_host_on_outdated_data_is_refused_even_after_restarting_many_times_alone() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
-    // Close the host properly. A dropped host may not have stored its peers' latest sync counts
-    // (epochs), by which it detects an old copy of a folder.
+    // Host 3 must later detect that host 2 runs on an old copy of its data folder. To do so, it
+    // needs host 2's latest epoch (sync count). Close host 3 properly, because a host that is
+    // merely dropped may not have stored that epoch.
     cluster.hosts.remove(&3).unwrap().0.close();
     cluster.hosts.clear();
     cluster.wipe(2);
@@ -70,7 +76,7 @@ fn an_old_copy_is_refused_after_many_starts_that_no_host_has_seen() {
 }
 
 #[test]
-fn an_old_copy_is_refused_after_many_elections_in_a_group_of_its_own() {
+fn an_old_folder_copy_is_refused_even_after_many_elections_in_a_one_member_group() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let second = |cluster: &Cluster, host| {
         cluster.hosts[&host].0.group(2, Box::new(List::default())).unwrap()
@@ -97,7 +103,7 @@ fn an_old_copy_is_refused_after_many_elections_in_a_group_of_its_own() {
 }
 
 #[test]
-fn a_refused_copy_whose_group_a_recovery_has_deleted_is_shown_as_lost_and_added_again() {
+fn after_quorum_recovery_a_host_on_an_old_copy_is_reported_lost_and_can_rejoin() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
     cluster.wipe(2);
     copy(&backup, &cluster.path(2));
@@ -108,14 +114,14 @@ fn a_refused_copy_whose_group_a_recovery_has_deleted_is_shown_as_lost_and_added_
     (1..=3).for_each(|host| cluster.start(host));
     cluster.wait_for_event("no longer has the group's data");
     let shows_loss = |at| cluster.member(at, 2).is_some_and(|member| member.is_lost);
-    wait_for("the leader to show the loss", || shows_loss(1) || shows_loss(3));
+    wait_for("the leader to show that host 2 has lost its data", || shows_loss(1) || shows_loss(3));
     cluster.add(1, 2);
     assert_eq!(cluster.list(2), "a b");
     cluster.wait_for_voters(2, &[1, 2, 3]);
 }
 
 #[test]
-fn a_refused_copy_does_not_count_towards_a_quorum_and_its_host_can_be_added_again() {
+fn a_refused_old_folder_does_not_count_towards_a_quorum_and_its_host_can_rejoin() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
     cluster.wipe(2);
     copy(&backup, &cluster.path(2));
@@ -141,7 +147,8 @@ fn a_clone_of_a_running_host_stops_and_the_group_keeps_working() {
     cluster.stop(3);
     cluster.write(2, "c");
     assert_eq!(cluster.list(1), "a b c");
-    // A member registers its address some time after its start.
+    // Wait for host 2's address, because a member registers its address with the group only some
+    // time after it starts.
     wait_for("an address", || !cluster.member(1, 2).unwrap().address.is_empty());
     assert_eq!(cluster.member(1, 2).unwrap().address, cluster.addresses[&2]);
 }
@@ -152,7 +159,7 @@ fn contents(folder: &Path) -> BTreeMap<PathBuf, u32> {
 }
 
 #[test]
-fn swapped_folders_are_refused_and_both_members_still_count() {
+fn swapped_data_folders_are_refused_and_work_again_once_swapped_back() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     cluster.add_address(9);
     [2, 3].into_iter().for_each(|host| cluster.stop(host));

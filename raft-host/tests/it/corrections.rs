@@ -13,7 +13,7 @@ const fn small_snapshots(options: &mut Options) {
 }
 
 #[test]
-fn a_new_host_that_names_itself_as_a_founder_is_told_so_and_joins() {
+fn a_new_host_that_wrongly_lists_itself_as_an_initial_member_is_warned_and_joins() {
     for_each_case([false, true], |is_corrected| {
         let mut cluster = Cluster::founded(&[1, 2]);
         cluster.members.push(3);
@@ -30,7 +30,7 @@ fn a_new_host_that_names_itself_as_a_founder_is_told_so_and_joins() {
 }
 
 #[test]
-fn founders_with_different_lists_wait_and_start_after_the_correction() {
+fn hosts_with_different_initial_member_lists_start_only_once_the_lists_agree() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     cluster.start_with(2, &cluster.founder_options(2));
     cluster.members.pop();
@@ -43,7 +43,8 @@ fn founders_with_different_lists_wait_and_start_after_the_correction() {
     assert_eq!(cluster.list(2), "a");
 }
 
-/// Starts host 2 so that it dials no host. It is reachable only at the address in `add_member`.
+/// Starts host 2 without the address of any running host, so that it cannot dial the group. The
+/// group can reach it only at the address that is passed to `add_member`.
 fn start_without_a_way_to_the_group(cluster: &mut Cluster) {
     cluster.add_address(2);
     let mut options = cluster.options(2);
@@ -66,7 +67,7 @@ fn adding_a_host_again_corrects_its_address() {
 }
 
 #[test]
-fn a_wrong_address_in_one_group_does_not_harm_another() {
+fn adding_a_host_with_a_wrong_address_in_one_group_does_not_affect_other_groups() {
     for_each_case([(0, 1), (1, 0)], |(right, wrong)| {
         let mut cluster = Cluster::founded_with(&[1], small_snapshots);
         start_without_a_way_to_the_group(&mut cluster);
@@ -78,7 +79,7 @@ fn a_wrong_address_in_one_group_does_not_harm_another() {
         first[wrong].add_member(2, &free_address()).unwrap();
         first[right].add_member(2, &cluster.addresses[&2]).unwrap();
         first[right].wait_until_voter(2).unwrap();
-        // A later wrong address does not replace the right address either.
+        // Adding host 2 with a wrong address afterwards must not replace its working address.
         first[wrong].add_member(2, &free_address()).unwrap();
         write(&second[right], ["b"]);
         assert_eq!(second[right].read("").unwrap(), first[right].read("").unwrap());
@@ -86,13 +87,14 @@ fn a_wrong_address_in_one_group_does_not_harm_another() {
 }
 
 #[test]
-fn a_member_that_moved_and_has_a_certificate_for_its_new_name_takes_part_again() {
+fn a_member_can_move_to_a_new_dns_name_with_a_matching_certificate() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     let authority = Authority::new(&cluster.folder);
     let start = |cluster: &mut Cluster, host, name| {
         let mut options = cluster.founder_options(host);
         options.tls = Some(authority.sign(host, name));
-        // Under an emulator, a handshake takes longer than the usual timeout of these tests.
+        // Lengthen the election timeout. Under a CPU emulator, a TLS handshake takes longer than
+        // the timeout that these tests normally use.
         options.election_timeout = Duration::from_secs(1);
         cluster.start_with(host, &options);
     };
@@ -110,7 +112,7 @@ fn a_member_that_moved_and_has_a_certificate_for_its_new_name_takes_part_again()
 }
 
 #[test]
-fn a_member_that_cannot_be_dialed_is_reported_and_receives_its_snapshot() {
+fn a_member_that_can_only_dial_out_is_reported_and_still_gets_a_snapshot() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     cluster.change = small_snapshots;
     cluster.hidden.insert(3, free_address());

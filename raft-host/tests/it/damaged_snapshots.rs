@@ -1,4 +1,5 @@
-//! A stored snapshot that is corrupted while its member runs. `snapshots.rs` tests transfers.
+//! Tests of a stored snapshot that becomes corrupt while its member is running. Snapshot transfers
+//! are tested in `snapshots.rs`.
 
 use std::io::{self, Write};
 
@@ -17,7 +18,8 @@ fn snapshot(engines: &mut Engines, host: u64) {
     assert_eq!(engines.wait(call), Ok(1u64.to_le_bytes().to_vec()));
 }
 
-/// Three idle hosts. The snapshot of `host` covers all entries, and is corrupt at its end.
+/// Returns three idle hosts. The snapshot of `host` covers all entries, and its last bytes are
+/// corrupt.
 fn with_damage_on(host: u64) -> Engines {
     let mut engines = Engines::founded(3);
     engines.write(1, &"a".repeat(1_200_000));
@@ -35,7 +37,7 @@ fn is_intact(engines: &Engines, host: u64) -> bool {
 }
 
 #[test]
-fn a_call_for_a_snapshot_returns_only_when_a_damaged_one_is_replaced() {
+fn a_snapshot_call_returns_only_after_the_damaged_snapshot_is_replaced() {
     for (host, others_to_stop) in [(1, &[][..]), (2, &[]), (1, &[2, 3]), (2, &[1, 3])] {
         let mut engines = with_damage_on(host);
         others_to_stop.iter().for_each(|other| engines.stop(*other));
@@ -47,7 +49,7 @@ fn a_call_for_a_snapshot_returns_only_when_a_damaged_one_is_replaced() {
 }
 
 #[test]
-fn an_intact_snapshot_is_not_made_again() {
+fn repeated_snapshot_calls_rewrite_a_damaged_snapshot_only_once() {
     let mut engines = with_damage_on(2);
     (0..3).for_each(|_| snapshot(&mut engines, 2));
     let events = engines.sides[&2].outside.events.iter();
@@ -55,7 +57,7 @@ fn an_intact_snapshot_is_not_made_again() {
 }
 
 #[test]
-fn verifying_replaces_the_damaged_snapshot_of_another_member() {
+fn verify_call_on_one_member_makes_another_replace_its_damaged_snapshot() {
     let mut engines = with_damage_on(2);
     let call = engines.operate(1, OperationKind::Verify);
     engines.wait(call).unwrap();

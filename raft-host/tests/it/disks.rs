@@ -1,4 +1,5 @@
-//! Disk failures. The tests drive the engine turn by turn on a simulated disk.
+//! Tests of disk failures. They run the engine's event loop one iteration at a time, on a simulated
+//! disk.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +11,8 @@ use raftcore_log::{Folder, SimDisk};
 
 use crate::support::List;
 
-/// The environment of a host without peers, whose clock advances by 100 ms per turn.
+/// The environment of a host without peers. Its clock advances by 100 ms per iteration of the
+/// engine's event loop.
 #[derive(Default)]
 struct Alone {
     now: Duration,
@@ -49,7 +51,7 @@ impl Environment for Alone {
 }
 
 impl Alone {
-    /// Makes a call in a group, and runs some turns of the engine.
+    /// Makes a call in a group, and runs several iterations of the engine's event loop.
     fn ask(&mut self, engine: &mut Engine, group: u64, what: Ask) -> Option<Answer> {
         let deadline = self.now + Duration::from_secs(60);
         self.requests.push(Request { group, call: 1, deadline, what });
@@ -82,7 +84,8 @@ fn open(disk: &SimDisk, world: &mut Alone) -> Engine {
 fn a_failed_sync_stops_the_host_in_all_groups() {
     let (disk, mut world) = (SimDisk::new(1), Alone::default());
     let mut engine = open(&disk, &mut world);
-    // Nothing else is written at this time, so the failing sync is the command's.
+    // Make the next sync fail. Nothing else is being written, so that sync is the one for the
+    // command proposed below.
     disk.fail_sync_at(disk.operations() + 1, std::io::ErrorKind::Other);
     let error = world.ask(&mut engine, 1, command()).unwrap().unwrap_err();
     assert_eq!(error.kind, ErrorKind::OutcomeUnknown, "{error}");
@@ -94,7 +97,7 @@ fn a_failed_sync_stops_the_host_in_all_groups() {
 }
 
 #[test]
-fn a_host_that_has_stopped_sleeps_and_keeps_no_connection() {
+fn a_host_stopped_by_a_disk_error_closes_its_connections_and_does_not_spin() {
     let (disk, mut world) = (SimDisk::new(1), Alone::default());
     let mut engine = open(&disk, &mut world);
     let before = engine.on_accepted();
@@ -113,11 +116,12 @@ fn a_full_disk_refuses_commands_until_there_is_space() {
     disk.set_capacity(Some(disk.used()));
     let large = || Ask::Propose(CommandKind::Plain, vec![b'x'; 1 << 20]);
     let refusal = (0..100).find_map(|_| world.ask(&mut engine, 1, large())?.err());
-    let refusal = refusal.expect("the disk is full");
+    let refusal = refusal.expect("a command should be refused once the disk is full");
     assert_eq!(refusal.kind, ErrorKind::NotAccepted, "{refusal}");
     assert!(refusal.reason.contains("full"), "{refusal}");
     disk.set_capacity(None);
-    // The host detects the free space during this call.
+    // The engine must run to notice that the disk has space again. Until then, it could refuse the
+    // command below. So make it run with a read.
     world.ask(&mut engine, 1, Ask::Read(Vec::new())).unwrap().unwrap();
     let answer = world.ask(&mut engine, 1, command());
     assert!(matches!(answer, Some(Ok(_))), "{answer:?} after {:#?}", world.events);

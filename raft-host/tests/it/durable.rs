@@ -8,16 +8,16 @@ use raftcore_host::{ApplyError, At, Error, ErrorKind, Host, Options, StateMachin
 use crate::operator::{copy, for_each_case, write};
 use crate::support::{Cluster, wait_for};
 
-/// The commands and the host's metadata (mark) that the state machine persisted last.
+/// The commands, and the host's metadata (the `mark`), as the state machine last persisted them.
 type Database = Arc<Mutex<(String, Option<Vec<u8>>)>>;
 
-/// A durable state machine that keeps every command, with spaces in between.
+/// A durable state machine that appends every command to one string, separated by spaces.
 struct Durable {
-    /// The applied commands. They are loaded from the database at the start, when the host calls
+    /// The applied commands. At start-up they are loaded from the database, when the host calls
     /// `persisted`.
     commands: String,
     database: Database,
-    /// Runs before each restore.
+    /// A callback that runs before each snapshot restore.
     on_restore: Box<dyn FnMut() -> io::Result<()> + Send>,
 }
 
@@ -63,7 +63,7 @@ impl StateMachine for Durable {
     }
 }
 
-/// Closes a host if it is running. Its state machine then persists its state.
+/// Closes `host` if it is running. Closing makes the host's state machine persist its state.
 fn close(cluster: &mut Cluster, host: u64) {
     cluster.hosts.remove(&host).into_iter().for_each(|(host, _)| host.close());
 }
@@ -79,7 +79,8 @@ fn open(cluster: &mut Cluster, host: u64, machine: Durable) -> Result<(), Error>
     Ok(())
 }
 
-/// Hosts 1 to `N`, whose databases have the command "a".
+/// Starts a cluster of hosts 1 to `N`, and returns it with their databases, which contain the
+/// command "a".
 fn founded<const N: usize>(change: fn(&mut Options)) -> (Cluster, [Database; N]) {
     let mut cluster = Cluster::new(&(1..=N as u64).collect::<Vec<_>>());
     cluster.change = change;
@@ -97,7 +98,7 @@ fn founded<const N: usize>(change: fn(&mut Options)) -> (Cluster, [Database; N])
 }
 
 #[test]
-fn an_emptied_database_is_rebuilt_with_the_members_and_sessions() {
+fn members_and_sessions_survive_the_loss_of_a_state_machines_database() {
     let changes: [fn(&mut Options); 2] = [|_| {}, |options| options.snapshot_entries = 10];
     for_each_case(changes, |change| {
         let (mut cluster, _) = founded::<2>(change);
@@ -115,7 +116,7 @@ fn an_emptied_database_is_rebuilt_with_the_members_and_sessions() {
 }
 
 #[test]
-fn an_old_copy_of_a_database_catches_up() {
+fn a_state_machine_opened_on_an_old_copy_of_its_database_catches_up() {
     let changes: [fn(&mut Options); 2] = [|_| {}, |options| options.snapshot_entries = 10];
     for_each_case(changes, |change| {
         let (mut cluster, [database]) = founded(change);
@@ -127,7 +128,7 @@ fn an_old_copy_of_a_database_catches_up() {
 }
 
 #[test]
-fn a_database_that_is_ahead_of_the_log_is_explained_and_unchanged() {
+fn a_database_ahead_of_the_log_is_refused_with_advice_and_left_unchanged() {
     let (mut cluster, [database]) = founded(|_| {});
     let (backup, current) = (cluster.folder.join("backup"), cluster.folder.join("current"));
     cluster.stop(1);
@@ -155,7 +156,7 @@ fn the_database_of_another_group_is_refused() {
 }
 
 #[test]
-fn the_database_of_another_member_or_of_a_lost_folder_is_refused() {
+fn a_database_is_refused_if_it_is_another_members_or_predates_a_data_folder_wipe() {
     let (mut cluster, [first, second, _]) = founded(|_| {});
     let error = open(&mut cluster, 2, Durable::on(&first)).unwrap_err();
     assert!(error.reason.contains("empty its database first"), "{error}");
@@ -170,7 +171,7 @@ fn the_database_of_another_member_or_of_a_lost_folder_is_refused() {
 }
 
 #[test]
-fn the_log_is_compacted_even_if_no_single_run_reaches_the_snapshot_limit() {
+fn frequent_restarts_do_not_keep_a_host_from_reaching_its_snapshot_threshold() {
     let changes: [fn(&mut Options); 2] =
         [|options| options.snapshot_entries = 30, |options| options.snapshot_bytes = 30_000];
     for_each_case(changes, |change| {
@@ -184,19 +185,20 @@ fn the_log_is_compacted_even_if_no_single_run_reaches_the_snapshot_limit() {
     });
 }
 
-/// Stops host 3, and writes until it needs a snapshot. The databases are those of hosts 1 and 2.
+/// Stops host 3, and writes commands until host 3 can catch up only from a snapshot. `databases`
+/// holds the databases of hosts 1 and 2.
 fn leave_behind(cluster: &mut Cluster, databases: &[Database]) {
     close(cluster, 3);
-    // Restart the other hosts. A leader retains the entries after a snapshot that it has sent,
-    // until its ticks show that the receiver is silent. A resting group has no ticks, but a restart
-    // releases the entries.
+    // Restart hosts 1 and 2, so that the leader stops retaining log entries for host 3. A leader
+    // that has sent a snapshot retains the entries after it until the receiver has been silent for
+    // a number of ticks. An idle group is not ticked, so the leader might retain them indefinitely.
     for (host, database) in (1..).zip(databases) {
         open(cluster, host, Durable::on(database)).unwrap();
     }
     cluster.outrun(cluster.group(1), &[1, 2]);
 }
 
-/// Starts host 3, and checks that a restore stops it for lack of space.
+/// Starts host 3, and checks that it stops because restoring a snapshot fails for lack of space.
 fn assert_restore_fails(cluster: &mut Cluster, machine: Durable) {
     let opened = open(cluster, 3, machine);
     let reason = opened.map_or_else(|error| error.reason, |()| cluster.wait_for_stop(3));
@@ -212,8 +214,8 @@ fn a_member_whose_restores_failed_twice_starts_when_the_cause_is_removed() {
     let on_restore = Box::new(no_space);
     assert_restore_fails(&mut cluster, Durable { on_restore, ..Durable::on(&database) });
 
-    // The start restores the first snapshot. A second one arrives, and fails before the database
-    // has stored anything.
+    // Host 3 restores the first snapshot at start-up. Then a second snapshot arrives, and restoring
+    // it fails before the database has stored anything.
     leave_behind(&mut cluster, &others);
     let (mut is_second, events, before) =
         (false, Arc::clone(&cluster.events), cluster.told().len());
@@ -235,7 +237,7 @@ fn a_member_whose_restores_failed_twice_starts_when_the_cause_is_removed() {
 }
 
 #[test]
-fn a_backup_fills_the_empty_databases_of_a_new_cluster() {
+fn restoring_a_backup_fills_the_empty_database_of_each_state_machine() {
     let (mut old, [old_database]) = founded::<1>(|_| {});
     let backup = crate::backups::backup_of(old.group(1));
     close(&mut old, 1);

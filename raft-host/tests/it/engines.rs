@@ -1,5 +1,5 @@
-//! A deterministic cluster of the engines from `pair.rs`, in virtual time and without network
-//! latency. Every run is the same, so a test can assert exact timing.
+//! A deterministic cluster of host engines (see `pair.rs`), in virtual time and without network
+//! latency. A test behaves identically every time, so it can assert exact timing.
 
 use std::collections::BTreeMap;
 use std::mem::{replace, take};
@@ -18,8 +18,8 @@ pub(crate) const TICK: Duration = ELECTION_TIMEOUT.checked_div(10).unwrap();
 /// The timeout of every call.
 pub(crate) const CALL_TIMEOUT: Duration = ELECTION_TIMEOUT.saturating_mul(20);
 
-/// One direction of a connection. Each end is a host with its connection number, which is `None`
-/// once that end is closed.
+/// One direction of a connection. Each end is a host id and that host's number for the connection.
+/// The number is `None` once that end is closed.
 struct Wire {
     from: (u64, Option<u64>),
     to: (u64, Option<u64>),
@@ -30,12 +30,14 @@ struct Wire {
 /// A host id and a call number.
 pub(crate) type Call = (u64, u64);
 
-/// Hosts whose groups are numbered from 1. Their state machines are durable [`Probe`]s.
+/// A cluster of hosts in virtual time. Group ids start at 1, and each state machine is a durable
+/// [`Probe`].
 pub(crate) struct Engines {
     pub(crate) now: Duration,
-    /// The hosts that run.
+    /// The running hosts, by host id.
     pub(crate) sides: BTreeMap<u64, Side>,
-    /// The controls of each host's state machine in group 1.
+    /// For each host, the handle with which a test blocks and inspects the state machine of
+    /// group 1.
     pub(crate) controls: BTreeMap<u64, Arc<Controls>>,
     pub(crate) bytes_sent: usize,
     pub(crate) refused_dials: usize,
@@ -53,7 +55,8 @@ pub(crate) struct Engines {
 }
 
 impl Engines {
-    /// Hosts from 1 to `hosts` with one group. Host 1 leads, and the group is idle.
+    /// Starts hosts 1 to `hosts` with one group. On return, host 1 is the leader and the group is
+    /// idle.
     pub(crate) fn founded(hosts: u64) -> Self {
         Self::founded_with(hosts, 1, |_| {})
     }
@@ -110,7 +113,8 @@ impl Engines {
         }
     }
 
-    /// Stops a host without a hand-over. Bytes that it has sent still arrive.
+    /// Stops a host without handing over its leadership. Bytes that the host has already sent still
+    /// arrive.
     pub(crate) fn stop(&mut self, host: u64) {
         self.sides.remove(&host);
         self.disks.insert(host, self.disks[&host].restart(PowerLoss::WholeSectors));
@@ -126,7 +130,8 @@ impl Engines {
         self.disks.values_mut().for_each(|disk| *disk = disk.restart(PowerLoss::WholeSectors));
     }
 
-    /// From now on, bytes arrive only in [`pass_one_round`](Self::pass_one_round).
+    /// Holds back all network traffic. After this call, bytes are delivered only by
+    /// [`pass_one_round`](Self::pass_one_round).
     pub(crate) const fn hold_all(&mut self) {
         self.holds_all = true;
     }
@@ -143,7 +148,8 @@ impl Engines {
         self.run(TICK);
     }
 
-    /// Runs a host's engine only once while `meanwhile` runs, as if its disk sync took that long.
+    /// Simulates a slow disk sync on `host`. Its engine is paused while `meanwhile` runs, and then
+    /// handles everything that it has received in one iteration.
     pub(crate) fn during_one_turn(&mut self, host: u64, meanwhile: impl FnOnce(&mut Self)) {
         self.in_sync = Some(host);
         meanwhile(self);
@@ -158,22 +164,23 @@ impl Engines {
         self.in_sync = None;
     }
 
-    /// Holds back the bytes from one host to another on the connections that exist, or lets them
-    /// arrive.
+    /// Holds back the bytes from host `from` to host `to` on their existing connections. If
+    /// `is_held` is false, releases the bytes.
     pub(crate) fn hold(&mut self, from: u64, to: u64, is_held: bool) {
         let wires = self.wires.iter_mut().filter(|wire| (wire.from.0, wire.to.0) == (from, to));
         wires.for_each(|wire| wire.is_held = is_held);
         self.settle();
     }
 
-    /// Makes the next call of a host's state machines hang, or lets it return.
+    /// Makes the next call into a host's state machines hang. If `hangs` is false, lets the hanging
+    /// call return.
     pub(crate) fn hang(&mut self, host: u64, hangs: bool) {
         self.side(host).outside.hangs = hangs;
         self.turn(host);
         self.settle();
     }
 
-    /// Lets each command of group 1 take this long on a host.
+    /// Sets how long `host` takes to apply each command of group 1.
     pub(crate) fn set_apply_time(&mut self, host: u64, time: Duration) {
         let gate = Arc::clone(&self.controls[&host].apply);
         let mut before = gate.passed();
@@ -181,7 +188,8 @@ impl Engines {
         self.side(host).outside.call_time = Some(Box::new(call_time));
     }
 
-    /// Lets each batch of commands in group 1 take this long on a host, whatever its size.
+    /// Sets how long `host` takes to apply each batch of commands in group 1, regardless of the
+    /// batch size.
     pub(crate) fn set_batch_time(&mut self, host: u64, time: Duration) {
         let gate = Arc::clone(&self.controls[&host].apply);
         let mut before = gate.passed();
@@ -190,7 +198,7 @@ impl Engines {
         self.side(host).outside.call_time = Some(Box::new(call_time));
     }
 
-    /// Lets each restore of group 1 take this long on a host.
+    /// Sets how long `host` takes to restore a snapshot of group 1.
     pub(crate) fn set_restore_time(&mut self, host: u64, time: Duration) {
         let gate = Arc::clone(&self.controls[&host].restore);
         let mut before = gate.passed();
@@ -207,7 +215,8 @@ impl Engines {
         self.settle();
     }
 
-    /// Like `cut`, and the hosts cannot reconnect.
+    /// Partitions two hosts: closes the connections between them, as `cut` does, and prevents them
+    /// from reconnecting.
     pub(crate) fn part(&mut self, hosts: [u64; 2]) {
         self.parted.push(hosts);
         self.cut(hosts);
@@ -219,7 +228,8 @@ impl Engines {
         disk.set_capacity(is_full.then(|| disk.used()));
     }
 
-    /// Starts a host on its disk, or on a new one, without opening a group.
+    /// Starts a host on its existing disk, or on a new disk if it has none, without opening a
+    /// group.
     pub(crate) fn start_without_groups(&mut self, host: u64) {
         let mut options = self.options.clone();
         options.id = host;
@@ -244,14 +254,14 @@ impl Engines {
         (first..first + count).map(|call| (host, call)).collect()
     }
 
-    /// The warnings of a host, one in each line.
+    /// Returns the warnings that a host has emitted, one per line.
     pub(crate) fn warnings(&self, host: u64) -> String {
         let events = self.sides[&host].outside.events.iter();
         let warnings = events.filter(|event| matches!(event, Event::Warning { .. }));
         warnings.map(|warning| warning.to_string() + "\n").collect()
     }
 
-    /// Begins a call in group 1.
+    /// Submits the request `what` to group 1 on `host`, without waiting for the result.
     pub(crate) fn ask(&mut self, host: u64, what: Ask) -> Call {
         self.ask_in(1, host, what)
     }
@@ -262,7 +272,7 @@ impl Engines {
         self.begin_call(host)
     }
 
-    /// Begins an operation in group 1.
+    /// Starts an operation of this kind in group 1 on `host`, without waiting for the result.
     pub(crate) fn operate(&mut self, host: u64, kind: OperationKind) -> Call {
         self.operate_in(1, host, kind)
     }
@@ -283,13 +293,13 @@ impl Engines {
         self.wait(call).unwrap();
     }
 
-    /// Applies a command.
+    /// Proposes a command on `host`, and waits until it is applied.
     pub(crate) fn write(&mut self, host: u64, command: &str) {
         let call = self.propose(host, command);
         self.wait(call).unwrap();
     }
 
-    /// The commands of group 1, by a linearizable read.
+    /// Returns the commands that group 1 has applied, using a linearizable read on `host`.
     pub(crate) fn commands(&mut self, host: u64) -> String {
         let read = self.ask(host, Ask::Read(Vec::new()));
         String::from_utf8(self.wait(read).unwrap()).unwrap()
@@ -310,7 +320,7 @@ impl Engines {
         &self.sides[&host].outside.metrics.groups[0]
     }
 
-    /// Whether all groups rest on all hosts.
+    /// Whether every group is resting (idle, not ticked) on every host.
     pub(crate) fn rests(&self) -> bool {
         self.sides.values().flat_map(|side| &side.outside.metrics.groups).all(|it| it.is_resting)
     }
@@ -336,7 +346,7 @@ impl Engines {
     pub(crate) fn run_until(&mut self, is_so: impl Fn(&Self) -> bool) -> Duration {
         let (start, end) = (self.now, self.now + 2 * CALL_TIMEOUT);
         while !is_so(self) {
-            assert!(self.now < end, "waited in vain");
+            assert!(self.now < end, "timed out waiting in virtual time");
             self.advance(end);
         }
         self.now - start
@@ -371,11 +381,11 @@ impl Engines {
             let Some(host) = due.or_else(|| self.deliver()) else { return };
             self.turn(host);
         }
-        panic!("the engines stay busy at {:?}", self.now);
+        panic!("the engines never become idle at virtual time {:?}", self.now);
     }
 
-    /// Delivers the pending bytes or the close of one connection to the receiving engine. Returns
-    /// that engine's host.
+    /// Delivers one connection's pending bytes, or the news that it was closed, to the receiving
+    /// host. Returns the id of that host.
     fn deliver(&mut self) -> Option<u64> {
         self.wires.retain(|wire| wire.to.1.is_some());
         let has_news = |wire: &Wire| !wire.bytes.is_empty() || wire.from.1.is_none();
@@ -392,7 +402,7 @@ impl Engines {
         Some(to.0)
     }
 
-    /// Runs one turn of an engine, and executes its network requests.
+    /// Runs one iteration of a host's engine, and executes the engine's network requests.
     fn turn(&mut self, host: u64) {
         self.side(host).turn();
         for (connection, bytes) in take(&mut self.side(host).outside.sent) {

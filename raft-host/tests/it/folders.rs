@@ -1,4 +1,4 @@
-//! Hosts that restart on an empty folder, or on an older copy of their folder.
+//! Tests of hosts that restart on an empty data folder, or on an older copy of their data folder.
 
 use std::fs;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::operator::copy;
 use crate::support::{Cluster, List, wait_for};
 
 #[test]
-fn the_first_start_waits_for_all_founders_and_reports_the_missing_ones() {
+fn the_first_start_waits_for_all_initial_members_and_reports_the_missing_ones() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     cluster.start(1);
     cluster.start(2);
@@ -22,7 +22,7 @@ fn the_first_start_waits_for_all_founders_and_reports_the_missing_ones() {
 }
 
 #[test]
-fn a_founder_that_lost_its_disk_does_not_vote_and_can_be_replaced() {
+fn an_initial_member_that_lost_its_disk_does_not_vote_and_can_be_replaced() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
     cluster.stop(1);
@@ -33,13 +33,16 @@ fn a_founder_that_lost_its_disk_does_not_vote_and_can_be_replaced() {
     assert!(reason.contains("add it again"), "{reason}");
 
     cluster.remove(2, 1);
-    wait_for("host 1 to be gone", || cluster.group(2).status().members.len() == 2);
+    wait_for("host 1 to be removed from the members", || {
+        cluster.group(2).status().members.len() == 2
+    });
     cluster.group(2).add_member(1, &cluster.addresses[&1]).unwrap();
-    // Host 1 joins as a new member, without a restart.
+    // Host 1 rejoins as a new member, and does not have to be restarted for that.
     assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
 }
 
-/// Rolls host 1 back to an older copy of its folder, with or without a restart after the copy.
+/// Rolls host 1 back to an older copy of its data folder. The host has started once since the copy
+/// was made, or twice if `is_restarted` is set.
 fn put_an_older_copy_back(is_restarted: bool) {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
@@ -65,17 +68,17 @@ fn put_an_older_copy_back(is_restarted: bool) {
 }
 
 #[test]
-fn an_older_copy_of_a_folder_is_refused() {
+fn an_older_copy_of_a_data_folder_is_refused() {
     put_an_older_copy_back(true);
 }
 
 #[test]
-fn an_older_folder_copy_is_refused_even_without_a_restart_since_it_was_made() {
+fn a_data_folder_copy_from_just_one_restart_ago_is_refused() {
     put_an_older_copy_back(false);
 }
 
 #[test]
-fn a_folder_cannot_be_opened_twice() {
+fn a_data_folder_cannot_be_opened_twice() {
     let cluster = Cluster::started(&[1]);
     let error = Host::open(cluster.path(1), &cluster.options(1)).unwrap_err();
     assert_eq!(error.kind, ErrorKind::CannotContinue);
@@ -85,7 +88,7 @@ fn a_folder_cannot_be_opened_twice() {
 }
 
 #[test]
-fn a_folder_is_refused_under_another_id() {
+fn a_data_folder_is_refused_under_another_host_id() {
     let mut cluster = Cluster::started(&[1, 2]);
     cluster.group(1).propose("a").unwrap();
     cluster.hosts.clear();
@@ -96,7 +99,7 @@ fn a_folder_is_refused_under_another_id() {
 }
 
 #[test]
-fn a_host_with_first_start_join_founds_no_group() {
+fn a_host_with_first_start_set_to_join_does_not_bootstrap_a_group() {
     let mut cluster = Cluster::new(&[1]);
     cluster.change = |options| options.first_start = FirstStart::Join;
     cluster.start(1);
@@ -118,7 +121,7 @@ fn hosts_with_different_cluster_names_refuse_each_other() {
 }
 
 #[test]
-fn a_folder_with_unrelated_files_is_rejected_with_advice() {
+fn a_data_folder_with_unrelated_files_is_rejected_with_advice() {
     let cluster = Cluster::new(&[1]);
     fs::create_dir_all(cluster.path(1)).unwrap();
     fs::write(cluster.path(1).join("x.txt"), "").unwrap();

@@ -13,7 +13,7 @@ struct Signal(mpsc::Sender<()>);
 
 impl Wake for Signal {
     fn wake(self: Arc<Self>) {
-        // The test may have stopped polling.
+        // Ignore a send error: the test may have stopped polling the future.
         let _ = self.0.send(());
     }
 }
@@ -34,7 +34,8 @@ fn poll_until<F: Future>(
     }
 }
 
-/// Runs a future to completion. The bounds check that a multi-threaded executor could spawn it.
+/// Runs a future to completion. The `Send + 'static` bounds check that a multi-threaded executor
+/// could spawn the future.
 fn finish<F: Future + Send + 'static>(future: F) -> F::Output {
     poll_until(pin!(future), || false).unwrap()
 }
@@ -52,12 +53,12 @@ fn a_host_and_a_group_open_and_close_without_blocking() {
     held.wait_for_a_call();
     drop(held);
     finish(closing).unwrap();
-    assert_eq!(Arc::strong_count(&controls), 1, "the state machine is dropped");
+    assert_eq!(Arc::strong_count(&controls), 1, "closing should drop the state machine");
     finish(finish(open()).unwrap().close_async()).unwrap();
 }
 
 #[test]
-fn the_host_of_a_dropped_future_is_closed() {
+fn dropping_the_future_that_opens_a_host_closes_the_host() {
     let cluster = Cluster::new(&[1]);
     let mut options = cluster.founder_options(1);
     let (sender, dropped) = mpsc::channel::<()>();
@@ -69,7 +70,7 @@ fn the_host_of_a_dropped_future_is_closed() {
 }
 
 #[test]
-fn the_group_of_a_dropped_future_is_closed() {
+fn dropping_the_future_that_opens_a_group_closes_the_group() {
     let (cluster, controls) = (Cluster::founded(&[1]), Arc::<Controls>::default());
     let group = cluster.probe(1).group;
     index_of(&group, "x");

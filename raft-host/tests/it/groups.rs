@@ -22,7 +22,8 @@ fn open(host: &Host, ids: RangeInclusive<u64>) -> Vec<Group> {
     host.groups(ids.map(new_group)).unwrap()
 }
 
-/// A debug build on a busy machine cannot serve many groups within a short election timeout.
+/// Sets a longer election timeout, because a debug build on a busy machine cannot serve many groups
+/// within a short timeout.
 const fn patient(options: &mut Options) {
     options.election_timeout = Duration::from_secs(1);
 }
@@ -36,7 +37,7 @@ fn leaders(cluster: &Cluster) -> Vec<usize> {
 }
 
 #[test]
-fn many_groups_open_with_shared_syncs_and_keep_their_own_commands() {
+fn opening_many_groups_needs_few_syncs_and_their_commands_stay_separate() {
     const IDS: RangeInclusive<u64> = 2..=101;
     let mut cluster = Cluster::founded_with(&[1, 2, 3], patient);
     let syncs = cluster.host(1).metrics().log.syncs;
@@ -56,11 +57,11 @@ fn many_groups_open_with_shared_syncs_and_keep_their_own_commands() {
 }
 
 #[test]
-fn one_invalid_group_in_a_list_fails_the_opening_of_all() {
+fn opening_several_groups_opens_none_if_one_is_invalid() {
     let cluster = Cluster::founded(&[1]);
     let malformed = new_group(3).with_members([(1, "no port")]);
-    // Each of these is invalid: group 0 is reserved, 1 is open, 2 is in the list already, and the
-    // last has a bad address.
+    // Each of these groups is invalid: id 0 is reserved, group 1 is already open, group 2 would be
+    // listed twice, and `malformed` has a bad address.
     for wrong in [new_group(0), new_group(1), new_group(2), malformed] {
         assert_eq!(kind(cluster.host(1).groups(vec![new_group(2), wrong])), ErrorKind::Misuse);
     }
@@ -72,7 +73,7 @@ fn one_invalid_group_in_a_list_fails_the_opening_of_all() {
 #[test]
 fn groups_with_their_own_initial_members_run_only_on_those_hosts() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
-    // The option `members` does not name this host.
+    // Host 4 is not listed in `Options::members`.
     cluster.start_new(4);
     for (id, hosts) in [(2, [1, 2]), (3, [3, 4])] {
         let members = hosts.map(|host| (host, cluster.addresses[&host].clone()));
@@ -87,7 +88,7 @@ fn groups_with_their_own_initial_members_run_only_on_those_hosts() {
 }
 
 #[test]
-fn per_group_initial_members_reconnect_after_a_restart_before_the_first_election() {
+fn hosts_restarted_before_the_first_election_use_the_groups_own_address_list() {
     let cluster = Cluster::new(&[1, 2]);
     let start = |election_timeout| {
         [1, 2].map(|id| {
@@ -99,7 +100,8 @@ fn per_group_initial_members_reconnect_after_a_restart_before_the_first_election
             (host.groups([group]).unwrap().remove(0), host)
         })
     };
-    // Ticks are so slow that the hosts stop before they have replicated their addresses.
+    // A long election timeout makes the ticks slow. This lets the test stop the hosts before they
+    // replicate their addresses through the group's log.
     let first = start(Duration::from_secs(3));
     wait_for("member ids", || first.iter().all(|(group, _)| group.status().member != 0));
     drop(first);
@@ -108,7 +110,7 @@ fn per_group_initial_members_reconnect_after_a_restart_before_the_first_election
 }
 
 #[test]
-fn a_closed_group_hands_over_persists_and_opens_again() {
+fn a_closed_group_hands_over_leadership_persists_its_state_and_can_be_reopened() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let closed = cluster.probe_with(1, Controls::durable());
     let others = [2, 3].map(|host| cluster.probe(host).group);
@@ -116,7 +118,11 @@ fn a_closed_group_hands_over_persists_and_opens_again() {
     closed.group.transfer_leadership(1).unwrap();
     closed.group.close().unwrap();
     assert_eq!(closed.controls.stored().as_deref(), Some("x"));
-    assert_eq!(Arc::strong_count(&closed.controls), 1, "the state machine is dropped");
+    assert_eq!(
+        Arc::strong_count(&closed.controls),
+        1,
+        "closing the group should drop its state machine"
+    );
     assert!(matches!(kind(closed.group.read("")), ErrorKind::Misuse | ErrorKind::CannotContinue));
     assert!(cluster.host(1).metrics().groups.iter().all(|status| status.group != PROBES));
 
@@ -124,12 +130,16 @@ fn a_closed_group_hands_over_persists_and_opens_again() {
     cluster.write(1, "b");
     let reopened = cluster.probe_with(1, closed.controls);
     assert_eq!(commands(&reopened.group), "x y");
-    assert_eq!(reopened.controls.apply.passed(), 2, "each command is applied once");
-    assert_eq!(kind(closed.group.delete()), ErrorKind::Misuse, "an old handle does not reach it");
+    assert_eq!(reopened.controls.apply.passed(), 2, "each command should be applied exactly once");
+    assert_eq!(
+        kind(closed.group.delete()),
+        ErrorKind::Misuse,
+        "a handle from before the close should not reach the reopened group"
+    );
 }
 
 #[test]
-fn an_old_handle_does_not_reach_a_group_that_is_opening_again() {
+fn calls_on_a_closed_groups_old_handle_fail_while_the_group_is_reopening() {
     let (cluster, controls) = (Cluster::founded(&[1]), Arc::<Controls>::default());
     let old = cluster.probe(1).group;
     index_of(&old, "x");
@@ -164,7 +174,7 @@ fn a_deleted_group_stays_deleted_after_a_restart_and_others_keep_their_data() {
     deleted.group.snapshot().unwrap();
     index_of(&deleted.group, "gone");
     deleted.group.delete().unwrap();
-    assert_eq!(Arc::strong_count(&deleted.controls), 1, "the state machine is dropped");
+    assert_eq!(Arc::strong_count(&deleted.controls), 1, "deleting should drop the state machine");
     cluster.restart(1);
     assert_eq!(cluster.list(1), "a");
     let controls = Arc::<Controls>::default();
@@ -174,7 +184,7 @@ fn a_deleted_group_stays_deleted_after_a_restart_and_others_keep_their_data() {
 }
 
 #[test]
-fn a_removal_notice_during_the_restore_does_not_fail_the_opening() {
+fn opening_a_group_succeeds_if_the_member_learns_of_its_removal_while_restoring() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     let groups = [1, 2, 3].map(|host| open(cluster.host(host), 2..=3));
     for group in &groups[2] {
@@ -219,7 +229,7 @@ fn leaders_spread_evenly_over_the_hosts_that_are_up() {
 }
 
 #[test]
-fn closing_a_host_moves_all_its_leaders_first() {
+fn closing_a_host_first_hands_over_the_leadership_of_all_its_groups() {
     let mut engines = Engines::founded_with(3, 8, |_| {});
     let close = engines.ask_in(0, 1, Ask::Close);
     engines.wait(close).unwrap();

@@ -15,7 +15,8 @@ fn health(engines: &Engines, leader: u64) -> Vec<Health> {
     engines.status(leader).members.iter().map(|member| member.health.unwrap()).collect()
 }
 
-/// Fills the disks of these hosts, and writes until they have noticed.
+/// Fills the disks of these hosts, and writes commands until the hosts have noticed that their
+/// disks are full.
 pub(crate) fn fill_disks(engines: &mut Engines, hosts: &[u64]) {
     hosts.iter().for_each(|host| engines.fill_disk(*host, true));
     while !hosts.iter().all(|host| engines.sides[host].outside.metrics.is_space_short) {
@@ -44,7 +45,8 @@ fn the_leader_reports_the_health_of_each_member() {
     assert!(metrics.contains("member_health{group=\"1\",host=\"4\",state=\"not_running\"} 1"));
     assert!(engines.status(1).to_json().contains("\"disk_full\""));
 
-    // The group is resting, and the leader still learns of a change in health.
+    // The leader learns of a change in a member's health even though the group is resting (idle,
+    // not ticked).
     assert!(engines.status(1).is_resting);
     engines.hang(2, false);
     engines.run(3 * TICK);
@@ -52,7 +54,7 @@ fn the_leader_reports_the_health_of_each_member() {
 }
 
 #[test]
-fn a_leader_with_a_full_disk_hands_over_and_its_commands_wait_for_the_successor() {
+fn a_command_succeeds_under_a_new_leader_when_the_leaders_disk_is_full() {
     let mut engines = Engines::founded(3);
     engines.write(1, "timer:1000");
     fill_disks(&mut engines, &[1]);
@@ -61,22 +63,23 @@ fn a_leader_with_a_full_disk_hands_over_and_its_commands_wait_for_the_successor(
     assert!(engines.wait(command).is_ok() && took <= 3 * ELECTION_TIMEOUT, "{took:?}");
     assert_ne!(engines.status(2).leader, Some(1));
     let warnings = engines.warnings(1);
-    assert!(warnings.contains("hands over, because its disk is full"), "{warnings}");
+    assert!(warnings.contains("hands over leadership, because its disk is full"), "{warnings}");
 }
 
 #[test]
-fn a_leader_with_a_full_disk_hands_over_to_a_member_that_may_reach_more_voters() {
+fn a_leader_with_a_full_disk_and_a_stopped_peer_hands_over_to_the_third_voter() {
     let mut engines = Engines::founded(3);
     fill_disks(&mut engines, &[1]);
     engines.stop(2);
     engines.run(4 * ELECTION_TIMEOUT);
     assert_eq!(engines.status(1).leader, Some(3));
-    // The new leader reaches no more voters either, but reads still succeed.
+    // Host 3, the new leader, cannot commit writes, because host 1's disk is full and host 2 is
+    // stopped. Check that a read on host 3 still succeeds.
     engines.commands(3);
 }
 
 #[test]
-fn a_leader_blocked_by_a_full_disk_hands_over_to_a_better_connected_voter() {
+fn a_leader_hands_over_if_it_reaches_too_few_voters_with_disk_space() {
     let mut engines = Engines::founded(5);
     fill_disks(&mut engines, &[2]);
     [4, 5].into_iter().for_each(|host| engines.part([1, host]));
@@ -87,7 +90,7 @@ fn a_leader_blocked_by_a_full_disk_hands_over_to_a_better_connected_voter() {
 }
 
 #[test]
-fn a_leader_blocked_by_a_full_disk_stays_if_no_voter_is_better_connected() {
+fn a_leader_keeps_leading_if_no_voter_reaches_a_majority_with_disk_space() {
     let mut engines = Engines::founded(5);
     fill_disks(&mut engines, &[2]);
     let term = engines.status(1).term;
@@ -98,7 +101,7 @@ fn a_leader_blocked_by_a_full_disk_stays_if_no_voter_is_better_connected() {
 }
 
 #[test]
-fn with_a_majority_of_full_disks_commands_are_refused_and_the_leader_stays() {
+fn when_most_disks_are_full_the_leader_refuses_commands_but_keeps_leading() {
     for full in [&[1, 2, 3][..], &[1, 2], &[2, 3]] {
         let mut engines = Engines::founded(3);
         engines.write(1, "timer:5000");
@@ -109,7 +112,10 @@ fn with_a_majority_of_full_disks_commands_are_refused_and_the_leader_stays() {
         let error = engines.answer(command).unwrap().clone().unwrap_err();
         assert!(error.kind == ErrorKind::NotAccepted && error.reason.contains("full"), "{error}");
         assert_eq!(engines.status(1).term, term, "{full:?}");
-        assert!(!engines.warnings(1).contains("deadline"), "the timer is not the cause");
+        assert!(
+            !engines.warnings(1).contains("deadline"),
+            "no warning should blame the timer's deadline"
+        );
 
         full.iter().for_each(|host| engines.fill_disk(*host, false));
         engines.run(3 * ELECTION_TIMEOUT);
@@ -118,7 +124,7 @@ fn with_a_majority_of_full_disks_commands_are_refused_and_the_leader_stays() {
 }
 
 #[test]
-fn a_slow_leader_hands_over_to_a_member_that_is_current() {
+fn a_slow_leader_hands_over_to_an_up_to_date_member() {
     let mut engines = Engines::founded(3);
     engines.set_apply_time(1, Duration::from_millis(50));
     engines.propose_many(2, "x", 1000);
@@ -127,15 +133,15 @@ fn a_slow_leader_hands_over_to_a_member_that_is_current() {
 }
 
 #[test]
-fn no_hand_over_chooses_a_member_with_a_backlog() {
+fn leadership_is_never_handed_over_to_a_member_with_an_apply_backlog() {
     for slow in [2, 3] {
         let mut engines = Engines::founded(3);
         engines.set_apply_time(slow, Duration::from_secs(1));
         engines.propose_many(1, "x", 100);
         engines.run(3 * TICK);
         let mut leader = 1;
-        // Each new leader hands over immediately, before it has health reports from the other
-        // members.
+        // Make each new leader hand over immediately, before it has received health reports from
+        // the other members. It still must not choose the slow member.
         for _ in 0..4 {
             let call = engines.operate(leader, OperationKind::HandOver);
             engines.wait(call).unwrap();
@@ -162,7 +168,7 @@ fn leader_balancing_skips_a_host_with_a_full_disk() {
 }
 
 #[test]
-fn a_joiner_votes_only_when_it_applies_commands() {
+fn a_joining_member_is_not_promoted_while_its_state_machine_hangs() {
     let mut engines = Engines::founded(1);
     engines.write(1, "a");
     engines.start(2);
@@ -176,7 +182,7 @@ fn a_joiner_votes_only_when_it_applies_commands() {
 }
 
 #[test]
-fn a_ready_voter_is_not_removed_while_the_others_need_it() {
+fn removing_a_healthy_voter_is_rejected_if_too_few_healthy_voters_would_remain() {
     let remove = |host: u64| Ask::Propose(CommandKind::RemoveMember, host.to_le_bytes().into());
     let mut engines = Engines::founded(3);
     engines.hang(3, true);
@@ -185,7 +191,7 @@ fn a_ready_voter_is_not_removed_while_the_others_need_it() {
     let call = engines.ask(1, remove(2));
     assert_eq!(kind(engines.wait(call)), ErrorKind::Rejected);
 
-    // Removing a dead member does not weaken the group.
+    // Removing a dead member is allowed, because it does not reduce the number of live voters.
     engines.stop(2);
     let call = engines.ask(1, remove(2));
     engines.wait(call).unwrap();
@@ -203,8 +209,9 @@ fn stopping_is_not_safe_while_another_voter_has_a_full_disk() {
 fn a_partitioned_member_is_not_ready_even_with_its_whole_log_applied() {
     let mut engines = Engines::founded(3);
     engines.hang(3, true);
-    // Until the member has applied this change it cannot campaign, so it keeps reporting its
-    // leader.
+    // Add host 4 while the state machine of host 3 hangs. Host 3 then has an unapplied membership
+    // change, which prevents it from campaigning. So it keeps reporting its old leader after that
+    // leader has stopped.
     engines.start(4);
     engines.add_member(1, 4);
     engines.run(2 * ELECTION_TIMEOUT);
@@ -227,17 +234,20 @@ fn a_member_that_waits_for_a_snapshot_is_never_ready() {
     let commands = engines.status(1).commands;
     engines.start(3);
     let took = engines.run_until(|engines| engines.status(3).is_ready);
-    assert!(took > 2 * ELECTION_TIMEOUT, "the snapshot takes a while: {took:?}");
+    assert!(
+        took > 2 * ELECTION_TIMEOUT,
+        "the snapshot transfer should take over two election timeouts, but took {took:?}"
+    );
     assert_eq!(engines.status(3).commands, commands);
 }
 
 #[test]
-fn a_snapshot_alone_does_not_make_a_member_ready() {
+fn a_member_that_restores_a_snapshot_without_reaching_a_leader_is_not_ready() {
     let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_entries = 5);
     engines.stop(3);
     (0..20).for_each(|_| engines.write(1, "x"));
     engines.start(3);
-    // The snapshot arrives, but is not stored yet.
+    // Host 3's background jobs hang, so it receives the leader's snapshot but cannot store it yet.
     engines.hang(3, true);
     engines.run(ELECTION_TIMEOUT);
     (0..20).for_each(|_| engines.write(1, "y"));
@@ -256,7 +266,7 @@ fn a_snapshot_alone_does_not_make_a_member_ready() {
 }
 
 #[test]
-fn a_new_leader_does_not_remove_a_ready_voter_that_the_others_need() {
+fn new_leader_rejects_a_removal_that_would_leave_no_quorum_of_ready_voters() {
     let mut engines = Engines::founded(3);
     engines.hang(3, true);
     engines.write(1, "a");
@@ -268,14 +278,15 @@ fn a_new_leader_does_not_remove_a_ready_voter_that_the_others_need() {
 }
 
 #[test]
-fn after_an_outage_no_member_is_ready_before_the_first_entry_of_its_leader() {
+fn after_an_outage_no_member_is_ready_until_the_new_leader_commits_an_entry() {
     let mut engines = Engines::founded(5);
     engines.stop(2);
     engines.hang(3, true);
     engines.write(1, &"x".repeat(1 << 20));
     engines.run(3 * ELECTION_TIMEOUT);
     [1, 4, 5].into_iter().for_each(|host| engines.stop(host));
-    // Host 2 votes, but has no room for the long entry. So the new leader commits nothing.
+    // Host 2 can vote, but its disk has no room for the 1 MiB entry. So the new leader cannot
+    // commit anything.
     let term = engines.status(3).term;
     engines.start(2);
     engines.fill_disk(2, true);
@@ -293,7 +304,7 @@ fn after_an_outage_no_member_is_ready_before_the_first_entry_of_its_leader() {
 }
 
 #[test]
-fn a_stuck_leader_hands_over_to_a_leaving_voter_if_it_reaches_no_other() {
+fn a_stuck_leader_hands_over_to_a_voter_being_removed_if_no_other_is_reachable() {
     let mut engines = Engines::founded(3);
     engines.part([1, 2]);
     engines.ask(3, Ask::Propose(CommandKind::RemoveMember, 3u64.to_le_bytes().into()));

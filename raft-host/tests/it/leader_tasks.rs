@@ -13,7 +13,7 @@ use crate::pair::ELECTION_TIMEOUT;
 use crate::support::{Cluster, TIMEOUT, steady, wait_for};
 
 #[test]
-fn a_member_leads_only_once_its_state_is_current() {
+fn a_new_leader_reports_its_leadership_only_after_applying_its_log() {
     let mut engines = Engines::founded(2);
     engines.hang(2, true);
     engines.write(1, "x");
@@ -27,7 +27,7 @@ fn a_member_leads_only_once_its_state_is_current() {
 }
 
 #[test]
-fn a_task_runs_in_each_term_of_its_leader_until_the_group_closes() {
+fn a_leader_task_runs_in_each_term_that_its_member_leads_until_the_group_closes() {
     let cluster = Cluster::founded_with(&[1, 2], steady);
     let group = cluster.group(1).clone();
     let (sender, started) = mpsc::channel();
@@ -54,7 +54,7 @@ fn a_task_runs_in_each_term_of_its_leader_until_the_group_closes() {
 }
 
 #[test]
-fn a_panic_of_the_task_reaches_the_caller_during_the_term() {
+fn a_leader_task_panic_reaches_the_caller_of_lead_without_waiting_for_a_new_term() {
     let cluster = Cluster::founded(&[1]);
     let group = cluster.group(1).clone();
     let panic = thread::spawn(move || group.lead(|_| panic!("on purpose"))).join().unwrap_err();
@@ -62,7 +62,7 @@ fn a_panic_of_the_task_reaches_the_caller_during_the_term() {
 }
 
 #[test]
-fn a_member_whose_task_panics_warns_and_hands_over() {
+fn a_member_whose_leader_task_panics_warns_and_hands_over_leadership() {
     let on_thread = |group: Group| drop(group.lead(|_| panic!("on purpose")));
     let as_future = |group: Group| {
         let mut lead = pin!(group.lead_async(async |_| panic!("on purpose")));
@@ -92,7 +92,7 @@ fn fail_task(engines: &mut Engines, leader: u64) -> u64 {
 }
 
 #[test]
-fn a_task_that_keeps_failing_is_tried_on_every_voter_with_backoff() {
+fn failing_leader_task_rotates_leadership_through_all_voters_with_backoff() {
     let (mut engines, mut leader, mut rounds) = (Engines::founded(3), 1, Vec::new());
     for _ in 0..6 {
         let began = engines.now;
@@ -106,7 +106,7 @@ fn a_task_that_keeps_failing_is_tried_on_every_voter_with_backoff() {
 }
 
 #[test]
-fn the_only_voter_begins_a_new_term_for_a_task_that_has_failed() {
+fn the_only_voter_begins_a_new_term_after_its_leader_task_fails() {
     let mut engines = Engines::founded(1);
     assert_eq!(fail_task(&mut engines, 1), 1);
     let term = engines.status(1).term;
@@ -118,7 +118,7 @@ fn the_only_voter_begins_a_new_term_for_a_task_that_has_failed() {
 }
 
 #[test]
-fn the_only_voter_begins_a_new_term_while_its_backlog_is_on_the_disk() {
+fn a_sole_voter_can_resign_while_its_unapplied_entries_are_not_in_memory() {
     let mut engines = Engines::founded_with(1, 1, |options| options.log.memory_bytes = 16 << 10);
     let term = engines.status(1).term;
     engines.hang(1, true);
@@ -134,7 +134,7 @@ fn the_only_voter_begins_a_new_term_while_its_backlog_is_on_the_disk() {
 }
 
 #[test]
-fn a_leader_whose_task_has_failed_skips_unhealthy_voters() {
+fn the_hand_over_after_a_failed_leader_task_skips_unhealthy_voters() {
     for (hanging, successor) in [(&[2][..], 3), (&[2, 3], 1)] {
         let mut engines = Engines::founded(3);
         hanging.iter().for_each(|host| engines.hang(*host, true));

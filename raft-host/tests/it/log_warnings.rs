@@ -9,7 +9,8 @@ use crate::support::Cluster;
 
 const CUT: &str = "discarded an incomplete write";
 
-/// A stopped host whose last write lacks a sector, as after a power failure.
+/// Returns a cluster with one stopped host. One sector of the host's last log write is missing, as
+/// after a power failure.
 fn with_an_unfinished_write() -> Cluster {
     let mut cluster = Cluster::started(&[1]);
     cluster.group(1).propose("a").unwrap();
@@ -27,7 +28,7 @@ fn with_an_unfinished_write() -> Cluster {
 }
 
 #[test]
-fn an_unfinished_write_is_a_warning() {
+fn an_unfinished_log_write_causes_a_warning_at_restart() {
     let mut cluster = with_an_unfinished_write();
     cluster.start(1);
     cluster.wait_for_event(CUT);

@@ -7,7 +7,7 @@ use raftcore_host::{ErrorKind, FirstStart};
 use crate::operator::IN_VAIN;
 use crate::support::{Cluster, wait_for};
 
-/// A group that began with host 1, and has grown to three.
+/// Returns a cluster whose group began with only host 1, and has grown to three members.
 fn grown() -> Cluster {
     let mut cluster = Cluster::founded(&[1]);
     for host in [2, 3] {
@@ -18,7 +18,8 @@ fn grown() -> Cluster {
     cluster
 }
 
-/// Adds a host again through `at`, and checks that the two form a majority without `third`.
+/// Adds `host` to the group again through a call on the host `at`. Then checks that these two hosts
+/// form a majority without the host `third`.
 fn cure(cluster: &mut Cluster, at: u64, host: u64, third: u64) {
     let old = cluster.member(at, host).unwrap().member;
     cluster.add(at, host);
@@ -32,10 +33,11 @@ fn cure(cluster: &mut Cluster, at: u64, host: u64, third: u64) {
 }
 
 #[test]
-fn a_lone_founder_that_lost_its_disk_serves_no_second_history() {
+fn a_sole_initial_member_that_lost_its_disk_does_not_serve_a_duplicate_group() {
     let mut cluster = grown();
     cluster.wipe(1);
-    // On a busy machine the members need longer to connect than the usual wait.
+    // Host 1 waits only a limited time for existing members to contact it. Lengthen that wait with
+    // a longer election timeout, so that the other members connect in time even on a busy machine.
     let mut options = cluster.options(1);
     options.election_timeout = Duration::from_secs(3);
     cluster.start_with(1, &options);
@@ -43,7 +45,8 @@ fn a_lone_founder_that_lost_its_disk_serves_no_second_history() {
     let reason = cluster.wait_for_stop(1);
     assert!(reason.contains("add_member"), "{reason}");
 
-    // The host remembers the existing group even when no member is running to tell it.
+    // Host 1 remembers that the group already exists, even when it restarts while all other members
+    // are down.
     cluster.hosts.clear();
     cluster.start(1);
     cluster.assert_serves_nothing(1);
@@ -53,7 +56,7 @@ fn a_lone_founder_that_lost_its_disk_serves_no_second_history() {
 }
 
 #[test]
-fn a_wiped_sole_founder_with_first_start_join_founds_no_second_group() {
+fn sole_initial_member_wiped_and_restarted_in_join_mode_creates_no_second_group() {
     let mut cluster = grown();
     cluster.hosts.clear();
     cluster.wipe(1);
@@ -66,12 +69,14 @@ fn a_wiped_sole_founder_with_first_start_join_founds_no_second_group() {
 }
 
 #[test]
-fn a_later_member_that_lost_its_disk_is_shown_as_lost_until_it_is_added_again() {
+fn an_added_member_that_lost_its_disk_is_shown_as_lost_until_it_is_added_again() {
     let mut cluster = grown();
     cluster.wipe(3);
     cluster.start(3);
     for at in [1, 2] {
-        wait_for("the loss to show", || cluster.member(at, 3).is_some_and(|it| it.is_lost));
+        wait_for("the status to show host 3 as lost", || {
+            cluster.member(at, 3).is_some_and(|it| it.is_lost)
+        });
         let members = cluster.group(at).status().members;
         assert!(members.iter().all(|it| it.is_lost == (it.host == 3)), "{members:?}");
         assert_eq!(members[2].lag, None);
@@ -98,7 +103,7 @@ fn a_leader_that_lost_its_disk_forms_no_majority_with_a_lagging_member() {
 }
 
 #[test]
-fn the_last_founder_comes_back_when_no_host_in_its_members_is_left() {
+fn a_wiped_initial_member_rejoins_after_all_other_initial_members_were_removed() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     for (old, new) in [(1, 4), (2, 5)] {
         cluster.start_new(new);
@@ -129,12 +134,12 @@ fn errors_give_advice_for_one_lost_disk_and_for_a_lost_majority() {
     let impatient = cluster.group(1).with_timeout(Duration::from_millis(100));
     cluster.wipe(2);
     cluster.start(2);
-    wait_for("the cure for one", || {
+    wait_for("the error to give advice for one lost disk", || {
         impatient.wait_until_voter(2).is_err_and(|error| error.reason.contains("add it again"))
     });
     cluster.wipe(3);
     cluster.start(3);
-    wait_for("the cure for a majority", || {
+    wait_for("an error that recommends `recover_lost_quorum`", || {
         impatient.read("").is_err_and(|error| error.reason.contains("recover_lost_quorum"))
     });
 }

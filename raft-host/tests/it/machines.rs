@@ -41,7 +41,8 @@ fn make_snapshot(cluster: &Cluster) {
         cluster.group(1).propose("a").unwrap();
     }
     cluster.wait_for_event("group 1: snapshot at");
-    // The snapshot becomes durable with the next command's sync.
+    // Propose one more command. Writing that command syncs the log, which also makes the snapshot
+    // durable.
     cluster.group(1).propose("a").unwrap();
 }
 
@@ -56,7 +57,7 @@ fn a_panic_in_a_read_stops_only_its_group() {
 }
 
 #[test]
-fn snapshots_continue_after_a_panic_in_a_frozen_copy() {
+fn snapshots_continue_after_a_panic_while_saving_a_frozen_state() {
     let cluster = with_small_snapshots();
     let broken = cluster.hosts[&1].0.group(2, Box::new(Broken)).unwrap();
     for _ in 0..10 {
@@ -67,7 +68,7 @@ fn snapshots_continue_after_a_panic_in_a_frozen_copy() {
 }
 
 #[test]
-fn a_group_opens_only_when_its_state_is_restored() {
+fn opening_a_group_fails_if_its_state_machine_cannot_restore_the_snapshot() {
     let mut cluster = with_small_snapshots();
     make_snapshot(&cluster);
     cluster.stop(1);
@@ -80,10 +81,11 @@ fn a_group_opens_only_when_its_state_is_restored() {
 }
 
 #[test]
-fn a_snapshot_that_was_reported_before_closing_is_kept() {
+fn a_snapshot_is_kept_if_the_host_closes_right_after_reporting_it() {
     let mut cluster = with_small_snapshots();
     let applied = |cluster: &Cluster| cluster.group(1).status().applied;
-    // No command follows the one that causes the snapshot.
+    // Propose one command at a time, so that the command that triggers the snapshot is the last
+    // one.
     while applied(&cluster) < 10 {
         let before = applied(&cluster);
         cluster.group(1).propose("a").unwrap();

@@ -1,4 +1,4 @@
-//! Hosts that join, leave, move and hand over.
+//! Tests of hosts that join a group, leave it, change their address, or hand over leadership.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
@@ -27,18 +27,20 @@ fn a_new_member_catches_up_and_votes() {
 }
 
 #[test]
-fn a_wrong_address_cannot_stop_a_group() {
+fn adding_a_member_with_a_wrong_address_does_not_stop_the_group() {
     let cluster = Cluster::started(&[1]);
     cluster.group(1).add_member(2, "127.0.0.1:1").unwrap();
     cluster.wait_for_event("host 2: not connected");
     assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
     assert!(!votes(&cluster, 1, 2));
     cluster.group(1).remove_member(2).unwrap();
-    wait_for("host 2 to be gone", || cluster.group(1).status().members.len() == 1);
+    wait_for("host 2 to be removed from the members", || {
+        cluster.group(1).status().members.len() == 1
+    });
 }
 
 #[test]
-fn a_member_that_cannot_be_reached_never_gets_a_vote() {
+fn an_unreachable_new_member_is_never_promoted_to_voter() {
     let mut engines = Engines::founded(1);
     let add = engines.ask(1, Ask::Propose(CommandKind::AddMember, add_member(2, "nowhere:1")));
     engines.wait(add).unwrap();
@@ -48,17 +50,19 @@ fn a_member_that_cannot_be_reached_never_gets_a_vote() {
 }
 
 #[test]
-fn a_leader_can_be_removed_and_comes_back_under_a_new_number() {
+fn a_leader_can_be_removed_and_rejoins_with_a_new_member_id() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(1).propose("a").unwrap();
     let leader = cluster.leader();
     let other = 1 + leader % 3;
     cluster.remove(other, leader);
-    wait_for("the leader to be gone", || {
+    wait_for("the old leader to be removed from the members", || {
         let status = cluster.group(other).status();
         status.members.len() == 2 && status.leader.is_some_and(|now| now != leader)
     });
-    wait_for("the host to notice", || cluster.group(leader).status().stopped.is_some());
+    wait_for("the removed host to notice its removal", || {
+        cluster.group(leader).status().stopped.is_some()
+    });
     assert_eq!(cluster.group(leader).propose("x").unwrap_err().kind, ErrorKind::CannotContinue);
 
     let number = cluster.group(other).add_member(leader, &cluster.addresses[&leader]).unwrap();
@@ -102,7 +106,9 @@ fn a_slow_event_receiver_gets_the_latest_events() {
     cluster.is_released.store(true, Ordering::Relaxed);
     let last = || seen.lock().unwrap().last().copied().flatten();
     wait_for("the latest leader", || last() == Some(leader) || last() == Some(cluster.leader()));
-    // One event was being delivered, and one was queued. A busy machine may add elections.
+    // While `on_event` was blocked, the host kept only two leader events: the one being delivered
+    // and one in the queue. So `on_event` must have missed most of the leader changes. The
+    // assertion allows more than two events, because a busy machine may cause extra elections.
     let seen = seen.lock().unwrap();
     assert!(seen.len() < 8, "all were told: {seen:?}");
 }
@@ -123,13 +129,15 @@ fn a_leader_reports_the_lag_of_its_members() {
 }
 
 #[test]
-fn entries_stay_in_memory_only_while_a_member_lacks_them() {
+fn entries_stay_in_memory_only_until_every_member_has_them() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     let in_memory = |cluster: &Cluster, host| cluster.hosts[&host].0.metrics().log.bytes_in_memory;
     cluster.group(1).propose("a").unwrap();
     cluster.stop(3);
     cluster.group(1).session().unwrap().propose(vec![b'b'; 100_000]).1.unwrap();
-    wait_for("the leader to keep them", || in_memory(&cluster, cluster.leader()) > 100_000);
+    wait_for("the leader to hold in memory the entries that host 3 is missing", || {
+        in_memory(&cluster, cluster.leader()) > 100_000
+    });
     cluster.start(3);
     wait_for("free memory", || (1..=3).all(|host| in_memory(&cluster, host) == 0));
 }
@@ -137,14 +145,15 @@ fn entries_stay_in_memory_only_while_a_member_lacks_them() {
 #[test]
 fn a_leader_that_is_closed_hands_over_first() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
-    // The host may take two election timeouts to hand over.
+    // A closing host waits up to two election timeouts for its leadership transfer. Use a long
+    // election timeout, so that the transfer finishes in time.
     cluster.change = |options| options.election_timeout = Duration::from_secs(3);
     [1, 2, 3].into_iter().for_each(|host| cluster.start(host));
     cluster.group(1).propose("a").unwrap();
     let leader = cluster.leader();
     let (host, group) = cluster.hosts.remove(&leader).unwrap();
     host.close();
-    // The closed leader has seen its successor.
+    // The leader transfers leadership while it closes, so its last status names the new leader.
     let status = group.status();
     assert!(status.leader.is_some_and(|host| host != leader), "{status:?}");
     assert_eq!(cluster.group(1 + leader % 3).propose("b"), Ok(b"1".to_vec()));
@@ -167,7 +176,7 @@ fn a_group_reconnects_after_all_members_have_changed_address() {
 }
 
 #[test]
-fn the_only_voter_leaves_when_its_successor_votes() {
+fn the_only_voter_can_be_removed_once_a_new_member_can_become_a_voter() {
     let mut cluster = Cluster::started(&[1]);
     cluster.add_address(2);
     cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
@@ -180,7 +189,7 @@ fn the_only_voter_leaves_when_its_successor_votes() {
     wait_for("host 2 to connect", || cluster.hosts[&1].0.metrics().connections == 1);
     cluster.group(1).remove_member(1).unwrap();
     cluster.stop(1);
-    wait_for("host 2 to be alone", || votes(&cluster, 2, 2) && !votes(&cluster, 2, 1));
+    wait_for("host 2 to be the only voter", || votes(&cluster, 2, 2) && !votes(&cluster, 2, 1));
     assert_eq!(cluster.group(2).propose("a"), Ok(b"0".to_vec()));
 }
 
@@ -214,13 +223,15 @@ fn one_call_replaces_a_dead_member() {
 }
 
 #[test]
-fn a_member_with_a_lost_disk_is_shown_and_comes_back_by_one_call() {
+fn a_member_with_a_lost_disk_is_shown_as_lost_and_rejoins_with_one_call() {
     let mut cluster = Cluster::started(&[1, 2, 3]);
     cluster.group(3).propose("a").unwrap();
     cluster.stop(3);
     std::fs::remove_dir_all(cluster.path(3)).unwrap();
     cluster.start(3);
-    wait_for("the loss to show", || cluster.group(1).status().members.iter().any(|m| m.is_lost));
+    wait_for("the status to show a member as lost", || {
+        cluster.group(1).status().members.iter().any(|m| m.is_lost)
+    });
     cluster.group(1).add_member(3, &cluster.addresses[&3]).unwrap();
     cluster.group(1).wait_until_voter(3).unwrap();
     cluster.stop(2);

@@ -9,7 +9,7 @@ use crate::support::{Cluster, wait_for};
 
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// Each command takes at least `PAUSE`.
+/// A state machine that takes at least `PAUSE` to apply each command.
 struct Slow;
 
 impl StateMachine for Slow {

@@ -1,5 +1,5 @@
-//! A relay in front of each host, which delays bytes or holds them back. It changes, drops and
-//! reorders nothing within a connection.
+//! A TCP relay in front of each host, which can delay bytes or hold them back. Within a connection,
+//! the relay never changes, drops or reorders bytes.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -13,24 +13,25 @@ use crate::support::{Cluster, free_address};
 /// The offset of the sender's id in the first frame of a connection.
 const SENDER_OFFSET: usize = 29;
 
-/// A sender and a receiver.
+/// The host ids of a sender and a receiver.
 type Direction = (u64, u64);
 
 #[derive(Default)]
 struct Rules {
     delay: Duration,
-    /// In each direction, connections with a number below this value are held back.
+    /// Maps a (sender, receiver) pair to a connection number. The relay holds back the pair's bytes
+    /// on all connections with a lower number.
     held: BTreeMap<Direction, u64>,
     /// The number of the next connection.
     connections: u64,
     has_ended: bool,
 }
 
-/// A handle of the relays.
+/// A handle with which a test controls the relays between the hosts.
 #[derive(Clone, Default)]
 pub(crate) struct Network(Arc<(Mutex<Rules>, Condvar)>);
 
-/// Ends the threads of the relays when it is dropped.
+/// The relays in front of the hosts. Dropping this value ends their threads.
 pub(crate) struct Relays {
     pub(crate) network: Network,
     addresses: Vec<String>,
@@ -77,7 +78,7 @@ impl Network {
         self.change(|rules| rules.held.insert((from, to), rules.connections));
     }
 
-    /// Holds back everything between a host and these others.
+    /// Holds back all bytes between `host` and each host in `others`, in both directions.
     pub(crate) fn isolate(&self, host: u64, others: &[u64]) {
         for &other in others {
             self.hold(host, other);
@@ -85,7 +86,7 @@ impl Network {
         }
     }
 
-    /// Delivers what was held back.
+    /// Stops holding back the bytes from host `from` to host `to`, and delivers those bytes.
     pub(crate) fn release(&self, from: u64, to: u64) {
         self.change(|rules| rules.held.remove(&(from, to)));
     }
@@ -107,7 +108,8 @@ impl Network {
                 return;
             }
             let (network, target) = (self.clone(), target.to_owned());
-            // After an error the caller sees its connection end, as if the host were down.
+            // If relaying fails, the connecting host sees its connection close, as if the target
+            // host were down.
             thread::spawn(move || network.connect(caller, number, host, &target));
         }
     }
@@ -121,7 +123,8 @@ impl Network {
         self.pipe(io::Cursor::new(head).chain(caller), callee, number, (from, to))
     }
 
-    /// Relays one direction of a connection. A close is delayed and held like data.
+    /// Relays one direction of a connection. The closing of the connection is delayed and held back
+    /// just like its data.
     fn pipe(
         &self,
         mut from: impl Read + Send + 'static,
@@ -134,7 +137,7 @@ impl Network {
         thread::spawn(move || {
             let mut buffer = vec![0; 16 << 10];
             while let Ok(len @ 1..) = from.read(&mut buffer) {
-                // The receiver may have closed the connection.
+                // Ignore a send error: the receiver may have closed the connection.
                 let _ = sender.send((Instant::now(), buffer[..len].to_vec()));
             }
         });

@@ -14,7 +14,8 @@ use crate::support::{Cluster, List, wait_for};
 pub(crate) const IN_VAIN: Duration = Duration::from_millis(600);
 
 impl Cluster {
-    /// A running group with the command "a", founded without waiting for an existing group.
+    /// Starts a cluster whose group has applied the command "a". The hosts bootstrap the group at
+    /// once, without first waiting to hear from an existing group.
     pub(crate) fn founded(members: &[u64]) -> Self {
         Self::founded_with(members, |_| {})
     }
@@ -26,7 +27,7 @@ impl Cluster {
         cluster
     }
 
-    /// Starts the founders, and waits until each has applied the command "a".
+    /// Starts the founders (initial members), and waits until each has applied the command "a".
     pub(crate) fn found(&mut self) {
         for host in self.members.clone() {
             self.start_with(host, &self.founder_options(host));
@@ -41,7 +42,7 @@ impl Cluster {
         options
     }
 
-    /// Starts a host that is not a founder.
+    /// Starts a host that is not one of the initial members.
     pub(crate) fn start_new(&mut self, host: u64) {
         self.add_address(host);
         self.start(host);
@@ -52,24 +53,25 @@ impl Cluster {
         self.start(host);
     }
 
-    /// Stops a host and removes its folder.
+    /// Stops a host and deletes its data folder.
     pub(crate) fn wipe(&mut self, host: u64) {
         self.stop(host);
         fs::remove_dir_all(self.path(host)).unwrap();
     }
 
-    /// Adds a host through the host `at`, and waits until it votes.
+    /// Adds `host` to the group through a call on the host `at`, and waits until `host` is a voter.
     pub(crate) fn add(&self, at: u64, host: u64) {
         self.group(at).add_member(host, &self.addresses[&host]).unwrap();
         self.group(at).wait_until_voter(host).unwrap();
     }
 
-    /// Removes a host through the host `at`.
+    /// Removes `host` from the group through a call on the host `at`.
     pub(crate) fn remove(&self, at: u64, host: u64) {
         remove(self.group(at), host);
     }
 
-    /// Replaces a member through `at`. On a busy machine the removal may be refused at first.
+    /// Replaces the member on host `old` with host `new`, through a call on the host `at`. Retries,
+    /// because on a busy machine the removal may be refused at first.
     pub(crate) fn replace(&self, at: u64, old: u64, new: u64) {
         let call = || self.group(at).replace_member(old, new, &self.addresses[&new]);
         wait_for("the replacement", || match call() {
@@ -78,16 +80,18 @@ impl Cluster {
         });
     }
 
-    /// Applies a command exactly once, whatever elections and snapshots come in between.
+    /// Applies a command exactly once, even if elections or snapshots happen meanwhile.
     pub(crate) fn write(&self, at: u64, command: &str) {
         write(self.group(at), [command]);
     }
 
-    /// Writes until these hosts have compacted the entries that a new or stopped member needs.
+    /// Writes to the group until each of `hosts` has compacted its log past the current end. A new
+    /// or stopped member then needs a snapshot to catch up.
     pub(crate) fn outrun(&self, group: &Group, hosts: &[u64]) {
         write(group, ["x"]);
         let missed = group.status().last;
-        // A snapshot compacts the log up to the previous snapshot.
+        // Wait for two snapshots, because a snapshot compacts the log only up to the previous
+        // snapshot.
         let has_dropped = |&host: &u64| {
             self.snapshots_made(host, group.id()).iter().filter(|&&at| at > missed).count() >= 2
         };
@@ -97,19 +101,19 @@ impl Cluster {
         });
     }
 
-    /// The last entries of the snapshots that a host has made in a group.
+    /// Returns the log index of each snapshot that `host` has made in `group`.
     pub(crate) fn snapshots_made(&self, host: u64, group: u64) -> Vec<u64> {
         let about = format!("host {host}: group {group}: snapshot at entry ");
         let index = |line: &String| line.split_once(&about)?.1.split_once(": made")?.0.parse().ok();
         self.told().iter().filter_map(index).collect()
     }
 
-    /// The commands that a host has applied, by a linearizable read.
+    /// Returns the commands that the host `at` has applied, using a linearizable read.
     pub(crate) fn list(&self, at: u64) -> String {
         String::from_utf8(self.group(at).read("").unwrap()).unwrap()
     }
 
-    /// The voters, as the host `at` shows them.
+    /// Returns the voters' host ids, according to the status on the host `at`.
     pub(crate) fn voters(&self, at: u64) -> Vec<u64> {
         let members = self.group(at).status().members;
         let mut voters: Vec<_> =
@@ -122,25 +126,26 @@ impl Cluster {
         wait_for(&format!("the voters {voters:?}"), || self.voters(at) == voters);
     }
 
-    /// The newest member of a host, as the host `at` shows it.
+    /// Returns the member entry for `host` in the status on the host `at`. If there are several,
+    /// returns the newest.
     pub(crate) fn member(&self, at: u64, host: u64) -> Option<MemberStatus> {
         self.group(at).status().members.into_iter().rfind(|member| member.host == host)
     }
 
-    /// Waits until a host has stopped in its group, and returns the reason.
+    /// Waits until the group has stopped on `host`, and returns the reason.
     pub(crate) fn wait_for_stop(&self, host: u64) -> String {
         wait_for_stop(self.group(host))
     }
 
     /// Starts a host that the other hosts refuse, and returns the reason. The refusal may arrive
-    /// before its group is open.
+    /// before the host has opened its group.
     pub(crate) fn start_refused(&self, host: u64) -> String {
         let opened = Host::open(self.path(host), &self.options(host)).unwrap();
         let group = opened.group(1, Box::new(List::default()));
         group.map_or_else(|error| error.reason, |group| wait_for_stop(&group))
     }
 
-    /// Waits for an event of one host.
+    /// Waits until `host` has emitted an event that contains `text`.
     pub(crate) fn wait_until_told(&self, host: u64, text: &str) {
         let prefix = format!("host {host}: ");
         let is_it = |line: &String| {
@@ -168,7 +173,7 @@ fn wait_for_stop(group: &Group) -> String {
     reason.unwrap()
 }
 
-/// Runs the cases of a test side by side, because they mostly wait.
+/// Runs the cases of a test in parallel, because they spend most of their time waiting.
 pub(crate) fn for_each_case<T: Send + Debug>(cases: impl IntoIterator<Item = T>, test: fn(T)) {
     thread::scope(|scope| {
         for case in cases {

@@ -26,20 +26,23 @@ fn a_member_is_ready_when_it_has_a_leader_and_has_caught_up() {
     let applied = probes[&1].group.status().applied;
     let held = controls.apply.hold();
     let late = cluster.probe_with(3, controls);
-    // Heartbeats cap the commit index at the member's log, so only an append shows the member that
-    // it is behind. The barrier wakes the leader, which a member cannot do before it has applied
-    // the member table.
+    // The restarted member `late` has missed the command "y". A heartbeat reports a commit index
+    // only up to the entries that its receiver holds. So `late` needs an append, but an idle leader
+    // sends none. `late` cannot wake the leader, because it has not yet applied the entries that
+    // list the members. So the test wakes the leader with `barrier`.
     wait_for("the commit index", || {
         probes[&1].group.barrier().unwrap();
         late.group.status().commit >= applied
     });
-    wait_for("the lag to show", || !late.group.status().is_ready);
+    wait_for("the lagging member to report that it is not ready", || !late.group.status().is_ready);
     drop(held);
     wait_for("readiness", || late.group.status().is_ready);
     assert_eq!(commands(&late.group.local(0)), "x y");
 
     [1, 2].into_iter().for_each(|host| cluster.stop(host));
-    wait_for("the end of readiness", || !late.group.status().is_ready);
+    wait_for("the member without a leader to report that it is not ready", || {
+        !late.group.status().is_ready
+    });
 }
 
 #[test]
@@ -60,7 +63,7 @@ fn a_member_is_not_ready_while_it_lags_by_more_than_an_election_timeout() {
 }
 
 #[test]
-fn stopping_is_safe_only_while_the_others_are_a_current_majority() {
+fn stopping_is_safe_only_while_the_other_voters_are_an_up_to_date_majority() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     [1, 2, 3].into_iter().for_each(|host| cluster.group(host).wait_until_safe_to_stop().unwrap());
     cluster.stop(3);
@@ -82,7 +85,7 @@ fn the_only_voter_can_neither_stop_safely_nor_hand_over() {
 }
 
 #[test]
-fn a_learner_serves_calls_and_votes_only_after_add_member() {
+fn a_learner_can_serve_calls_but_needs_add_member_to_become_a_voter() {
     let mut cluster = Cluster::founded(&[1]);
     cluster.start_new(2);
     let number = cluster.group(1).add_learner(2, &cluster.addresses[&2]).unwrap();
@@ -106,11 +109,11 @@ fn a_learner_without_a_leader_is_not_ready() {
     cluster.group(1).add_learner(2, &cluster.addresses[&2]).unwrap();
     wait_for("the learner to be ready", || cluster.group(2).status().is_ready);
     cluster.stop(1);
-    wait_for("the learner to notice", || !cluster.group(2).status().is_ready);
+    wait_for("the learner to report that it is not ready", || !cluster.group(2).status().is_ready);
 }
 
 #[test]
-fn every_member_shows_the_newest_metadata_of_all() {
+fn every_member_shows_the_newest_metadata_of_every_member() {
     let mut cluster = Cluster::founded_with(&[1, 2, 3], |options| {
         options.metadata = format!("http {}", options.id).into();
     });
@@ -131,7 +134,7 @@ fn every_member_shows_the_newest_metadata_of_all() {
 }
 
 #[test]
-fn the_status_is_json() {
+fn the_status_can_be_formatted_as_json() {
     let cluster = Cluster::founded_with(&[1], |options| options.metadata = b"a \"b\"\n".into());
     wait_for("the metadata", || !cluster.member(1, 1).unwrap().metadata.is_empty());
     wait_for("readiness", || cluster.group(1).status().is_ready);
@@ -168,7 +171,7 @@ fn a_requested_snapshot_is_stored_when_the_call_returns() {
 }
 
 #[test]
-fn a_durable_machine_persists_without_a_snapshot() {
+fn a_durable_state_machine_is_persisted_without_saving_a_snapshot() {
     let cluster = Cluster::founded_with(&[1], |options| {
         options.persist_interval = Some(Duration::from_millis(20));
     });

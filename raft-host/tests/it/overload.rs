@@ -9,15 +9,15 @@ use crate::engines::{CALL_TIMEOUT, Call, Engines, TICK};
 use crate::health::fill_disks;
 use crate::pair::ELECTION_TIMEOUT;
 
-/// Three members that apply 200 commands in a second.
+/// Returns a group of three members, each of which can apply only 200 commands per second.
 fn slow_group() -> Engines {
     let mut engines = Engines::founded(3);
     (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(5)));
     engines
 }
 
-/// Counts the calls that succeeded, that were not accepted, and that have another outcome or none
-/// yet.
+/// Returns three counts: the calls that succeeded, the calls that were not accepted, and all
+/// remaining calls (pending or with another error).
 fn outcomes(engines: &Engines, calls: &[Call]) -> [usize; 3] {
     let mut counts = [0; 3];
     for call in calls {
@@ -40,15 +40,25 @@ fn excess_commands_in_an_overload_are_refused_at_once_and_reads_continue() {
             engines.run(TICK);
         }
         let [_, refused, _] = outcomes(&engines, &calls[calls.len() - 100..]);
-        assert!(refused >= 50, "{refused} of the last 100 are refused within a tick");
+        assert!(
+            refused >= 50,
+            "only {refused} of the last 100 commands were refused within a tick"
+        );
         let read = engines.ask(3, Ask::Read(Vec::new()));
         assert!(engines.run_until(|engines| engines.answer(read).is_some()) <= ELECTION_TIMEOUT);
 
         engines.run(CALL_TIMEOUT);
         let [applied, _, unknown] = outcomes(&engines, &calls);
         assert_eq!((applied as u64, unknown), (engines.status(1).commands, 0));
-        assert!(applied >= 5500, "{applied} of the 6,000 that fit into 30 s");
-        assert_eq!(engines.status(1).term, term, "equally slow members do not take turns");
+        assert!(
+            applied >= 5500,
+            "only {applied} commands were applied, of the 6,000 that fit into 30 s"
+        );
+        assert_eq!(
+            engines.status(1).term,
+            term,
+            "the leader should not change when all members are equally slow"
+        );
     }
 }
 
@@ -58,8 +68,8 @@ fn members_stay_ready_while_all_hosts_are_overloaded() {
     for tick in 0..200 {
         (1..=3).for_each(|host| calls.extend(engines.propose_many(host, "x", 30)));
         engines.run(TICK);
-        // Skip the first ticks: the flow control windows were filled before the state machines'
-        // speed was known.
+        // Do not check the first 40 ticks. The hosts filled their flow control windows before they
+        // knew how slow the state machines are.
         assert!(tick < 40 || (1..=3).all(|host| engines.status(host).is_ready), "tick {tick}");
     }
     engines.run(CALL_TIMEOUT);
@@ -67,7 +77,7 @@ fn members_stay_ready_while_all_hosts_are_overloaded() {
 }
 
 #[test]
-fn a_burst_that_fits_into_its_timeout_succeeds() {
+fn a_burst_of_commands_that_can_be_applied_within_the_timeout_succeeds() {
     let mut engines = slow_group();
     let calls = engines.propose_many(2, "x", 3800);
     engines.run(CALL_TIMEOUT);
@@ -85,7 +95,7 @@ fn a_burst_that_begins_with_slow_commands_succeeds() {
 }
 
 #[test]
-fn commands_for_a_state_machine_that_hangs_stay_out_of_the_log() {
+fn only_a_few_commands_enter_the_log_while_the_state_machine_hangs() {
     let mut engines = Engines::founded(1);
     engines.hang(1, true);
     for _ in 0..5 {
@@ -117,14 +127,19 @@ fn a_slow_follower_takes_no_more_entries_and_catches_up_from_a_snapshot() {
     engines.hang(3, true);
     let command = "x".repeat(10_000);
     for _ in 0..200 {
-        // The command is rejected, so that the log grows and the state stays small.
+        // The state machine rejects the command, so the log grows while the state stays small.
         let call =
             engines.ask(1, Ask::Propose(CommandKind::Plain, format!("reject{command}").into()));
         assert!(engines.wait(call).is_err());
         engines.run(TICK);
     }
     let files = |host| engines.sides[&host].outside.metrics.log.segments;
-    assert!(files(3) <= files(2) + 1, "{} files, and {} on a healthy member", files(3), files(2));
+    assert!(
+        files(3) <= files(2) + 1,
+        "the slow follower has {} log files, but a healthy member has {}",
+        files(3),
+        files(2)
+    );
     assert!(engines.warnings(3).contains("the state machine is too slow"));
     engines.hang(3, false);
     engines.run_until(|engines| engines.status(3).commands == 200);
@@ -132,7 +147,7 @@ fn a_slow_follower_takes_no_more_entries_and_catches_up_from_a_snapshot() {
 }
 
 #[test]
-fn the_backlog_of_a_leader_that_hangs_does_not_delay_the_others() {
+fn the_backlog_of_a_hanging_leader_does_not_delay_the_other_members() {
     let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 100_000);
     engines.hang(1, true);
     for _ in 0..50 {
@@ -197,7 +212,7 @@ fn forwarded_commands_wait_while_the_connection_is_full() {
 }
 
 #[test]
-fn a_burst_succeeds_if_the_time_of_a_batch_does_not_depend_on_its_size() {
+fn a_burst_of_commands_succeeds_despite_a_high_fixed_cost_per_batch() {
     for millis in [300, 400, 800] {
         let mut engines = Engines::founded(3);
         (1..=3).for_each(|host| engines.set_batch_time(host, Duration::from_millis(millis)));
@@ -208,7 +223,7 @@ fn a_burst_succeeds_if_the_time_of_a_batch_does_not_depend_on_its_size() {
 }
 
 #[test]
-fn commands_whose_refusal_was_lost_free_their_window_slots_in_a_busy_group() {
+fn busy_group_accepts_commands_after_the_leaders_disk_full_reply_was_lost() {
     let mut engines = Engines::founded(3);
     let term = engines.status(1).term;
     fill_disks(&mut engines, &[1, 3]);
@@ -217,7 +232,7 @@ fn commands_whose_refusal_was_lost_free_their_window_slots_in_a_busy_group() {
     engines.propose_many(2, "x", 64);
     engines.cut([1, 2]);
     [1, 3].into_iter().for_each(|host| engines.fill_disk(host, false));
-    // Host 3 keeps every state machine busy.
+    // Commands proposed on host 3 keep every state machine busy.
     (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(20)));
     let run_busy = |engines: &mut Engines, ticks| {
         for _ in 0..ticks {
@@ -232,7 +247,7 @@ fn commands_whose_refusal_was_lost_free_their_window_slots_in_a_busy_group() {
 }
 
 #[test]
-fn a_leader_resends_a_refusal_of_commands_that_was_lost_with_its_connection() {
+fn a_leader_repeats_its_refusal_of_a_command_after_the_connection_breaks() {
     let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 1000);
     (1..=3).for_each(|host| engines.hang(host, true));
     engines.propose(1, &format!("forget:{}", "x".repeat(2000)));

@@ -1,5 +1,5 @@
-//! Two engines without threads and sockets. The caller decides when bytes arrive. The fuzzer uses
-//! this file, too.
+//! Two host engines connected to each other without threads or sockets. The caller decides when
+//! bytes arrive. Both the tests and the fuzzer use this file.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,16 +11,19 @@ use raftcore_host::{Answer, Event, Metrics, Options, StateMachine};
 use raftcore_log::{Folder, SimDisk};
 
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
-/// The connection numbers that an engine gives to its first two connections.
+/// The numbers of an engine's first two connections: the one that it dials, and the one that it
+/// accepts.
 pub(crate) const DIALED: u64 = 1;
 pub(crate) const ACCEPTED: u64 = 2;
-/// A frame's length, its complement and the checksum.
+/// Size of a frame header, in bytes: the frame's length, the complement of that length, and the
+/// checksum.
 pub(crate) const HEADER: usize = 12;
-/// The kind of a frame with a message of the core.
+/// The kind byte of a frame that carries a Raft message.
 pub(crate) const RAFT: u8 = 5;
 
-/// An engine's environment. In a pair, connections that the engine dials later are never
-/// established.
+/// The simulated environment of an engine: clock, connections, calls and jobs. When a test runs two
+/// engines against each other, it establishes only their initial connections. Later dials never
+/// connect.
 #[derive(Default)]
 pub(crate) struct Outside {
     pub(crate) now: Duration,
@@ -28,17 +31,19 @@ pub(crate) struct Outside {
     /// While this is set, no connection accepts bytes.
     pub(crate) is_congested: bool,
     pub(crate) closed: Vec<u64>,
-    /// Each connection that the engine has dialed, and its host.
+    /// The connection number and the target host id of each connection that the engine has dialed.
     pub(crate) dials: Vec<(u64, u64)>,
     pub(crate) requests: Vec<Request>,
     pub(crate) operations: Vec<Operation>,
     pub(crate) answers: BTreeMap<u64, Answer>,
     pub(crate) jobs: Vec<Job>,
-    /// While this is set, no job runs.
+    /// While this is set, none of the engine's background jobs (such as state machine calls) runs.
     pub(crate) hangs: bool,
-    /// Returns the simulated duration of the state machine call that has just run.
+    /// If set, this function is called after each state machine call, and returns how much
+    /// simulated time that call takes.
     pub(crate) call_time: Option<Box<dyn FnMut() -> Duration + Send>>,
-    /// The results of state machine calls with a simulated duration, and when each is due.
+    /// The pending results of state machine calls that take simulated time (see `call_time`). Each
+    /// result is paired with the time at which it is due.
     results: Vec<(Duration, Done)>,
     pub(crate) events: Vec<Event>,
     pub(crate) metrics: Metrics,
@@ -101,7 +106,7 @@ pub(crate) struct Side {
 }
 
 impl Side {
-    /// An engine without groups. Each start of a host needs a seed of its own.
+    /// Opens an engine without groups. Each start of a host needs a different `seed`.
     pub(crate) fn open(options: &Options, disk: &SimDisk, seed: u64) -> Self {
         let folder = Folder::open_on(Arc::new(disk.clone()), &options.log).unwrap();
         let address = options.members.get(&options.id).map_or("", String::as_str);
@@ -109,7 +114,8 @@ impl Side {
         Self { engine: engine.unwrap(), outside: Outside::default() }
     }
 
-    /// Host 1 or 2 with group 1. It has dialed the other one, and accepted a connection.
+    /// Creates host 1 or 2 of a pair, with group 1 open. The host has dialed its peer, and has
+    /// accepted one connection.
     pub(crate) fn new<M: StateMachine + Default + 'static>(id: u64) -> Self {
         let mut options = Options::new(id, [(1, "one"), (2, "two")]);
         options.election_timeout = ELECTION_TIMEOUT;
@@ -129,11 +135,13 @@ impl Side {
         self.engine.turn(&mut self.outside);
     }
 
-    /// The encoded group id and identity with which group frames start. There must be a leader.
+    /// Returns the 16 bytes that address a frame to this group: the group's id, followed by its
+    /// `GroupIdentity`. The group must have a leader.
     pub(crate) fn group_and_identity(&mut self) -> Vec<u8> {
         self.ask(0, Ask::Read(Vec::new()));
         let request = self.outside.sent.values().find(|sent| sent.get(HEADER) == Some(&RAFT));
-        request.expect("a read asks the other host")[HEADER + 1..][..16].to_vec()
+        request.expect("a read should send a Raft message to the other host")[HEADER + 1..][..16]
+            .to_vec()
     }
 
     pub(crate) fn receive(&mut self, connection: u64, bytes: &[u8]) {
@@ -143,7 +151,7 @@ impl Side {
         self.turn();
     }
 
-    /// Whether the next turn has jobs to run.
+    /// Whether the engine's next iteration has background jobs to run.
     pub(crate) const fn has_jobs(&self) -> bool {
         !self.outside.hangs && !self.outside.jobs.is_empty()
     }
@@ -173,13 +181,15 @@ pub(crate) fn frame(kind_and_body: &[u8]) -> Vec<u8> {
     [header.as_flattened(), kind_and_body].concat()
 }
 
-/// A sender's index in the pair, and its connection number.
+/// One direction of a connection, identified by its sender. The first field is the sender's index
+/// in the pair of engines, and the second is the id by which the sender knows the connection.
 pub(crate) type Direction = (usize, u64);
 
 pub(crate) const DIRECTIONS: [Direction; 4] =
     [(0, DIALED), (1, ACCEPTED), (1, DIALED), (0, ACCEPTED)];
 
-/// Delivers what was sent in one direction, and the end of the connection after that.
+/// Delivers the bytes that were sent in one direction of a connection. If the sender has closed the
+/// connection, then delivers the close.
 pub(crate) fn deliver(pair: &mut [Side; 2], (from, connection): Direction) {
     let other_end = DIALED + ACCEPTED - connection;
     let bytes = pair[from].outside.sent.remove(&connection).unwrap_or_default();
@@ -189,7 +199,7 @@ pub(crate) fn deliver(pair: &mut [Side; 2], (from, connection): Direction) {
     pair[1 - from].receive(other_end, &bytes);
 }
 
-/// Runs this many ticks. An election timeout has ten.
+/// Runs both engines for this many ticks. An election timeout is ten ticks.
 pub(crate) fn run(pair: &mut [Side; 2], ticks: u32) {
     for _ in 0..ticks * 2 {
         pair.iter_mut().for_each(|side| side.outside.now += ELECTION_TIMEOUT / 20);

@@ -1,4 +1,4 @@
-//! A state machine whose method calls a test can block and count.
+//! A state machine for tests. A test can block its methods, and count how often they are called.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -9,7 +9,8 @@ use raftcore_host::{ApplyError, At, ErrorKind, Group, Host, Pending, StateMachin
 
 use crate::support::{Cluster, wait_for};
 
-/// Counts the calls that pass through it, and blocks them while it is held.
+/// A gate in a state machine method. It counts the calls that pass, and blocks them while a test
+/// holds the gate closed.
 #[derive(Default)]
 pub(crate) struct Gate {
     state: Mutex<GateState>,
@@ -23,7 +24,7 @@ struct GateState {
     passed: u32,
 }
 
-/// Releases its gate when it is dropped, also when a test fails.
+/// A guard that keeps a `Gate` closed. Dropping the guard opens the gate, even when the test fails.
 pub(crate) struct Held(Arc<Gate>);
 
 impl Gate {
@@ -51,7 +52,7 @@ impl Gate {
 
 impl Held {
     pub(crate) fn wait_for_a_call(&self) {
-        wait_for("a call at the gate", || self.0.blocked() > 0);
+        wait_for("a state machine call to block at the gate", || self.0.blocked() > 0);
     }
 }
 
@@ -72,7 +73,7 @@ pub(crate) struct Controls {
     pub(crate) restore: Arc<Gate>,
     pub(crate) persist: Arc<Gate>,
     is_durable: bool,
-    /// The host's metadata (mark) and the state that the last `persist` stored.
+    /// The host's metadata (the `mark`) and the state, as the last `persist` call stored them.
     database: Mutex<Option<(Vec<u8>, State)>>,
 }
 
@@ -93,9 +94,9 @@ struct State {
     deadline: Option<Duration>,
 }
 
-/// Stores every command, and returns its index. "timer:MILLISECONDS" sets a deadline, at which it
-/// adds "fired@INDEX". "set:ROW:…" replaces the earlier command for that row, and "forget:…" is not
-/// stored. It fails on "fail".
+/// A test state machine that stores every command, and returns the command's index.
+/// "timer:MILLISECONDS" sets a deadline, at which the probe stores "fired@INDEX". "set:ROW:…"
+/// replaces the earlier command for that row. "forget:…" is not stored. "fail" makes `apply` fail.
 pub(crate) struct Probe {
     state: State,
     controls: Arc<Controls>,
@@ -207,7 +208,8 @@ impl Cluster {
         self.probe_with(host, Arc::default())
     }
 
-    /// Opens the group of probes on all running hosts, and waits until it has started on each.
+    /// Opens the group `PROBES` on all running hosts, and waits until the group has started on each
+    /// host.
     pub(crate) fn probes(&self) -> BTreeMap<u64, Member> {
         let probes: BTreeMap<_, _> = self.hosts.keys().map(|&id| (id, self.probe(id))).collect();
         probes.values().for_each(|probe| assert_eq!(probe.group.barrier(), Ok(0)));
@@ -215,12 +217,12 @@ impl Cluster {
     }
 }
 
-/// The commands of a probe or a list, as a read through this handle sees them.
+/// Reads through `group` the commands that its `Probe` or `List` state machine has stored.
 pub(crate) fn commands(group: &Group) -> String {
     String::from_utf8(group.read("").unwrap()).unwrap()
 }
 
-/// Applies a command to a probe, and returns its index.
+/// Proposes a command to a group of `Probe` state machines, and returns the command's index.
 pub(crate) fn index_of(group: &Group, command: &str) -> u64 {
     String::from_utf8(group.propose(command).unwrap()).unwrap().parse().unwrap()
 }
@@ -229,8 +231,8 @@ pub(crate) fn kind<T: std::fmt::Debug>(answer: Result<T, raftcore_host::Error>) 
     answer.unwrap_err().kind
 }
 
-/// Asserts that a call timed out as not accepted. If the engine has stalled for a second, as on a
-/// busy machine, the host reports an unknown outcome instead.
+/// Asserts that a call timed out with `NotAccepted`. Also allows an unknown outcome, which the host
+/// reports if its engine has stalled for a second, as can happen on a busy machine.
 pub(crate) fn assert_times_out<T: std::fmt::Debug>(answer: Result<T, raftcore_host::Error>) {
     let error = answer.unwrap_err();
     let has_stalled = error.reason.contains("the disk of this host hangs");

@@ -1,4 +1,5 @@
-//! Calls on slow links, with bytes that arrive late, and during transfers of leadership.
+//! Tests that calls make progress on slow links, when data is delayed, and during leadership
+//! transfers.
 
 use std::time::Duration;
 
@@ -33,7 +34,8 @@ fn commands_are_applied_while_a_transfer_to_a_dead_or_silent_host_waits() {
         } else {
             network.isolate(3, &[1, 2]);
         }
-        // The transfer request stays pending for longer than any command.
+        // Give the leadership transfer a longer timeout than any command, so that it stays pending
+        // throughout.
         let _transfer =
             cluster.group(caller).with_timeout(10 * TIMEOUT).transfer_leadership_async(3);
         for command in ["b", "c", "d"] {
@@ -43,10 +45,13 @@ fn commands_are_applied_while_a_transfer_to_a_dead_or_silent_host_waits() {
     });
 }
 
-/// Two rules prevent a duplicate, and either is enough: a leader closes the connections of a host's
-/// earlier run, and a host ignores a refusal that is meant for its earlier run.
+/// A host reuses call numbers after a restart. So the leader's late refusal of an old command can
+/// look like a refusal of a new one. The host would then resend the new command, and the group
+/// could apply it twice. Either of two rules prevents that. First, the leader closes the old
+/// connections of a host that has restarted. Second, the restarted host ignores refusals of
+/// commands from before its restart.
 #[test]
-fn a_leaders_refusal_from_before_a_restart_does_not_apply_a_command_twice() {
+fn a_restarted_host_does_not_duplicate_a_command_because_of_a_stale_refusal() {
     let mut engines = Engines::founded(3);
     let restart = |engines: &mut Engines| {
         engines.stop(2);
@@ -55,15 +60,16 @@ fn a_leaders_refusal_from_before_a_restart_does_not_apply_a_command_twice() {
     };
     restart(&mut engines);
 
-    // The first command before the restart is delayed. The first command after it has the same call
-    // number.
+    // Host 2 proposes "old", which is held in the network, and then restarts. Call numbers are
+    // reused after a restart, so its next command, "pay", gets the same call number as "old".
     engines.hold(2, 1, true);
     engines.propose(2, "old");
     restart(&mut engines);
     [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
     let payment = engines.propose(2, "pay");
 
-    // If the old command still arrives, the leader refuses it because of the transfer.
+    // Try to provoke a refusal of "old", which host 2 could mistake for a refusal of "pay". A
+    // leader refuses commands during a leadership transfer, so start one before releasing "old".
     engines.ask(1, Ask::Transfer(3));
     engines.hold(2, 1, false);
     [2, 3].into_iter().for_each(|host| engines.hold(1, host, false));

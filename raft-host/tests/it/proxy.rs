@@ -8,9 +8,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// Forwards connections to an address, and cuts the first connection that exceeds a byte limit.
 pub(crate) struct Proxy {
     pub(crate) address: String,
-    /// How many bytes went to the host behind it.
+    /// The number of bytes that the proxy has forwarded to its target host.
     pub(crate) bytes: Arc<AtomicU64>,
-    /// How many connections it has cut.
+    /// The number of connections that the proxy has cut.
     pub(crate) cuts: Arc<AtomicU64>,
 }
 
@@ -48,6 +48,6 @@ fn copy(mut from: TcpStream, mut to: TcpStream, mut must_cut: impl FnMut(u64) ->
             break;
         }
     }
-    // The other side may have closed it.
+    // Ignore errors: the peer may already have closed the connection.
     let _ = (from.shutdown(Shutdown::Both), to.shutdown(Shutdown::Both));
 }

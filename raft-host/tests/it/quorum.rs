@@ -1,4 +1,5 @@
-//! Membership changes never lose the quorum, and a removed member never counts towards one again.
+//! Tests that a membership change never costs a group its quorum, and that a removed member never
+//! counts towards a quorum again.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,18 +11,21 @@ use crate::network::Relays;
 use crate::operator::for_each_case;
 use crate::support::{Cluster, wait_for};
 
-/// Sets long election timeouts. A leader refuses a removal when voters are silent for two of them,
-/// which on a busy machine would fail tests that cannot retry.
+/// Sets a long election timeout. A leader refuses to remove a member when voters have been silent
+/// for two election timeouts. On a busy machine, a short timeout could cause such a refusal by
+/// accident, and some tests cannot retry the removal.
 const fn patient(options: &mut Options) {
     options.election_timeout = Duration::from_secs(2);
 }
 
 #[test]
-fn removals_that_do_not_wait_for_each_other_take_effect_in_order() {
+fn concurrent_removals_take_effect_in_the_order_of_the_calls() {
     let mut cluster = Cluster::founded_with(&[1, 2, 3, 4], patient);
     cluster.group(1).transfer_leadership(1).unwrap();
     cluster.stop(4);
-    // If the removals ran in order of member numbers, the dead host would become one of two voters.
+    // Host 1 requests three removals without waiting, and must carry them out in that order. Host 4
+    // is down, so the order matters. Removing hosts 2 and 3 first would leave the voters 1 and 4,
+    // which have no live quorum.
     let removals = [4, 2, 3].map(|host| cluster.group(1).remove_member_async(host));
     removals.into_iter().for_each(|removal| removal.wait().unwrap());
     [2, 3].into_iter().for_each(|host| cluster.stop(host));
@@ -57,7 +61,7 @@ fn a_member_that_never_starts_blocks_no_later_change() {
 }
 
 #[test]
-fn one_of_two_members_is_removed_and_added_again_at_once() {
+fn member_of_a_group_of_two_can_be_added_again_right_after_its_removal() {
     for_each_case([1, 2], |leader| {
         let mut cluster = Cluster::founded_with(&[1, 2], patient);
         let group = cluster.group(2).clone();
@@ -75,13 +79,14 @@ fn one_of_two_members_is_removed_and_added_again_at_once() {
 }
 
 #[test]
-fn one_of_two_members_is_switched_off_as_soon_as_its_removal_returns() {
+fn remaining_member_keeps_working_if_the_removed_member_stops_immediately() {
     for_each_case([(1, 1), (2, 1), (1, 2), (2, 2)], |(leader, caller)| {
         let mut cluster = Cluster::new(&[1, 2]);
         let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2]);
         cluster.found();
         cluster.group(2).transfer_leadership(leader).unwrap();
-        // The last bytes that host 1 sends never arrive.
+        // Delay all traffic, so that the last bytes from host 1 are still in transit when it is
+        // isolated below. Those bytes then never arrive.
         network.delay(Duration::from_millis(10));
         cluster.remove(caller, 1);
         network.isolate(1, &[2]);
@@ -91,8 +96,8 @@ fn one_of_two_members_is_switched_off_as_soon_as_its_removal_returns() {
     });
 }
 
-/// Leader 1 changes the voters to 1, 2 and 3. As soon as its status shows that, it and host 4 are
-/// partitioned away.
+/// Calls `change`, which makes the leader (host 1) change the voters to hosts 1, 2 and 3. As soon
+/// as the leader reports these voters, hosts 1 and 4 are partitioned from hosts 2 and 3.
 fn lose_the_leader_when_it_shows_three_voters(founders: &[u64], change: fn(&mut Cluster)) {
     let mut cluster = Cluster::new(founders);
     let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3, 4]);
@@ -122,7 +127,7 @@ fn lose_the_leader_when_it_shows_three_voters(founders: &[u64], change: fn(&mut 
 }
 
 #[test]
-fn any_majority_of_the_shown_voters_elects_a_leader_after_a_promotion() {
+fn the_leader_may_fail_as_soon_as_it_reports_a_voter_as_added() {
     lose_the_leader_when_it_shows_three_voters(&[1, 2], |cluster| {
         cluster.start(3);
         cluster.group(1).add_member(3, &cluster.addresses[&3]).unwrap();
@@ -130,15 +135,16 @@ fn any_majority_of_the_shown_voters_elects_a_leader_after_a_promotion() {
 }
 
 #[test]
-fn any_majority_of_the_shown_voters_elects_a_leader_after_a_removal() {
+fn the_leader_may_fail_as_soon_as_it_reports_a_voter_as_removed() {
     lose_the_leader_when_it_shows_three_voters(&[1, 2, 3, 4], |cluster| cluster.remove(1, 4));
 }
 
 #[test]
-fn a_removed_member_forms_no_majority_with_a_leader_that_has_missed_the_removal() {
+fn stale_leader_cannot_form_a_majority_with_a_removed_member() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3, 4]);
-    // Host 2 must still lead when host 3 has connected again.
+    // Give host 2 a long election timeout, because it must still be the leader when host 3
+    // reconnects.
     cluster.change = |options| options.election_timeout *= if options.id == 2 { 10 } else { 1 };
     cluster.found();
     cluster.group(2).transfer_leadership(2).unwrap();
@@ -150,7 +156,9 @@ fn a_removed_member_forms_no_majority_with_a_leader_that_has_missed_the_removal(
     cluster.write(1, "paid");
     [1, 3, 4].into_iter().for_each(|host| cluster.stop(host));
 
-    // Host 2 still counts host 3 as one of three voters. What was sent meanwhile is lost.
+    // Host 2 has missed the removal of host 3, and still counts host 3 as one of three voters.
+    // Block the existing connections between the two hosts, so that bytes sent on them never
+    // arrive.
     network.hold_existing(3, 2);
     network.hold_existing(2, 3);
     cluster.start(3);

@@ -42,7 +42,7 @@ fn a_local_read_needs_no_quorum() {
 }
 
 #[test]
-fn a_local_read_and_a_watch_wait_for_their_index() {
+fn a_local_read_and_a_watch_wait_until_the_requested_index_is_applied() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let probes = cluster.probes();
     let (writer, reader) = (&probes[&1].group, &probes[&2].group);
@@ -59,7 +59,7 @@ fn a_local_read_and_a_watch_wait_for_their_index() {
 }
 
 #[test]
-fn the_applied_command_index_is_never_below_that_of_a_completed_command() {
+fn index_and_status_include_a_command_as_soon_as_its_proposal_returns() {
     let cluster = Cluster::founded(&[1, 2]);
     let probes = cluster.probes();
     for probe in probes.values().cycle().take(50) {
@@ -69,7 +69,7 @@ fn the_applied_command_index_is_never_below_that_of_a_completed_command() {
 }
 
 #[test]
-fn watches_above_the_limit_are_refused_and_the_others_answered() {
+fn one_watch_too_many_is_refused_and_the_earlier_watches_still_complete() {
     let cluster = Cluster::founded(&[1]);
     let group = cluster.group(1).with_timeout(Duration::from_secs(3600));
     let watches: Vec<_> = (0..65_536).map(|_| group.wait_for_newer_async(1)).collect();

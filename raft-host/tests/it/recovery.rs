@@ -13,12 +13,16 @@ fn a_group_that_lost_its_quorum_continues_from_the_newest_survivor() {
     cluster.group(1).propose("b").unwrap();
     assert_eq!(cluster.group(3).read(""), Ok(b"a b".to_vec()));
     [1, 3, 4, 5].into_iter().for_each(|host| cluster.stop(host));
-    // Hosts 1, 4 and 5 are lost. Host 2 lacks the last command.
+    // Hosts 1, 4 and 5 are lost. Of the survivors, host 2 is missing the last command.
     let folders = [cluster.path(2), cluster.path(3)];
     let folders = [&*folders[0], &*folders[1]];
     let recovered = recover_lost_quorum(&folders).unwrap();
     assert_eq!((recovered.len(), &recovered[0].folder), (1, &cluster.path(3)));
-    assert_eq!(recover_lost_quorum(&folders), Ok(Vec::new()), "nothing is left to do");
+    assert_eq!(
+        recover_lost_quorum(&folders),
+        Ok(Vec::new()),
+        "a second recovery should have nothing to do"
+    );
 
     cluster.start(3);
     cluster.start(2);
@@ -31,7 +35,7 @@ fn a_group_that_lost_its_quorum_continues_from_the_newest_survivor() {
     assert_eq!(hosts, [3, 2]);
 }
 
-/// Three stopped hosts, of which 1 and 2 have the same log.
+/// Returns a cluster of three stopped hosts, in which hosts 1 and 2 have identical logs.
 fn stopped_with_equal_logs() -> Cluster {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     wait_for("equal logs", || {
@@ -47,7 +51,7 @@ fn stopped_with_equal_logs() -> Cluster {
 }
 
 #[test]
-fn an_omitted_survivor_cannot_be_recovered_together_with_an_already_recovered_one() {
+fn repeating_a_recovery_with_an_additional_survivor_is_refused() {
     let cluster = stopped_with_equal_logs();
     let (first, forgotten) = (cluster.path(1), cluster.path(2));
     assert_eq!(recover_lost_quorum(&[&first]).unwrap().len(), 1);
@@ -59,19 +63,20 @@ fn an_omitted_survivor_cannot_be_recovered_together_with_an_already_recovered_on
 }
 
 #[test]
-fn survivors_that_are_recovered_separately_get_different_identities() {
+fn survivors_that_are_recovered_separately_get_different_group_identities() {
     let cluster = stopped_with_equal_logs();
     let [one, other] = [1, 2].map(|host| {
         assert_eq!(recover_lost_quorum(&[&cluster.path(host)]).unwrap().len(), 1);
         let folder = Folder::open(cluster.path(host), &Options::default()).unwrap();
-        // The first record is the member's number, and then the group's identity.
+        // The group's first stored record holds the member id (8 bytes), followed by the group's
+        // identity.
         folder.group(1).unwrap().records().unwrap()[0].1.slice(8..)
     });
     assert_ne!(one, other);
 }
 
 #[test]
-fn a_path_without_a_log_is_refused_and_nothing_changes() {
+fn recovery_refuses_a_path_without_a_log_and_changes_nothing() {
     let cluster = stopped_with_equal_logs();
     let report = || inspect(cluster.path(1), false).unwrap().to_string();
     let before = report();

@@ -33,7 +33,7 @@ fn a_new_host_replaces_a_dead_one_at_its_address() {
 }
 
 #[test]
-fn a_host_that_lost_its_disk_replaces_its_own_member() {
+fn replace_member_lets_the_same_host_rejoin_after_it_lost_its_disk() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     cluster.wipe(3);
     cluster.start(3);
@@ -44,7 +44,7 @@ fn a_host_that_lost_its_disk_replaces_its_own_member() {
 }
 
 #[test]
-fn a_replacement_keeps_the_old_member_until_the_new_one_votes_and_can_be_repeated() {
+fn replace_member_keeps_the_old_voter_until_the_new_one_votes_and_is_repeatable() {
     let mut cluster = Cluster::founded(&[1, 2]);
     cluster.add_address(3);
     let hasty = cluster.group(1).with_timeout(IN_VAIN);
@@ -61,7 +61,7 @@ fn a_replacement_keeps_the_old_member_until_the_new_one_votes_and_can_be_repeate
 }
 
 #[test]
-fn an_invalid_replacement_changes_nothing() {
+fn calling_replace_member_with_invalid_arguments_changes_nothing() {
     let mut cluster = Cluster::founded(&[1]);
     cluster.add_address(2);
     cluster.wait_for_voters(1, &[1]);
@@ -79,7 +79,7 @@ fn an_invalid_replacement_changes_nothing() {
 }
 
 #[test]
-fn waiting_for_a_voter_ends_on_each_host_only_when_it_votes() {
+fn waiting_for_a_new_voter_succeeds_only_once_the_local_status_lists_it() {
     let mut cluster = Cluster::founded(&[1, 2]);
     cluster.add_address(3);
     cluster.group(1).add_member(3, &cluster.addresses[&3]).unwrap();
@@ -93,7 +93,7 @@ fn waiting_for_a_voter_ends_on_each_host_only_when_it_votes() {
 }
 
 #[test]
-fn a_replacement_through_a_host_that_is_behind_removes_the_old_member() {
+fn replace_member_called_on_a_lagging_host_still_removes_the_old_member() {
     for_each_case([true, false], |is_new_known| {
         let mut cluster = Cluster::new(&[1, 2, 3]);
         let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3, 4, 5]);

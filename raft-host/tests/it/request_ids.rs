@@ -1,4 +1,5 @@
-//! Commands that are applied once for an id that the client chose.
+//! Tests of request ids: the client chooses an id for a command, and the group applies the command
+//! only once per id.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,7 @@ fn a_repeated_request_returns_the_first_answer_on_any_member() {
 }
 
 #[test]
-fn only_an_id_reused_for_another_command_gets_request_id_reused_on_any_member() {
+fn every_member_refuses_a_request_id_reused_for_a_different_command() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let probes = cluster.probes();
     probes[&1].group.propose_once("id", "x").unwrap();
@@ -36,7 +37,7 @@ fn only_an_id_reused_for_another_command_gets_request_id_reused_on_any_member() 
 }
 
 #[test]
-fn ids_survive_a_restart_from_a_snapshot_or_a_database() {
+fn request_ids_survive_a_restart_from_a_snapshot_or_a_database() {
     for controls in [Arc::default(), Controls::durable()] {
         let mut cluster = Cluster::founded(&[1]);
         let probe = cluster.probe_with(1, controls);
@@ -50,7 +51,7 @@ fn ids_survive_a_restart_from_a_snapshot_or_a_database() {
 }
 
 #[test]
-fn an_id_has_1_to_128_bytes() {
+fn a_request_id_must_have_1_to_128_bytes() {
     let cluster = Cluster::founded(&[1]);
     for len in [0, 129] {
         assert_eq!(kind(cluster.group(1).propose_once(vec![0; len], "x")), ErrorKind::Misuse);
@@ -62,7 +63,7 @@ fn an_id_has_1_to_128_bytes() {
 }
 
 #[test]
-fn a_full_request_id_table_refuses_new_ids_and_forgets_none() {
+fn a_full_request_id_table_refuses_new_ids_and_keeps_the_existing_ones() {
     let cluster = Cluster::founded_with(&[1], |options| options.max_request_bytes = 4096);
     let group = cluster.probe(1).group;
     let request = |number: u64| group.propose_once(format!("{number:0100}"), "x");
@@ -90,7 +91,9 @@ fn a_request_id_is_forgotten_after_its_retention_window() {
     });
     let group = cluster.probe(1).group;
     let first = group.propose_once("id", "x").unwrap();
-    wait_for("the end of the window", || group.propose_once("id", "x").unwrap() != first);
+    wait_for("the request id's retention period to end", || {
+        group.propose_once("id", "x").unwrap() != first
+    });
     assert_eq!(commands(&group), "x x");
 }
 

@@ -1,4 +1,5 @@
-//! Groups rest while they are idle, and wake when there is work.
+//! Tests that an idle group rests (stops ticking and sending heartbeats), and wakes when there is
+//! work.
 
 use std::io::{self, Read, Write};
 use std::time::Duration;
@@ -15,28 +16,31 @@ use crate::support::{Cluster, wait_for};
 
 fn wait_for_rest(cluster: &Cluster) {
     let hosts: Vec<_> = cluster.hosts.values().map(|(host, _)| host).collect();
-    wait_for("all groups to rest", || {
+    wait_for("all groups to be resting (idle, not ticked)", || {
         hosts.iter().all(|host| host.metrics().groups.iter().all(|status| status.is_resting))
     });
 }
 
 #[test]
-fn resting_groups_send_and_write_nothing() {
+fn idle_resting_groups_send_no_messages_and_write_nothing_to_disk() {
     let [one, fifty] = [1, 50].map(|groups| {
         let mut engines = Engines::founded_with(3, groups, |_| {});
-        // Let the hosts store each other's sync counts first. They do so within an election
-        // timeout.
+        // After startup, each host writes its peers' disk sync counts to its own disk. Let these
+        // writes finish first, because the test asserts that idle hosts write nothing.
         engines.run(ELECTION_TIMEOUT);
         let (sent, written) = (engines.bytes_sent, engines.disk_operations());
         engines.run(10 * ELECTION_TIMEOUT);
         assert_eq!(engines.disk_operations(), written);
         engines.bytes_sent - sent
     });
-    assert_eq!(one, fifty, "only the pings of the hosts are sent");
+    assert_eq!(
+        one, fifty,
+        "idle traffic should be only pings between hosts, whatever the number of groups"
+    );
 }
 
 #[test]
-fn a_call_on_any_member_wakes_the_group_and_it_rests_again() {
+fn a_call_on_any_member_wakes_an_idle_group_which_then_becomes_idle_again() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     for (host, list) in [(1, "a x"), (2, "a x x"), (3, "a x x x")] {
         wait_for_rest(&cluster);
@@ -48,19 +52,19 @@ fn a_call_on_any_member_wakes_the_group_and_it_rests_again() {
 }
 
 #[test]
-fn a_group_rests_while_a_host_is_down_and_wakes_when_it_returns() {
+fn an_idle_group_stops_ticking_while_a_host_is_down_and_wakes_when_it_returns() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     cluster.stop(3);
     cluster.write(1, "b");
     wait_for_rest(&cluster);
     cluster.start(3);
-    // A local read sends no message that could wake the others.
+    // Use a local read, because it sends no message that could wake the other members.
     assert_eq!(commands(&cluster.group(3).local(2)), "a b");
     wait_for_rest(&cluster);
 }
 
 #[test]
-fn a_member_that_opens_its_group_late_gets_heartbeats_from_an_unknown_leader() {
+fn a_returning_member_catches_up_from_an_idle_leader_added_in_its_absence() {
     let mut engines = Engines::founded(3);
     engines.stop(3);
     engines.start(4);
@@ -81,7 +85,7 @@ fn a_member_that_opens_its_group_late_gets_heartbeats_from_an_unknown_leader() {
 }
 
 #[test]
-fn a_member_that_never_opens_its_group_does_not_wake_the_others() {
+fn a_member_that_never_opens_its_group_does_not_wake_the_idle_members() {
     let mut engines = Engines::founded(3);
     engines.stop(3);
     engines.start_without_groups(3);
@@ -112,7 +116,7 @@ enum Fault {
 }
 
 #[test]
-fn resting_followers_elect_a_new_leader_without_a_call() {
+fn an_idle_group_replaces_a_failed_leader_without_any_client_call() {
     for_each_case([Fault::Ends, Fault::FallsSilent, Fault::ClosesTheGroup], |fault| {
         let mut cluster = Cluster::new(&[1, 2, 3]);
         let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3]);
@@ -131,7 +135,7 @@ fn resting_followers_elect_a_new_leader_without_a_call() {
 }
 
 #[test]
-fn a_quickly_restarted_leader_is_not_mistaken_for_the_current_leader() {
+fn a_quick_restart_of_the_leader_causes_a_new_election() {
     let mut engines = Engines::founded(3);
     let term = engines.status(2).term;
     engines.stop(1);
@@ -141,8 +145,8 @@ fn a_quickly_restarted_leader_is_not_mistaken_for_the_current_leader() {
     assert_eq!(seen, [(term + 1, Some(seen[0].1.unwrap())); 3]);
 }
 
-/// Stops these hosts, and asserts that host 1 steps down. It notices the loss at its next tick, and
-/// checks its quorum once per election timeout.
+/// Stops these hosts, and asserts that the leader, host 1, steps down. The leader notices the
+/// stopped hosts at its next tick, and checks its quorum once per election timeout.
 fn assert_steps_down_without(engines: &mut Engines, hosts: &[u64]) {
     let watch = engines.operate(1, OperationKind::WatchLeadership(engines.status(1).term));
     engines.run(ELECTION_TIMEOUT);
@@ -159,7 +163,7 @@ fn a_resting_leader_steps_down_when_it_loses_its_majority() {
 }
 
 #[test]
-fn a_host_that_has_closed_the_group_does_not_count_for_a_resting_leader() {
+fn a_host_that_closed_the_group_does_not_count_towards_an_idle_leaders_quorum() {
     let mut engines = Engines::founded(3);
     let close = engines.operate(3, OperationKind::Close { deletes: false });
     engines.wait(close).unwrap();
@@ -189,7 +193,7 @@ impl StateMachine for Unreadable {
 }
 
 #[test]
-fn followers_wake_when_only_the_group_of_their_leader_stops() {
+fn idle_followers_wake_when_the_leader_stops_but_its_host_keeps_running() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let groups = [1, 2, 3].map(|host| cluster.host(host).group(2, Box::new(Unreadable)).unwrap());
     let mut leader = None;

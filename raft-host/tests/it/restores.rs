@@ -1,4 +1,4 @@
-//! New clusters from backups.
+//! Tests of restoring backups into new clusters.
 
 use std::fs;
 use std::io::{self, Read};
@@ -16,14 +16,15 @@ use crate::operator::copy;
 use crate::support::{Cluster, List, wait_for};
 
 impl Cluster {
-    /// Restores a backup on the first of the members.
+    /// Restores a backup into the data folder of the first host in `self.members`.
     pub(crate) fn restore(&self, mut backup: impl Read) -> Result<Restored, Error> {
         let host = self.members[0];
         restore_backup(&mut backup, &self.path(host), host, self.addresses.clone())
     }
 }
 
-/// A backup with the command "a" and a long one, so that it has several blocks.
+/// Returns a backup that contains the command "a" and one long command, so that the backup spans
+/// several blocks.
 fn long_backup() -> Vec<u8> {
     let cluster = Cluster::founded(&[1]);
     cluster.write(1, &"x".repeat(200_000));
@@ -71,7 +72,8 @@ fn an_old_cluster_at_the_same_addresses_never_mixes_with_the_restored_one() {
     assert_eq!((old.list(3), new.list(1)), ("a old".to_owned(), "a new".to_owned()));
     assert!(old.group(2).status().term < new.group(1).status().term);
 
-    // Host 2 of the old cluster still dials this address, and expects a different folder there.
+    // Start the new cluster's host 3 at the address of the old cluster's host 3. Host 2 of the old
+    // cluster keeps dialing that address, and expects to find the old host 3's data folder.
     old.close(3);
     new.start(3);
     new.wait_for_voters(3, &[1, 3]);
@@ -80,7 +82,7 @@ fn an_old_cluster_at_the_same_addresses_never_mixes_with_the_restored_one() {
 }
 
 #[test]
-fn groups_without_a_command_are_restored_into_one_folder() {
+fn two_groups_one_of_them_empty_can_be_restored_into_one_data_folder() {
     let old = Cluster::founded(&[1]);
     let open = |cluster: &Cluster, host, id| {
         cluster.hosts[&host].0.group(id, Box::new(List::default())).unwrap()
@@ -97,7 +99,7 @@ fn groups_without_a_command_are_restored_into_one_folder() {
 }
 
 #[test]
-fn a_group_that_all_hosts_have_deleted_is_restored_beside_their_other_groups() {
+fn a_group_deleted_on_all_hosts_can_be_restored_into_their_existing_folders() {
     let mut cluster = Cluster::founded(&[1, 2]);
     let backup = backup_of(cluster.group(2));
     cluster.write(1, "mistake");
@@ -137,7 +139,7 @@ fn names_in(path: &Path) -> Vec<String> {
 }
 
 #[test]
-fn an_invalid_backup_is_rejected_and_leaves_no_folder() {
+fn an_invalid_backup_is_rejected_and_leaves_no_data_folder() {
     let whole = long_backup();
     let mut damaged = whole.clone();
     damaged[150_000] ^= 1;
@@ -157,7 +159,11 @@ fn an_invalid_backup_is_rejected_and_leaves_no_folder() {
     }
     fs::create_dir_all(cluster.path(1)).unwrap();
     cluster.restore(&damaged[..]).unwrap_err();
-    assert_eq!(names_in(&cluster.path(1)), [""; 0], "an empty folder stays, and stays empty");
+    assert_eq!(
+        names_in(&cluster.path(1)),
+        [""; 0],
+        "an existing empty data folder should be kept, and stay empty"
+    );
 }
 
 #[test]
@@ -172,7 +178,11 @@ fn a_restore_into_an_unsuitable_folder_is_rejected_and_changes_nothing() {
     let refused = |mut backup: &[u8], id| {
         restore_backup(&mut backup, &path, id, [(id, "127.0.0.1:1")]).unwrap_err()
     };
-    assert_eq!(refused(&other, 1).kind, ErrorKind::CannotContinue, "the folder is in use");
+    assert_eq!(
+        refused(&other, 1).kind,
+        ErrorKind::CannotContinue,
+        "a restore should be refused while the data folder is in use"
+    );
     cluster.close(1);
     let before = inspect(&path, true).unwrap().groups;
     for (error, cause) in [
@@ -196,7 +206,7 @@ fn a_restore_into_an_unsuitable_folder_is_rejected_and_changes_nothing() {
 }
 
 #[test]
-fn wrong_members_are_refused_before_the_backup_is_read() {
+fn an_invalid_member_list_is_refused_before_the_backup_is_read() {
     let cluster = Cluster::new(&[1]);
     for (id, members, cause) in [
         (2, &[(1, "a:1"), (2, "b:1")][..], "only on host 1"),
@@ -214,7 +224,8 @@ fn wrong_members_are_refused_before_the_backup_is_read() {
     assert!(!cluster.folder.exists());
 }
 
-/// A reader that copies a folder, as a crash would leave it, and then returns EOF.
+/// A reader that simulates a crash during a restore: it copies the data folder in its current
+/// state, and then returns EOF.
 struct Crash<'a>(&'a Path, &'a Path);
 
 impl Read for Crash<'_> {
@@ -233,7 +244,8 @@ fn after_a_crash_during_a_restore_the_group_does_not_open_until_it_is_restored_a
         let error = host.group(1, Box::new(List::default())).unwrap_err();
         assert!(error.reason.contains("restore the backup again"), "{error}");
         wait_for("the host to close", || host.try_close().is_ok());
-        // A refused attempt does not make the folder look new.
+        // The data folder is half restored. Try another restore, which fails because its backup is
+        // truncated. Afterwards the folder must still count as half restored, not as new.
         second.restore(&backup[..150_000]).unwrap_err();
     }
     second.restore(&backup[..]).unwrap();
@@ -252,7 +264,7 @@ fn alone() -> [(u64, String); 1] {
 }
 
 #[test]
-fn a_power_loss_at_any_write_leaves_a_whole_group_or_one_that_can_be_restored() {
+fn a_power_loss_during_a_restore_leaves_the_group_complete_or_restorable_again() {
     let backup = backup_of(Cluster::founded(&[1]).group(1));
     let restore =
         |folder: &Folder| restore_backup_on(&mut &backup[..], folder, (1, &alone()), (1, 1));
@@ -282,7 +294,7 @@ fn a_power_loss_at_any_write_leaves_a_whole_group_or_one_that_can_be_restored() 
 }
 
 #[test]
-fn a_set_with_an_invalid_backup_restores_no_group_and_a_crashed_restore_opens_none() {
+fn failed_or_crashed_restore_of_several_backups_restores_none_of_the_groups() {
     let old = Cluster::founded(&[1]);
     let others = [2, 3].map(|id| old.hosts[&1].0.group(id, Box::new(List::default())).unwrap());
     let (first, [second, third]) = (backup_of(old.group(1)), others.each_ref().map(backup_of));
@@ -308,7 +320,8 @@ fn mutated_backups_with_valid_checksums_are_rejected_or_restored() {
     let cluster = Cluster::founded(&[1]);
     cluster.group(1).propose_once("id", "b").unwrap();
     let whole = backup_of(cluster.group(1));
-    // The parts of a backup with one block, each without its checksum.
+    // The byte ranges of the checksummed parts of a one-block backup. Each range excludes the
+    // checksum.
     let parts = [0..20, 24..72, 76..whole.len() - 24, whole.len() - 20..whole.len() - 4];
     let mut restored = 0;
     for (place, byte) in (20..whole.len()).flat_map(|place| [(place, 0), (place, 0xff)]) {

@@ -16,7 +16,8 @@ fn a_repeated_command_is_applied_once_on_all_members() {
     assert_eq!(answer, Ok(b"1".to_vec()));
     assert_eq!(session.repeat(second, "b"), Ok(b"1".to_vec()));
     assert_eq!(cluster.group(2).read(""), Ok(b"a b".to_vec()));
-    // The session has acknowledged the first result, so the group no longer has it.
+    // The session has acknowledged the result of its first command, so the group has discarded that
+    // result.
     assert_eq!(session.repeat(number, "a").unwrap_err().kind, ErrorKind::OutcomeUnknown);
 
     [1, 2, 3].into_iter().for_each(|host| cluster.stop(host));
@@ -25,7 +26,7 @@ fn a_repeated_command_is_applied_once_on_all_members() {
 }
 
 #[test]
-fn only_a_command_that_was_sent_can_be_repeated() {
+fn calling_repeat_with_an_unused_command_number_is_misuse() {
     let cluster = Cluster::started(&[1]);
     let session = cluster.group(1).session().unwrap();
     for number in [0, 1] {
@@ -36,7 +37,7 @@ fn only_a_command_that_was_sent_can_be_repeated() {
 }
 
 #[test]
-fn a_command_in_a_session_has_the_same_limit_as_others() {
+fn a_command_in_a_session_has_the_same_size_limit_as_a_plain_command() {
     let mut cluster = Cluster::new(&[1, 2]);
     cluster.change = |options| options.election_timeout *= 4;
     (1..=2).for_each(|host| cluster.start(host));
@@ -47,10 +48,11 @@ fn a_command_in_a_session_has_the_same_limit_as_others() {
     assert_eq!(answer.unwrap_err().kind, ErrorKind::Misuse);
 }
 
-/// A group keeps no trace of an expired session, so a session that was never opened simulates one.
-/// A real expiry takes a million entries.
+/// This test simulates an expired session with a session id that was never opened, because a real
+/// expiry takes a million entries. The two cases are equivalent, since a group keeps no trace of an
+/// expired session.
 #[test]
-fn a_command_of_an_expired_session_is_not_applied_and_the_error_says_to_stop() {
+fn an_expired_session_applies_nothing_and_tells_the_caller_to_stop_retrying() {
     let mut pair = [1, 2].map(Side::new::<List>);
     run(&mut pair, 60);
     for side in &mut pair {

@@ -46,7 +46,8 @@ impl Seen {
 struct Noting {
     seen: Seen,
     deadline: Option<Duration>,
-    /// Where frozen copies record their calls. If `None`, `freeze` returns no copy.
+    /// Records the calls on the state copies that `freeze` returns. If `None`, `freeze` makes no
+    /// copy.
     frozen: Option<Seen>,
 }
 
@@ -127,7 +128,7 @@ fn every_method_and_callback_of_all_groups_runs_on_one_thread() {
 }
 
 #[test]
-fn values_of_refused_calls_are_dropped_on_the_single_thread() {
+fn arguments_of_refused_calls_are_dropped_on_the_single_thread() {
     let (cluster, seen) = (cluster(&[1]), Seen::default());
     let group = cluster.host(1).group(2, seen.machine()).unwrap();
     assert_eq!(kind(cluster.host(1).group(2, seen.machine())), ErrorKind::Misuse);
@@ -140,7 +141,7 @@ fn values_of_refused_calls_are_dropped_on_the_single_thread() {
 }
 
 #[test]
-fn a_frozen_copy_is_written_on_another_thread() {
+fn a_frozen_copy_of_the_state_is_saved_on_another_thread() {
     let (cluster, seen, frozen) = (cluster(&[1]), Seen::default(), Seen::default());
     let mut machine = seen.machine();
     machine.frozen = Some(frozen.clone());
@@ -159,7 +160,8 @@ fn a_hanging_state_machine_delays_other_groups_but_not_the_engine() {
     index_of(&probes[&2].group, "slow");
     held.wait_for_a_call();
     let mut delayed = cluster.group(1).read_async("");
-    // Host 2 needs the vote and the log of host 1.
+    // This write on host 2 needs host 1 to vote and append to its log, although a state machine on
+    // host 1 hangs.
     cluster.write(2, "b");
     assert_times_out(cluster.group(1).with_timeout(Duration::from_millis(50)).read(""));
     cluster.wait_for_event("all groups wait for it");
@@ -169,7 +171,7 @@ fn a_hanging_state_machine_delays_other_groups_but_not_the_engine() {
 }
 
 #[test]
-fn the_status_has_the_local_address_after_the_first_command() {
+fn the_status_lists_the_hosts_own_address_once_the_group_is_running() {
     let cluster = cluster(&[1]);
     let group = cluster.probe(1).group;
     group.propose("a").unwrap();

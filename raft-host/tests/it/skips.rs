@@ -11,7 +11,8 @@ use crate::operator::{IN_VAIN, for_each_case};
 use crate::support::{Cluster, wait_for};
 use crate::versions::open;
 
-/// Stores each command with its index. It modifies its state before it fails.
+/// A state machine that stores each command with its index. On a failing command, it modifies its
+/// state before it fails.
 #[derive(Default)]
 struct Fragile {
     commands: String,
@@ -46,7 +47,7 @@ impl StateMachine for Fragile {
     }
 }
 
-/// Hosts 1 to `N` with these state machines, after the command "a".
+/// Starts a cluster of hosts 1 to `N` with these state machines, and applies the command "a".
 fn founded<const N: usize>(machines: [Fragile; N]) -> Cluster {
     let mut cluster = Cluster::new(&(1..=N as u64).collect::<Vec<_>>());
     (1..).zip(machines).for_each(|(host, machine)| open(&mut cluster, host, machine).unwrap());
@@ -55,7 +56,8 @@ fn founded<const N: usize>(machines: [Fragile; N]) -> Cluster {
     cluster
 }
 
-/// Proposes "fail" as the second command, and returns a host that has stopped at it.
+/// Proposes "fail" as the group's second command, and returns a host that has stopped because it
+/// could not apply that command.
 fn fail(cluster: &Cluster, at: u64) -> u64 {
     drop(cluster.group(at).propose_once_async("id", "fail"));
     let has_failed = |host: &u64| cluster.group(*host).status().failed_command == Some(2);
@@ -63,13 +65,14 @@ fn fail(cluster: &Cluster, at: u64) -> u64 {
     cluster.hosts.keys().copied().find(has_failed).unwrap()
 }
 
-/// Restarts a host with a program that would apply the command. Only the skip prevents that.
+/// Restarts a host with a corrected state machine, which can apply the command "fail". If an
+/// operator has skipped that command, the host must not apply it even after the correction.
 fn restart_corrected(cluster: &mut Cluster, host: u64) {
     open(cluster, host, corrected()).unwrap();
 }
 
 #[test]
-fn one_call_skips_a_command_on_all_members_and_on_later_ones() {
+fn calling_skip_command_once_takes_effect_on_all_current_and_future_members() {
     let mut cluster = founded::<3>(Default::default());
     let stopped = fail(&cluster, 1);
     let group = cluster.group(stopped);
@@ -95,7 +98,7 @@ fn one_call_skips_a_command_on_all_members_and_on_later_ones() {
 }
 
 #[test]
-fn a_member_that_was_down_learns_the_skip_before_the_command() {
+fn a_member_that_was_down_learns_that_a_command_is_skipped_before_applying_it() {
     let mut cluster = founded::<3>(Default::default());
     cluster.stop(3);
     let stopped = fail(&cluster, 1);
@@ -107,11 +110,13 @@ fn a_member_that_was_down_learns_the_skip_before_the_command() {
 }
 
 #[test]
-fn the_failing_command_of_a_batch_is_named_and_the_others_are_applied() {
+fn a_failure_in_a_batch_reports_the_failing_command_and_the_others_are_applied() {
     for_each_case(["fail", "panic"], |command| {
         let mut cluster = founded([Fragile::default()]);
         cluster.group(1).snapshot().unwrap();
-        // A callback runs between two stages of the engine, so its commands share an entry.
+        // Propose the three commands from a callback, so that they share one log entry. The
+        // callback runs between two stages of the engine's loop, so the engine normally finds all
+        // three queued at once.
         let group = cluster.group(1).clone();
         let propose = move |_| ["b", command, "c"].map(|it| group.propose_async(it));
         cluster.group(1).barrier_with(Box::new(move |answer| drop(propose(answer))));
@@ -121,7 +126,8 @@ fn the_failing_command_of_a_batch_is_named_and_the_others_are_applied() {
         cluster.group(1).skip_command(3).unwrap();
         open(&mut cluster, 1, Fragile::default()).unwrap();
         cluster.write(1, "d");
-        // On a busy machine the last command may have come too late for the entry.
+        // Accept the list with or without the command "c". On a busy machine, "c" may be proposed
+        // too late to share a log entry with the failing command, and may then never be applied.
         let list = cluster.list(1);
         assert!(["a1 b2 c4 d5", "a1 b2 d4"].contains(&&*list), "{list}");
     });
@@ -140,7 +146,7 @@ fn a_command_that_another_member_has_applied_is_not_skipped() {
 }
 
 #[test]
-fn a_member_that_alone_has_skipped_a_command_is_ignored_until_it_is_replaced() {
+fn a_member_that_skipped_a_command_the_others_applied_must_be_replaced() {
     let mut cluster = founded([Fragile::default(), corrected(), corrected()]);
     assert_eq!(fail(&cluster, 2), 1);
     cluster.write(2, "b");
@@ -153,7 +159,8 @@ fn a_member_that_alone_has_skipped_a_command_is_ignored_until_it_is_replaced() {
     repair::skip_command(&folder, 1, 2).unwrap();
     drop(folder);
 
-    // The other members replay their logs while they learn of the skip.
+    // The operator has skipped the command only on host 1. Hosts 2 and 3 learn of the skip after
+    // they restart, while they are still replaying their logs.
     (1..=3).for_each(|host| restart_corrected(&mut cluster, host));
     cluster.wait_until_told(1, "has skipped command 2, which host");
     cluster.write(2, "c");
@@ -169,7 +176,7 @@ fn a_member_that_alone_has_skipped_a_command_is_ignored_until_it_is_replaced() {
 }
 
 #[test]
-fn a_command_that_a_corrected_program_has_applied_can_no_longer_be_skipped() {
+fn a_failed_command_cannot_be_skipped_once_a_corrected_state_machine_applies_it() {
     let mut cluster = founded([Fragile::default()]);
     fail(&cluster, 1);
     restart_corrected(&mut cluster, 1);
@@ -181,12 +188,13 @@ fn a_command_that_a_corrected_program_has_applied_can_no_longer_be_skipped() {
 }
 
 #[test]
-fn a_recovery_that_loses_the_skipped_command_skips_no_other() {
+fn skip_is_forgotten_if_a_recovery_loses_the_command_to_be_skipped() {
     let mut cluster = founded::<3>(Default::default());
     cluster.stop(3);
     let stopped = fail(&cluster, 1);
     cluster.stop(3 - stopped);
-    // Host 3 learns the skip, but finds no leader that would give it the command.
+    // Host 3 will learn that the operator has skipped command 2. It never receives the command
+    // itself, because the group has no leader to replicate it.
     restart_corrected(&mut cluster, 3);
     wait_for("the skip", || {
         cluster.group(stopped).skip_command(2).unwrap();
@@ -202,7 +210,7 @@ fn a_recovery_that_loses_the_skipped_command_skips_no_other() {
 }
 
 #[test]
-fn a_host_that_has_deleted_a_group_with_a_skip_is_added_again() {
+fn a_host_that_deleted_a_group_with_a_skipped_command_can_be_added_again() {
     let mut cluster = founded::<3>(Default::default());
     cluster.stop(3);
     let stopped = fail(&cluster, 1);
@@ -221,11 +229,12 @@ fn a_host_that_has_deleted_a_group_with_a_skip_is_added_again() {
 }
 
 #[test]
-fn a_skip_does_not_wait_for_a_joiner_that_was_never_admitted() {
+fn skip_command_does_not_wait_for_a_joining_host_that_was_never_admitted() {
     let mut engines = Engines::founded(1);
     engines.start(2);
     engines.add_member(1, 2);
-    // The leader binds the folder when it gets the response to its invitation.
+    // The leader invites host 2 to join. Let the hosts exchange messages only until the leader has
+    // recorded host 2's data folder for the new member, so that host 2 is never admitted.
     engines.run_until(|engines| engines.connections() > 0);
     let last = engines.status(1).applied;
     while engines.status(1).applied == last {

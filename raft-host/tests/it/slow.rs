@@ -14,7 +14,7 @@ use crate::probe::{
 };
 use crate::support::{Cluster, TIMEOUT, wait_for};
 
-/// Checks that host 1 leads, replicates, applies and reads in the cluster's own group.
+/// Checks that host 1 can lead, replicate, apply and read in group 1.
 fn assert_group_1_works(cluster: &Cluster) {
     cluster.group(1).transfer_leadership(1).unwrap();
     cluster.write(1, "b");
@@ -114,7 +114,7 @@ fn with_more_hanging_state_machines_than_threads_calls_still_time_out() {
 }
 
 #[test]
-fn a_hanging_receiver_of_events_delays_no_call_and_no_timeout() {
+fn a_hanging_event_callback_does_not_delay_calls_or_timeouts() {
     let (mut cluster, gate) = (Cluster::new(&[1]), Arc::<Gate>::default());
     let mut options = cluster.founder_options(1);
     let held = gate.hold();
@@ -151,11 +151,12 @@ fn a_hanging_callback_delays_only_the_later_callbacks_of_its_group() {
 }
 
 #[test]
-fn a_call_times_out_while_its_read_function_runs_and_nothing_runs_concurrently() {
+fn a_slow_read_function_still_blocks_apply_after_its_call_has_timed_out() {
     let (cluster, gate) = (Cluster::founded(&[1]), Arc::<Gate>::default());
     let (probe, held) = (cluster.probe(1), gate.hold());
     probe.group.barrier().unwrap();
-    // The timeout is longer than the pauses of a busy machine, so the function begins before it.
+    // Use a timeout that is longer than the pauses of a busy machine, so that the read function
+    // starts before the call times out.
     let (group, own) = (probe.group.with_timeout(Duration::from_secs(5)), Arc::clone(&gate));
     let answer = group.read_fn(move || own.pass());
     assert!(matches!(kind(answer), ErrorKind::NotAccepted | ErrorKind::OutcomeUnknown));
@@ -189,7 +190,7 @@ fn a_command_that_is_slow_on_every_member_causes_no_election() {
     (1..=3).for_each(|host| engines.hang(host, true));
     let command = engines.propose(1, "slow");
     engines.run(5 * ELECTION_TIMEOUT);
-    // The leader is the last to finish.
+    // Release the followers first, so that the leader is the last to finish applying the command.
     (2..=3).for_each(|host| engines.hang(host, false));
     engines.run(ELECTION_TIMEOUT);
     engines.hang(1, false);

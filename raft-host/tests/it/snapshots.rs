@@ -14,14 +14,15 @@ fn with_small_snapshots(members: &[u64]) -> Cluster {
     cluster
 }
 
-/// The expected state of the list after `count` numbered commands.
+/// Returns the expected state of the `List` state machine after the `count` commands "c0", "c1" and
+/// so on.
 fn numbers(count: usize) -> Vec<u8> {
     let numbers: Vec<String> = (0..count).map(|number| format!("c{number}")).collect();
     numbers.join(" ").into()
 }
 
 #[test]
-fn a_restart_begins_with_the_last_snapshot() {
+fn a_restarted_host_restores_its_latest_snapshot() {
     let mut cluster = with_small_snapshots(&[1]);
     for number in 0..50 {
         cluster.group(1).propose(format!("c{number}")).unwrap();
@@ -49,7 +50,8 @@ fn a_member_that_is_far_behind_receives_a_snapshot() {
 
 #[test]
 fn a_large_snapshot_transfer_resumes_after_its_connection_broke() {
-    // Use a single voter: another leader would have a different file, and restart the transfer.
+    // Use a single voter, so that the leader cannot change. Another leader would have a different
+    // snapshot file, and would restart the transfer.
     let mut cluster = with_small_snapshots(&[1]);
     let large = "x".repeat(300_000);
     let pending: Vec<_> = (0..60).map(|_| cluster.group(1).propose_async(large.clone())).collect();
@@ -60,7 +62,7 @@ fn a_large_snapshot_transfer_resumes_after_its_connection_broke() {
     let expected = cluster.group(1).read("").unwrap();
     assert!(expected.len() > 18_000_000);
 
-    // The relay cuts the snapshot after two thirds.
+    // The proxy cuts the connection after two thirds of the snapshot.
     cluster.add_address(2);
     let proxy = Proxy::to(&cluster.addresses[&2], 12_000_000);
     let mut options = cluster.options(2);
@@ -70,11 +72,14 @@ fn a_large_snapshot_transfer_resumes_after_its_connection_broke() {
     assert!(cluster.group(2).read("").unwrap() == expected);
     assert_eq!(proxy.cuts.load(Ordering::Relaxed), 1);
     let bytes = proxy.bytes.load(Ordering::Relaxed);
-    assert!(bytes < 24_000_000, "{bytes} bytes were sent: it began again");
+    assert!(
+        bytes < 24_000_000,
+        "{bytes} bytes were sent, so the transfer restarted instead of resuming"
+    );
 }
 
 #[test]
-fn a_host_that_is_closed_while_it_saves_releases_its_folder() {
+fn a_host_closed_while_saving_a_snapshot_releases_its_data_folder() {
     let mut cluster = with_small_snapshots(&[1]);
     let large = "x".repeat(300_000);
     for _ in 0..5 {
@@ -102,7 +107,8 @@ fn a_member_needs_only_one_snapshot_however_slow_the_transfer() {
     cluster.add_address(2);
     cluster.start(2);
     cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
-    // Meanwhile the host takes many snapshots, and compacts the entries that no member needs.
+    // During the slow snapshot transfer, the sending host takes many more snapshots, and compacts
+    // the entries that no member needs.
     let has = |text: &str| cluster.told().iter().filter(|line| line.contains(text)).count();
     wait_for("the snapshot to arrive", || {
         cluster.group(1).propose("small").unwrap();
@@ -134,7 +140,8 @@ fn a_damaged_snapshot_is_reported_and_replaced() {
         count += 1;
         is_compacted
     });
-    // Restart with the default options, so that only the corruption can cause another snapshot.
+    // Restart with the default options, so that only the damaged snapshot file can trigger another
+    // snapshot.
     cluster.change = |_| {};
     [1, 2].into_iter().for_each(|host| cluster.stop(host));
     [1, 2].into_iter().for_each(|host| cluster.start(host));
@@ -161,7 +168,8 @@ fn a_member_that_has_moved_receives_a_snapshot_at_its_new_address() {
     for count in 0..200 {
         session.propose(format!("c{count}")).1.unwrap();
     }
-    // The other hosts were started with host 3's old address.
+    // Give host 3 a new address. The other hosts know only its old address, from their start
+    // options.
     cluster.add_address(3);
     cluster.start(3);
     assert_eq!(cluster.group(3).read(""), Ok(numbers(200)));

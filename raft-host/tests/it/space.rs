@@ -1,5 +1,5 @@
-//! Disk space, in virtual time and with one volume per host: hosts free their disks, and the
-//! guide's rule for the disk size holds.
+//! Tests of disk space, in virtual time and with one volume per host. They check that hosts free
+//! disk space, and that the minimum disk size in the user guide is enough.
 
 use raftcore_host::engine::{Ask, CommandKind, Job, OperationKind, Reader};
 use raftcore_host::{Answer, ErrorKind, Health, Options};
@@ -11,9 +11,9 @@ use crate::pair::ELECTION_TIMEOUT;
 const KIB: u64 = 1024;
 const FILE: u64 = 32 * KIB;
 const ROW: u64 = 4 * KIB;
-/// The total size of all groups' states.
+/// The total size of the state of all groups, in bytes.
 const STATE: u64 = 100 * ROW;
-/// The minimum disk size according to the guide.
+/// The minimum disk size according to the user guide, in bytes.
 const VOLUME: u64 = 3 * STATE + FILE + 6 * FILE;
 
 fn small_files(options: &mut Options) {
@@ -25,7 +25,8 @@ fn frequent_snapshots(options: &mut Options) {
     options.snapshot_bytes = 128 * KIB;
 }
 
-/// Overwrites rows of some groups in turn, so that the state keeps its size.
+/// A cluster with a write load that overwrites the rows of some groups in rotation, so that the
+/// size of the state stays constant.
 struct Load {
     engines: Engines,
     groups: u64,
@@ -59,7 +60,7 @@ impl Load {
         answer
     }
 
-    /// Overwrites the whole state this many times. No command may be refused.
+    /// Overwrites the whole state `times` times. Panics if a command fails.
     #[track_caller]
     fn write(&mut self, times: u64) {
         for _ in 0..times * STATE / ROW {
@@ -69,20 +70,22 @@ impl Load {
         }
     }
 
-    /// Gives group 1 all the state, and stores it in a snapshot.
+    /// Fills group 1 with `STATE` bytes of rows, and stores that state in a snapshot.
     fn fill_first_group(&mut self) {
         (0..STATE / ROW).for_each(|row| drop(self.try_set(1, row).unwrap()));
         let snapshot = self.engines.operate(1, OperationKind::Snapshot);
         self.engines.wait(snapshot).unwrap();
     }
 
-    /// Overwrites one row of group 2 until this many bytes are logged. No command may be refused.
+    /// Repeatedly overwrites one row of group 2, until `bytes` bytes have been written to the log.
+    /// Panics if a command is refused.
     fn write_to_second_group(&mut self, bytes: u64) {
         (0..bytes / ROW).for_each(|_| drop(self.try_set(2, 0).unwrap()));
     }
 
-    /// Runs a hanging host's jobs until one has this name, returns that job, and lets the host
-    /// continue.
+    /// `host` must be hanging, so that its jobs are queued but not run. Runs those jobs in order
+    /// until it finds one whose name contains `name`. Returns that job without running it, and ends
+    /// the hang.
     fn take_job(&mut self, host: u64, name: &str) -> Job {
         let job = loop {
             let side = self.engines.sides.get_mut(&host).unwrap();
@@ -120,10 +123,13 @@ impl Load {
         self.engines.run_until(|engines| applied(engines, host) == applied(engines, 1));
     }
 
-    /// Fills the disk from outside, and writes until the host refuses commands.
+    /// Simulates another program filling the disk of host 1, and writes until the host refuses
+    /// commands.
     fn fill_from_outside(&mut self) {
         self.disk(1).set_capacity(Some(self.disk(1).used()));
-        let refusal = (0..1000).find_map(|_| self.try_write().err()).expect("the disk is full");
+        let refusal = (0..1000)
+            .find_map(|_| self.try_write().err())
+            .expect("a write should be refused, because the disk is full");
         assert_eq!(refusal.kind, ErrorKind::NotAccepted, "{refusal}");
     }
 }
@@ -131,8 +137,8 @@ impl Load {
 #[test]
 fn a_disk_of_the_documented_minimum_size_accepts_every_command() {
     for groups in [1, 2, 10] {
-        // With the default snapshot interval, the disk is smaller than the log between two
-        // snapshots.
+        // `small_files` keeps the default snapshot interval. That is the harder case, because the
+        // log written during one full interval would not fit on the disk.
         for change in [small_files, frequent_snapshots] {
             let mut load = Load::new(3, groups, change);
             (1..=3).for_each(|host| load.disk(host).set_capacity(Some(VOLUME)));
@@ -146,7 +152,7 @@ fn a_disk_of_the_documented_minimum_size_accepts_every_command() {
 }
 
 #[test]
-fn a_follower_on_a_small_volume_catches_up_from_a_log_that_is_longer() {
+fn a_follower_on_a_small_volume_catches_up_from_a_log_larger_than_that_volume() {
     for groups in [1, 10] {
         let mut load = Load::new(3, groups, small_files);
         load.disk(3).set_capacity(Some(VOLUME));
@@ -173,8 +179,9 @@ fn a_follower_on_a_small_volume_catches_up_from_snapshots() {
 }
 
 #[test]
-fn a_follower_with_the_extra_room_in_the_guide_catches_up_under_load() {
-    // The load overwrites the whole state once per election timeout.
+fn a_follower_with_the_documented_extra_disk_space_catches_up_under_load() {
+    // `written` is how many times the whole state is overwritten while host 3 restores its
+    // snapshot. The load overwrites the state once per election timeout.
     for written in [1, 3] {
         let mut load = Load::new(3, 1, frequent_snapshots);
         (1..=3).for_each(|host| load.disk(host).set_capacity(Some(VOLUME + 8 * written * STATE)));
@@ -190,7 +197,7 @@ fn a_follower_with_the_extra_room_in_the_guide_catches_up_under_load() {
 }
 
 #[test]
-fn a_follower_whose_state_machine_hangs_keeps_the_room_for_its_snapshot() {
+fn a_follower_still_has_room_for_a_snapshot_after_its_state_machine_hung() {
     let mut load = Load::new(3, 1, small_files);
     load.disk(3).set_capacity(Some(VOLUME));
     load.write(2);
@@ -201,7 +208,8 @@ fn a_follower_whose_state_machine_hangs_keeps_the_room_for_its_snapshot() {
     assert_eq!(load.count_warnings(3, "no snapshot was made"), 0, "{:#?}", load.warnings(3));
 }
 
-/// Host 3 is being sent a snapshot, and accepts none of its chunks.
+/// Returns a cluster in which the leader is sending host 3 a snapshot, and host 3 accepts none of
+/// the chunks.
 fn loading_member() -> Load {
     let mut load = Load::new(3, 1, frequent_snapshots);
     load.engines.stop(3);
@@ -214,7 +222,7 @@ fn loading_member() -> Load {
 }
 
 #[test]
-fn the_log_for_a_member_that_loads_a_snapshot_does_not_fill_the_leader() {
+fn leaders_disk_does_not_fill_up_while_a_member_is_loading_a_snapshot() {
     let mut load = loading_member();
     load.disk(1).set_capacity(Some(VOLUME.max(load.disk(1).used())));
     load.write(8);
@@ -226,7 +234,7 @@ fn the_log_for_a_member_that_loads_a_snapshot_does_not_fill_the_leader() {
 }
 
 #[test]
-fn a_leader_with_a_full_disk_stops_sending_a_snapshot_that_it_has_replaced() {
+fn a_leader_with_a_full_disk_aborts_the_transfer_of_an_outdated_snapshot() {
     let mut load = loading_member();
     load.write(3);
     load.engines.fill_disk(1, true);
@@ -237,10 +245,10 @@ fn a_leader_with_a_full_disk_stops_sending_a_snapshot_that_it_has_replaced() {
 }
 
 #[test]
-fn a_full_disk_frees_the_part_of_a_snapshot_whose_sender_is_gone() {
+fn a_host_with_a_full_disk_deletes_a_partial_snapshot_whose_sender_is_down() {
     let mut load = Load::new(3, 2, |options| {
         frequent_snapshots(options);
-        // Only the first of two chunks arrives.
+        // Throttle the snapshot transfer, so that only the first of its two chunks arrives.
         options.snapshot_bytes_per_second = KIB;
     });
     load.engines.stop(3);
@@ -252,7 +260,10 @@ fn a_full_disk_frees_the_part_of_a_snapshot_whose_sender_is_gone() {
     load.engines.stop(1);
     load.engines.run(3 * ELECTION_TIMEOUT);
     let before = load.disk(3).used();
-    assert!(before > 2 * STATE, "the sender may come back");
+    assert!(
+        before > 2 * STATE,
+        "the partial snapshot should be kept, because its sender may return"
+    );
     load.engines.fill_disk(3, true);
     let command = vec![b'x'; 3 * FILE as usize];
     load.engines.ask_in(2, 3, Ask::Propose(CommandKind::Plain, command));
@@ -261,7 +272,7 @@ fn a_full_disk_frees_the_part_of_a_snapshot_whose_sender_is_gone() {
 }
 
 #[test]
-fn a_volume_of_the_size_in_the_guide_is_enough_with_the_log_of_a_closed_group() {
+fn a_disk_of_the_documented_size_is_enough_even_with_the_log_of_a_closed_group() {
     for logged in [STATE / 4, STATE, 2 * STATE] {
         let mut load = Load::new(1, 2, small_files);
         // Alternate between the groups, so that their entries share the log files.
@@ -292,11 +303,14 @@ fn a_closed_group_drops_the_log_that_its_snapshot_covers() {
 }
 
 #[test]
-fn a_member_that_stalls_after_its_snapshot_does_not_keep_the_log_of_the_leader() {
+fn the_leader_stops_keeping_entries_for_a_member_that_stalls_after_a_snapshot() {
     let mut load = loading_member();
     load.engines.hang(3, false);
     load.wait_until_current(3);
-    // Host 3 has no backlog, which would also make the leader release the retained log.
+    // The leader should stop keeping entries for host 3 merely because host 3 makes no progress. So
+    // stall host 3 by filling its disk. Hanging its state machine would not test that, because host
+    // 3 would report a backlog of unapplied entries. A separate rule already stops the leader from
+    // keeping entries for such a member.
     load.engines.fill_disk(3, true);
     load.write(15);
     assert!(load.disk(1).used() < 5 * STATE, "{} bytes", load.disk(1).used());
@@ -311,7 +325,7 @@ fn a_local_snapshot_superseded_by_the_leaders_snapshot_is_deleted() {
     load.engines.hold(1, 3, true);
     load.write(4);
     load.engines.run(5 * ELECTION_TIMEOUT);
-    assert_eq!(load.snapshot_files(3), 1, "the leader's has arrived");
+    assert_eq!(load.snapshot_files(3), 1, "the leader's snapshot should have arrived");
     load.engines.sides.get_mut(&3).unwrap().engine.on_done(save.run());
     load.wait_until_current(3);
     assert_eq!(load.snapshot_files(3), 1);
@@ -332,7 +346,8 @@ fn a_snapshot_transfer_aborted_during_its_last_chunk_leaves_no_file() {
 fn a_state_that_is_too_large_for_another_snapshot_does_not_stop_other_groups() {
     let mut load = Load::new(1, 2, frequent_snapshots);
     load.fill_first_group();
-    // This lets group 1 drop the log that its snapshot covers.
+    // A snapshot compacts the log only up to the previous snapshot. So write one more command and
+    // take a second snapshot, to drop the entries that group 1's first snapshot covers.
     load.engines.write(1, "x");
     load.engines.operate(1, OperationKind::Snapshot);
     load.write_to_second_group(FILE);
@@ -341,7 +356,7 @@ fn a_state_that_is_too_large_for_another_snapshot_does_not_stop_other_groups() {
 }
 
 #[test]
-fn a_snapshot_that_can_never_fit_does_not_make_other_groups_save() {
+fn a_snapshot_that_can_never_fit_does_not_force_snapshots_of_other_groups() {
     let mut load = Load::new(3, 2, frequent_snapshots);
     load.engines.stop(3);
     (0..4).for_each(|_| load.fill_first_group());
@@ -357,13 +372,16 @@ fn a_snapshot_that_can_never_fit_does_not_make_other_groups_save() {
     assert_eq!(health, [Health::DiskFull, Health::Healthy]);
     let events = &load.engines.sides[&3].outside.events;
     let made = events.iter().filter(|event| event.to_string().contains("made,")).count();
-    assert!(made <= 2, "{made} snapshots for a log of little more than one file");
+    assert!(
+        made <= 2,
+        "too many snapshots ({made}) were made for a log of little more than one file"
+    );
     load.disk(3).set_capacity(None);
     load.wait_until_current(3);
 }
 
 #[test]
-fn a_save_that_hangs_does_not_keep_another_group_from_freeing_the_disk() {
+fn a_hanging_snapshot_save_does_not_keep_another_group_from_freeing_disk_space() {
     let mut load = Load::new(1, 2, |options| {
         (options.log.segment_bytes, options.log.reserve_bytes) = (FILE, 4 * FILE);
     });
@@ -379,7 +397,7 @@ fn a_save_that_hangs_does_not_keep_another_group_from_freeing_the_disk() {
 }
 
 #[test]
-fn a_full_disk_drops_the_log_that_its_snapshot_covers() {
+fn a_host_with_a_full_disk_drops_the_log_that_its_snapshot_covers() {
     let mut load = Load::new(1, 1, |options| {
         small_files(options);
         options.snapshot_bytes = 2 * STATE;
@@ -404,7 +422,7 @@ fn a_restart_on_a_full_disk_drops_the_log_that_its_snapshot_covers() {
 }
 
 #[test]
-fn a_disk_that_stays_full_is_reported_once_and_causes_no_timer_warning() {
+fn a_disk_that_stays_full_causes_no_false_reports_of_free_space_or_stuck_timers() {
     let mut load = Load::new(1, 1, frequent_snapshots);
     load.engines.write(1, "timer:3000");
     load.fill_from_outside();
@@ -417,7 +435,7 @@ fn a_disk_that_stays_full_is_reported_once_and_causes_no_timer_warning() {
 }
 
 #[test]
-fn a_disk_that_has_space_for_a_moment_still_counts_as_full() {
+fn a_disk_that_has_space_only_for_a_moment_still_counts_as_full() {
     let mut load = Load::new(1, 1, small_files);
     load.fill_from_outside();
     let before = load.disk(1).used();
@@ -430,7 +448,7 @@ fn a_disk_that_has_space_for_a_moment_still_counts_as_full() {
 }
 
 #[test]
-fn a_snapshot_that_has_failed_is_made_soon_after_the_disk_has_space() {
+fn a_failed_snapshot_is_retried_soon_after_the_disk_has_space_again() {
     let mut load = Load::new(1, 1, |options| {
         small_files(options);
         options.timeout = 100 * ELECTION_TIMEOUT;
@@ -445,7 +463,7 @@ fn a_snapshot_that_has_failed_is_made_soon_after_the_disk_has_space() {
 }
 
 #[test]
-fn a_command_that_is_longer_than_the_reserve_shows_that_the_disk_is_full() {
+fn a_command_larger_than_the_reserved_space_makes_the_host_report_a_full_disk() {
     let mut load = Load::new(1, 1, small_files);
     load.disk(1).set_capacity(Some(load.disk(1).used()));
     let call = load.engines.propose(1, &"x".repeat(3 * FILE as usize));
@@ -466,7 +484,7 @@ fn the_log_size_of_many_groups_is_bounded_by_their_state_size() {
 }
 
 #[test]
-fn groups_that_are_busy_in_turn_do_not_each_keep_a_log() {
+fn disk_usage_stays_bounded_when_many_groups_are_busy_one_after_another() {
     let mut load = Load::new(1, 30, frequent_snapshots);
     let command = format!("set:0:{}", "x".repeat(ROW as usize));
     for group in (1..=30).flat_map(|group| [group; 34]) {
@@ -478,7 +496,7 @@ fn groups_that_are_busy_in_turn_do_not_each_keep_a_log() {
 }
 
 #[test]
-fn state_machines_that_hang_with_all_memory_do_not_stop_another_group() {
+fn other_groups_progress_while_hung_state_machines_hold_the_whole_memory_budget() {
     let mut engines = Engines::founded_with(2, 4, |options| options.log.memory_bytes = 16 * KIB);
     let large = || Ask::Propose(CommandKind::Plain, vec![b'x'; 20_000]);
     engines.hang(2, true);
@@ -486,9 +504,14 @@ fn state_machines_that_hang_with_all_memory_do_not_stop_another_group() {
         let call = engines.ask_in(group, 1, large());
         engines.wait(call).unwrap();
     }
-    // These calls never return.
+    // Take away host 2's queued jobs, so that these state machine calls never return.
     let hung = std::mem::take(&mut engines.sides.get_mut(&2).unwrap().outside.jobs);
-    assert_eq!(hung.len(), 2, "the budget, and one group beyond it");
+    assert_eq!(
+        hung.len(),
+        2,
+        "expected two hung jobs: one uses up the memory budget, and one more is allowed to \
+         exceed it"
+    );
     engines.hang(2, false);
     for _ in 0..3 {
         let call = engines.ask(2, large());
@@ -518,7 +541,7 @@ fn continuous_reads_do_not_keep_a_group_from_loading_committed_entries() {
 }
 
 #[test]
-fn a_host_reuses_its_log_files_while_the_disk_has_room_and_frees_them_when_it_has_not() {
+fn a_host_reuses_its_log_files_and_deletes_them_only_when_disk_space_is_short() {
     let mut load = Load::new(1, 1, frequent_snapshots);
     // Returns the number of log files after each write.
     let write = |load: &mut Load, bytes: u64| -> Vec<usize> {
@@ -530,7 +553,10 @@ fn a_host_reuses_its_log_files_while_the_disk_has_room_and_frees_them_when_it_ha
     };
     load.disk(1).set_capacity(Some(100 * VOLUME));
     let with_room = write(&mut load, 100 * FILE);
-    assert!(with_room.is_sorted(), "a file was deleted: {with_room:?}");
+    assert!(
+        with_room.is_sorted(),
+        "a log file was deleted despite free space; file counts: {with_room:?}"
+    );
     assert!(with_room.last() <= Some(&13), "{with_room:?}");
 
     load.disk(1).set_capacity(Some(load.disk(1).used()));
@@ -540,7 +566,7 @@ fn a_host_reuses_its_log_files_while_the_disk_has_room_and_frees_them_when_it_ha
 }
 
 #[test]
-fn an_idle_host_deletes_its_spare_files() {
+fn an_idle_host_deletes_its_spare_log_files() {
     let mut load = Load::new(1, 1, frequent_snapshots);
     load.disk(1).set_capacity(Some(100 * VOLUME));
     (0..20 * FILE / ROW).for_each(|_| drop(load.try_set(1, 0).unwrap()));
@@ -555,10 +581,12 @@ fn an_idle_host_deletes_its_spare_files() {
 }
 
 #[test]
-fn entries_leave_the_memory_before_the_next_tick_unless_a_member_lacks_them() {
+fn entries_that_no_member_needs_are_freed_from_memory_without_waiting_for_a_tick() {
     let mut engines = Engines::founded(3);
     let write_and_measure = |engines: &mut Engines| {
-        // A tick publishes the metrics before it frees any entry.
+        // The test reads the log's memory use from the metrics, and only a tick updates those. A
+        // tick also frees entries from memory, but only after it has updated the metrics. So if the
+        // metrics show little memory in use, the entries were freed before the tick.
         (0..50).for_each(|_| engines.write(1, &"x".repeat(1000)));
         engines.run(TICK);
         [1, 2].map(|host| engines.sides[&host].outside.metrics.log.bytes_in_memory / 1000)
@@ -570,7 +598,8 @@ fn entries_leave_the_memory_before_the_next_tick_unless_a_member_lacks_them() {
     assert!(leader >= 50 && follower <= 2, "{leader} and {follower} kB");
 }
 
-/// Lets a host's log grow, and frees it with two snapshots.
+/// Grows a host's log, and then compacts it with two snapshots. This leaves spare log files, which
+/// the host keeps for reuse.
 fn make_spare_files(load: &mut Load, host: u64) {
     (0..40 * FILE / ROW).for_each(|_| drop(load.try_set(1, 0).unwrap()));
     for _ in 0..2 {
@@ -580,7 +609,8 @@ fn make_spare_files(load: &mut Load, host: u64) {
     }
 }
 
-/// Host 3 has spare files, and misses a snapshot that fits on its disk only without them.
+/// Returns a cluster in which host 3 has spare log files (kept for reuse) and needs a snapshot. The
+/// snapshot fits on its disk only if those files are deleted.
 fn follower_that_needs_the_space_of_its_spare_files() -> Load {
     let mut load = Load::new(3, 1, frequent_snapshots);
     load.disk(3).set_capacity(Some(18 * FILE));
@@ -600,7 +630,7 @@ fn reconnect_and_restore(load: &mut Load) {
 }
 
 #[test]
-fn a_follower_deletes_its_spare_files_to_receive_a_snapshot() {
+fn a_follower_deletes_its_spare_log_files_to_receive_a_snapshot() {
     let mut load = follower_that_needs_the_space_of_its_spare_files();
     reconnect_and_restore(&mut load);
 }
@@ -614,12 +644,13 @@ fn an_idle_follower_notices_the_space_freed_by_deleting_spare_files() {
 }
 
 #[test]
-fn a_snapshot_without_room_deletes_the_spare_files_so_that_the_next_fits() {
+fn a_host_deletes_spare_log_files_after_a_snapshot_fails_on_a_full_disk() {
     let mut load = Load::new(1, 1, frequent_snapshots);
     load.disk(1).set_capacity(Some(100 * VOLUME));
     load.fill_first_group();
     make_spare_files(&mut load, 1);
-    // Another program leaves room for two snapshots and seven files.
+    // Simulate another program filling the disk, leaving room for only two snapshots and seven log
+    // files.
     load.disk(1).set_capacity(Some(2 * STATE + 7 * FILE));
     load.engines.write(1, "x");
     let [first, second] = [(); 2].map(|()| {
@@ -636,11 +667,16 @@ fn a_failed_sync_after_deleting_spare_files_stops_the_host() {
     load.disk(1).set_capacity(Some(100 * VOLUME));
     make_spare_files(&mut load, 1);
     load.engines.run(5 * ELECTION_TIMEOUT);
-    // The first operation removes a file, and the second syncs the folder.
+    // Make the directory sync fail: the next disk operation removes a spare log file, and the one
+    // after it syncs the data folder.
     load.disk(1).fail_sync_at(load.disk(1).operations() + 2, std::io::ErrorKind::Other);
     load.engines.run(50 * ELECTION_TIMEOUT);
     let is_ready = load.engines.status(1).is_ready;
     let write = load.try_set(1, 0);
-    assert!(write.is_err(), "the log has stopped");
-    assert!(!is_ready, "ready with a stopped log; the next write: {write:?}");
+    assert!(write.is_err(), "a write should fail, because the log has stopped");
+    assert!(
+        !is_ready,
+        "the member reports itself ready although its log has stopped; the next write returned \
+         {write:?}"
+    );
 }

@@ -16,7 +16,7 @@ use raftcore_host::{ApplyError, At, Group, Host, Options, StateMachine};
 pub(crate) struct List {
     commands: Vec<String>,
     host: u64,
-    /// Setting this releases a command that hangs.
+    /// Setting this flag lets a deliberately hanging command finish.
     is_released: Arc<AtomicBool>,
 }
 
@@ -50,27 +50,27 @@ impl StateMachine for List {
     }
 }
 
-/// Hosts and their folders.
+/// A test cluster: its hosts and their data folders.
 pub(crate) struct Cluster {
     pub(crate) folder: PathBuf,
     pub(crate) addresses: BTreeMap<u64, String>,
     /// The real listen addresses of hosts that are behind a relay.
     pub(crate) hidden: BTreeMap<u64, String>,
-    /// The founders.
+    /// The host ids of the founders (initial members).
     pub(crate) members: Vec<u64>,
     pub(crate) hosts: BTreeMap<u64, (Host, Group)>,
     pub(crate) change: fn(&mut Options),
     /// The events of all hosts. They are printed when a test fails.
     pub(crate) events: Arc<Mutex<Vec<String>>>,
-    /// Setting this releases the commands that hang.
+    /// Setting this flag lets the deliberately hanging commands finish.
     pub(crate) is_released: Arc<AtomicBool>,
 }
 
 /// The call timeout. It is long enough that no test fails because the machine is busy.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// An election timeout that is longer than the pauses of a busy machine: the leader changes only
-/// when a test asks for it.
+/// Sets an election timeout that is longer than the pauses of a busy machine, so that the leader
+/// changes only when a test requests it.
 pub(crate) const fn steady(options: &mut Options) {
     options.election_timeout = Duration::from_secs(5);
 }
@@ -83,7 +83,7 @@ pub(crate) const fn without_timeout(options: &mut Options) {
 static FOLDERS: AtomicU64 = AtomicU64::new(0);
 
 impl Cluster {
-    /// A group with these founders, none of which runs yet.
+    /// Creates a cluster with these initial members, without starting any host.
     pub(crate) fn new(members: &[u64]) -> Self {
         let number = FOLDERS.fetch_add(1, Ordering::Relaxed);
         let name = format!("raftcore-host-test-{}-{number}", std::process::id());
@@ -104,7 +104,7 @@ impl Cluster {
         cluster
     }
 
-    /// A group whose members all run.
+    /// Creates a cluster with these initial members, and starts all of them.
     pub(crate) fn started(members: &[u64]) -> Self {
         let mut cluster = Self::new(members);
         members.iter().for_each(|&host| cluster.start(host));
@@ -151,7 +151,7 @@ impl Cluster {
         self.hosts.insert(host, (opened, group));
     }
 
-    /// Stops a host without a hand-over.
+    /// Stops a host without handing over its leadership.
     pub(crate) fn stop(&mut self, host: u64) {
         drop(self.hosts.remove(&host));
     }
@@ -169,7 +169,7 @@ impl Cluster {
         &self.hosts[&host].1
     }
 
-    /// The host that leads, once the others agree.
+    /// Waits until the hosts agree on a leader, and returns the leader's host id.
     pub(crate) fn leader(&self) -> u64 {
         let mut leader = 0;
         wait_for("a leader", || {
@@ -194,15 +194,15 @@ impl Drop for Cluster {
     }
 }
 
-/// Whether a host votes, as the host `at` sees it.
+/// Whether `host` is a voter, according to the status on the host `at`.
 pub(crate) fn votes(cluster: &Cluster, at: u64, host: u64) -> bool {
     let status = cluster.group(at).status();
     status.members.iter().any(|member| member.host == host && member.is_voter)
 }
 
-/// An address that no other test uses. The OS assigns ephemeral ports from 32768 on, so one of
-/// those could be taken before the host listens. The tests of other languages run concurrently, and
-/// use the ports from 7000 on.
+/// Returns a local address that no other test uses. It avoids ephemeral ports (32768 and above),
+/// because the OS could assign such a port before the host listens. It also avoids the ports from
+/// 7000 up that the concurrent tests of other languages use.
 pub(crate) fn free_address() -> String {
     static UNUSED: Mutex<Range<u16>> = Mutex::new(0..0);
     let mut unused = UNUSED.lock().unwrap();
@@ -218,8 +218,9 @@ pub(crate) fn free_address() -> String {
     }
 }
 
-/// Reserves a hundred ports for this test process, even while their hosts are down. A process owns
-/// the range by binding its first port for UDP until it exits.
+/// Reserves a range of a hundred ports, so that other test processes do not take a port while its
+/// host is down. To mark the range as taken, this process keeps a UDP socket bound to the first
+/// port until it exits.
 fn reserve_ports() -> Range<u16> {
     let reserve = |first| Some((first, UdpSocket::bind(("127.0.0.1", first)).ok()?));
     let (first, socket) = (2000..7000).step_by(100).find_map(reserve).expect("unreserved ports");
@@ -231,14 +232,15 @@ fn reserve_ports() -> Range<u16> {
 pub(crate) fn wait_for(what: &str, mut is_so: impl FnMut() -> bool) {
     let start = Instant::now();
     while !is_so() {
-        assert!(start.elapsed() < 2 * TIMEOUT, "waited in vain for {what}");
+        assert!(start.elapsed() < 2 * TIMEOUT, "timed out waiting for {what}");
         std::thread::sleep(Duration::from_millis(5));
     }
 }
 
-/// Runs a call that blocks; fails after two minutes.
+/// Runs a blocking call on another thread, and fails the test if the call takes more than two
+/// minutes.
 pub(crate) fn watched<T: Send + 'static>(call: impl FnOnce() -> T + Send + 'static) -> T {
     let thread = std::thread::spawn(call);
-    wait_for("the end of a call", || thread.is_finished());
+    wait_for("the blocking call to return", || thread.is_finished());
     thread.join().unwrap()
 }

@@ -1,5 +1,5 @@
-//! Recoveries from survivors in every state, with damaged files, and with interruptions, in virtual
-//! time.
+//! Tests of recovery from a lost quorum, in virtual time. They cover surviving hosts in every
+//! state, damaged files, and interrupted recoveries.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -44,8 +44,8 @@ impl Engines {
         recover_survivor_on(&self.survivor(host)?, &[reports], Some(&mut random_and_time))
     }
 
-    /// Stops all hosts at once. The hosts that are not survivors lose their disks, and all hosts
-    /// lose their databases.
+    /// Stops all hosts at once. The hosts that are not in `survivors` lose their disks, and all
+    /// hosts lose their state machine databases.
     fn lose_all_but(&mut self, survivors: &[u64]) {
         self.sides.retain(|host, _| survivors.contains(host));
         self.stop_all();
@@ -69,7 +69,8 @@ impl Engines {
         voters.map(|member| member.host).collect()
     }
 
-    /// Checks that the host is the only member, also after a restart, and that it can add another.
+    /// Checks that `host` is the group's only member and has `commands`, before and after a
+    /// restart. Then checks that it can add a second member.
     #[track_caller]
     fn assert_works_alone(&mut self, host: u64, commands: &str) {
         for _ in 0..2 {
@@ -86,8 +87,8 @@ impl Engines {
     }
 }
 
-/// Hosts 1 and 2 of four, with two groups. Host 2 has the newer log of group 1. Also returns its
-/// snapshot's file name.
+/// Returns a cluster with two groups, in which only hosts 1 and 2 of four survive. Host 2 has the
+/// newer log of group 1. Also returns the name of host 2's snapshot file.
 fn two_of_four() -> (Engines, String) {
     let mut engines = Engines::founded_with(4, 2, |_| {});
     engines.write(1, "a");
@@ -109,7 +110,7 @@ fn an_intact_survivor_is_preferred_to_a_newer_one_whose_snapshot_is_damaged_or_l
         let reports = engines.report(1) + &engines.report(2);
         let [one, two] = [1, 2].map(|host| engines.recover(host, &reports).unwrap());
         assert_eq!((actions(&one), actions(&two)), (vec![Continue, Leave], vec![Leave, Continue]));
-        assert!(one.remarks[0].contains("what only that log has is lost"), "{one:?}");
+        assert!(one.remarks[0].contains("entries that only that log has are lost"), "{one:?}");
         engines.start(2);
         engines.assert_works_alone(1, "a");
     }
@@ -134,7 +135,7 @@ fn a_damaged_member_does_not_count_towards_a_quorum() {
 }
 
 #[test]
-fn a_group_without_an_intact_copy_is_left_as_it_is_and_the_others_continue() {
+fn recovery_leaves_out_a_group_without_an_intact_copy_and_recovers_the_others() {
     let (engines, snapshot) = two_of_four();
     engines.disks[&2].flip_bit(&snapshot, 9, 1);
     let plan = engines.recover(2, &engines.report(2)).unwrap();
@@ -147,7 +148,7 @@ fn a_group_without_an_intact_copy_is_left_as_it_is_and_the_others_continue() {
 }
 
 #[test]
-fn a_database_that_is_newer_than_the_only_and_damaged_snapshot_continues() {
+fn a_survivor_with_a_damaged_snapshot_is_recovered_if_its_database_is_newer() {
     let mut engines =
         Engines::founded_with(2, 1, |it| it.persist_interval = Some(ELECTION_TIMEOUT));
     engines.write(1, "a");
@@ -164,7 +165,7 @@ fn a_database_that_is_newer_than_the_only_and_damaged_snapshot_continues() {
 }
 
 #[test]
-fn a_member_whose_database_is_newer_than_its_damaged_snapshot_keeps_the_quorum() {
+fn survivor_counts_for_quorum_if_its_database_is_newer_than_its_damaged_snapshot() {
     let mut engines =
         Engines::founded_with(3, 1, |it| it.persist_interval = Some(ELECTION_TIMEOUT));
     engines.write(1, "a");
@@ -180,14 +181,14 @@ fn a_member_whose_database_is_newer_than_its_damaged_snapshot_keeps_the_quorum()
     let reports = engines.report(1) + &engines.report(2);
     let [one, two] = [1, 2].map(|host| engines.recover(host, &reports).unwrap());
     assert_eq!((actions(&one), actions(&two)), (vec![Keep], vec![Keep]));
-    assert!(one.remarks[0].contains("its database is newer: keep that"), "{one:?}");
+    assert!(one.remarks[0].contains("newer than the snapshot: keep that"), "{one:?}");
     [1, 2].into_iter().for_each(|host| engines.start(host));
     engines.run(5 * ELECTION_TIMEOUT);
     assert_eq!(engines.commands(2), "a b c");
 }
 
 #[test]
-fn a_lost_host_is_also_added_to_the_groups_that_kept_their_quorum() {
+fn recovery_plan_also_re_adds_a_lost_host_to_groups_that_kept_their_quorum() {
     let mut engines = Engines::founded_with(3, 2, |_| {});
     let snapshot = engines.save(2);
     engines.lose_all_but(&[1, 2]);
@@ -195,13 +196,18 @@ fn a_lost_host_is_also_added_to_the_groups_that_kept_their_quorum() {
         let plan = RecoveryPlan::of(&engines.survivor(1).unwrap(), &[&engines.report(2)]).unwrap();
         plan.rejoining.iter().map(|it| (it.group, it.host)).collect::<Vec<_>>()
     };
-    assert_eq!(rejoining(&engines), [], "nothing says that host 3 is lost");
+    assert_eq!(
+        rejoining(&engines),
+        [],
+        "both groups still have a quorum, so the plan should not treat host 3 as lost and add it \
+         again"
+    );
     engines.disks[&2].flip_bit(&snapshot, 9, 1);
     assert_eq!(rejoining(&engines), [(1, 2), (1, 3), (2, 3)]);
 }
 
 #[test]
-fn a_backup_needs_a_group_that_a_recovery_has_taken_from_the_folder_until_it_is_deleted() {
+fn stored_groups_lists_a_group_abandoned_by_recovery_until_the_group_is_deleted() {
     let (mut engines, _) = two_of_four();
     let reports = engines.report(1) + &engines.report(2);
     assert_eq!(actions(&engines.recover(1, &reports).unwrap()), [Leave, Leave]);
@@ -214,7 +220,7 @@ fn a_backup_needs_a_group_that_a_recovery_has_taken_from_the_folder_until_it_is_
 }
 
 #[test]
-fn a_group_with_an_unfinished_founding_is_reported_as_left_out_and_the_other_continues() {
+fn recovery_leaves_out_a_half_bootstrapped_group_and_recovers_the_other_group() {
     let mut engines = Engines::founded(2);
     engines.write(1, "a");
     engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Controls::durable())));
@@ -227,7 +233,7 @@ fn a_group_with_an_unfinished_founding_is_reported_as_left_out_and_the_other_con
 }
 
 #[test]
-fn a_refused_copy_continues_its_group_and_drops_an_unfinished_founding() {
+fn recovery_from_an_outdated_folder_drops_a_partly_created_group() {
     const FOUNDERS: u64 = 2;
     let mut engines = Engines::founded(2);
     let open = engines.ask_in(2, 2, Ask::Open(Probe::boxed(&Controls::durable())));
@@ -255,7 +261,7 @@ fn a_refused_copy_continues_its_group_and_drops_an_unfinished_founding() {
 }
 
 #[test]
-fn damage_after_the_reports_is_refused_and_the_copy_that_was_set_aside_continues() {
+fn a_recovery_can_be_redone_from_the_safety_copy_that_it_made() {
     let (mut engines, snapshot) = two_of_four();
     let (one, two) = (engines.report(1), engines.report(2));
     engines.disks[&2].flip_bit(&snapshot, 9, 1);
@@ -293,7 +299,8 @@ fn recovery_changes_no_group_if_the_disk_has_no_room_for_a_copy_of_the_folder() 
     assert!(engines.report(1) == one && starts(&engines, 1));
 }
 
-/// Recovers the host from a copy of its disk after each step of a change, and checks the result.
+/// Stops a membership change after each possible number of message rounds, recovers `host` as the
+/// only survivor, and checks the result. `begin` starts the membership change.
 fn recover_after_each_step(host: u64, begin: fn() -> Engines) -> Vec<RecoveryAction> {
     let (mut seen, mut reports) = (Vec::new(), Vec::new());
     for steps in 0..24 {
@@ -315,7 +322,7 @@ fn recover_after_each_step(host: u64, begin: fn() -> Engines) -> Vec<RecoveryAct
                 engines.run(5 * ELECTION_TIMEOUT);
                 engines.write(host, "b");
             }
-            // No step is planned: the member's removal is complete.
+            // The recovery plan is empty, because the member had already been completely removed.
             [] => break,
             _ => assert!(plan.remarks[0].starts_with("Group 1 is left out"), "{plan:?}"),
         }
@@ -326,12 +333,12 @@ fn recover_after_each_step(host: u64, begin: fn() -> Engines) -> Vec<RecoveryAct
 }
 
 #[test]
-fn a_joiner_is_recovered_or_left_out_after_every_step_of_its_addition() {
+fn a_joining_host_can_be_recovered_after_any_step_of_its_join() {
     let seen = recover_after_each_step(7, || {
         let mut engines = Engines::founded(1);
         engines.write(1, "a");
-        // Make the log so long that the entries that add the joining host arrive in a later message
-        // than the first.
+        // Make the log too long for one message. The joining host then receives the start of the
+        // log in an earlier message than the entries that add the host to the group.
         (0..3).for_each(|_| engines.write(1, &format!("forget:{}", "x".repeat(600_000))));
         engines.start(7);
         engines.hold_all();
@@ -342,7 +349,7 @@ fn a_joiner_is_recovered_or_left_out_after_every_step_of_its_addition() {
 }
 
 #[test]
-fn a_leader_can_be_recovered_alone_after_every_step_of_an_addition() {
+fn quorum_recovery_works_on_a_leader_at_every_step_of_adding_a_member() {
     let seen = recover_after_each_step(1, || {
         let mut engines = Engines::founded(1);
         engines.write(1, "a");
@@ -355,7 +362,7 @@ fn a_leader_can_be_recovered_alone_after_every_step_of_an_addition() {
 }
 
 #[test]
-fn a_member_can_be_recovered_alone_after_every_step_of_its_removal() {
+fn quorum_recovery_works_on_a_member_at_every_step_of_its_own_removal() {
     let seen = recover_after_each_step(7, || {
         let mut engines = Engines::founded(2);
         engines.write(1, "a");
@@ -383,7 +390,7 @@ fn a_recovered_learner_becomes_a_voter() {
     engines.assert_works_alone(7, "a");
 }
 
-/// Whether a host would start on a copy of its disk.
+/// Whether `host` would start successfully. The check runs on a copy of its disk.
 fn starts(engines: &Engines, host: u64) -> bool {
     let mut options = engines.options.clone();
     options.id = host;
@@ -438,7 +445,7 @@ fn no_host_starts_on_a_half_finished_recovery_and_a_retry_completes_it() {
 }
 
 #[test]
-fn a_member_with_a_new_number_continues_from_the_database_of_its_old_one() {
+fn recovery_accepts_the_old_database_of_a_host_that_was_removed_and_added_again() {
     let mut engines = Engines::founded(3);
     engines.write(1, "a");
     engines.save(3);
@@ -457,7 +464,7 @@ fn a_member_with_a_new_number_continues_from_the_database_of_its_old_one() {
 }
 
 #[test]
-fn recovery_undoes_a_pending_member_addition_with_an_entry_that_old_releases_know() {
+fn recovery_uses_an_ordinary_command_entry_to_cancel_adding_a_member() {
     const COMMANDS: u8 = 1;
     let mut engines = Engines::founded(3);
     engines.write(1, "a");
@@ -473,7 +480,7 @@ fn recovery_undoes_a_pending_member_addition_with_an_entry_that_old_releases_kno
 }
 
 #[test]
-fn the_report_of_an_earlier_recovery_is_refused_once_the_host_has_run() {
+fn recovery_refuses_a_report_made_before_the_host_last_ran() {
     let mut engines = Engines::founded(3);
     engines.write(1, "a");
     engines.lose_all_but(&[1]);
@@ -487,7 +494,7 @@ fn the_report_of_an_earlier_recovery_is_refused_once_the_host_has_run() {
 }
 
 #[test]
-fn a_group_that_was_left_out_is_given_up_after_its_damaged_snapshot_was_moved_away() {
+fn recovery_can_run_again_after_the_operator_deletes_a_damaged_snapshot() {
     for has_report in [false, true] {
         let (mut engines, snapshot) = two_of_four();
         engines.disks[&2].flip_bit(&snapshot, 9, 1);
@@ -509,7 +516,7 @@ fn a_group_that_was_left_out_is_given_up_after_its_damaged_snapshot_was_moved_aw
 }
 
 #[test]
-fn the_old_report_of_a_folder_whose_snapshot_was_replaced_or_moved_asks_for_new_ones() {
+fn recovery_demands_new_reports_after_a_damaged_snapshot_is_replaced_or_moved() {
     let cures: [fn(&SimDisk, &str); 2] =
         [|disk, name| disk.flip_bit(name, 9, 1), |disk, name| disk.remove(name).unwrap()];
     for cure in cures {
@@ -524,7 +531,7 @@ fn the_old_report_of_a_folder_whose_snapshot_was_replaced_or_moved_asks_for_new_
 }
 
 #[test]
-fn a_removed_host_that_was_invited_again_is_reported_as_left_out() {
+fn recovery_skips_a_group_that_the_survivor_has_not_finished_rejoining() {
     let mut engines = Engines::founded(3);
     let call = engines.ask(1, Ask::Propose(CommandKind::RemoveMember, 3u64.to_le_bytes().into()));
     engines.wait(call).unwrap();
@@ -535,8 +542,8 @@ fn a_removed_host_that_was_invited_again_is_reported_as_left_out() {
 
     engines.controls.remove(&3);
     engines.start(3);
-    // The new host accepts the leader's invitation, but the leader has no majority to commit that
-    // host's folder id.
+    // Host 3 accepts the leader's invitation to join. The leader appends an entry that records the
+    // id of host 3's data folder. The leader has no majority, so the entry stays uncommitted.
     engines.add_member(1, 3);
     engines.hold(2, 1, true);
     let last = engines.status(1).last;

@@ -1,4 +1,5 @@
-//! A lost quorum whose survivors are on different machines, and exchange reports.
+//! Tests of recovery from a lost quorum when the surviving hosts are on different machines. The
+//! survivors exchange reports that describe their data folders.
 
 use raftcore_host::{
     ErrorKind, RecoveryAction, inspect_survivor, plan_recovery, recover_lost_quorum,
@@ -23,32 +24,36 @@ impl Cluster {
         plan_recovery(&self.path(host), reports).unwrap().iter().map(|step| step.action).collect()
     }
 
-    /// Checks that the reports are refused for this cause, and that the folder stays as it is.
+    /// Checks that recovering `host` with these reports fails with an error that contains `cause`,
+    /// and leaves the data folder unchanged.
     fn assert_refuses(&self, host: u64, reports: &[&str], cause: &str) {
         let before = self.report(host);
         let error = recover_survivor(&self.path(host), reports).unwrap_err();
         assert!(error.kind == ErrorKind::Misuse && error.reason.contains(cause), "{error}");
-        assert!(error.to_string().len() < 256, "C would cut this: {error}");
+        assert!(
+            error.to_string().len() < 256,
+            "the error is so long that the C API would truncate it: {error}"
+        );
         assert_eq!(plan_recovery(&self.path(host), reports), Err(error));
         assert_eq!(self.report(host), before);
     }
 }
 
 #[test]
-fn each_machine_decides_for_the_newest_survivor_and_the_others_join_it() {
+fn survivors_recovered_separately_all_choose_the_newest_log_and_join_its_host() {
     let mut cluster = Cluster::founded(&[1, 2, 3, 4, 5]);
     cluster.close(4);
     cluster.write(2, "b");
     let term = cluster.group(2).status().term;
     cluster.close_all();
-    // Only hosts 2 and 4 are left, and host 4 lacks the last command.
+    // Only hosts 2 and 4 survive, and host 4 is missing the last command.
     let (two, four) = (cluster.report(2), cluster.report(4));
     let mailed = format!("\u{feff}{}", two.replace('\n', "\r\n  "));
     let steps = plan_recovery(&cluster.path(4), &[&mailed]).unwrap();
     let [step] = &steps[..] else { panic!("{steps:?}") };
     assert_eq!((step.action, step.newest_host), (RecoveryAction::Leave, Some(2)));
     assert!(step.own_last < step.last && (step.surviving_voters, step.voters) == (2, 5));
-    assert_eq!(cluster.report(4), four, "a dry run changes nothing");
+    assert_eq!(cluster.report(4), four, "a dry run should not change the data folder");
 
     assert_eq!(recover_survivor(&cluster.path(4), &[&four, &mailed, &two]), Ok(Vec::new()));
     let recovered = recover_survivor(&cluster.path(2), &[&(four.clone() + &two)]).unwrap();
@@ -59,7 +64,11 @@ fn each_machine_decides_for_the_newest_survivor_and_the_others_join_it() {
     for reports in [&[&*two, &four][..], &[&four]] {
         assert_eq!(recover_survivor(&cluster.path(2), reports).unwrap()[0].last, step.last);
     }
-    assert_eq!(cluster.report(2), after, "a repetition changes nothing");
+    assert_eq!(
+        cluster.report(2),
+        after,
+        "repeating the recovery should not change the data folder"
+    );
     cluster.assert_refuses(2, &[&two], "was recovered with other reports");
     cluster.assert_refuses(1, &[&after], "one was recovered already");
 
@@ -73,7 +82,7 @@ fn each_machine_decides_for_the_newest_survivor_and_the_others_join_it() {
 }
 
 #[test]
-fn of_any_two_survivors_exactly_one_continues_and_three_of_four_are_a_quorum() {
+fn recovery_of_four_voters_picks_one_host_if_two_survive_and_is_a_no_op_if_three_do() {
     let mut cluster = Cluster::founded(&[1, 2, 3, 4]);
     cluster.close_all();
     let reports = [1, 2, 3, 4].map(|host| cluster.report(host));
@@ -118,7 +127,7 @@ fn truncated_modified_outdated_or_foreign_reports_are_rejected() {
 }
 
 #[test]
-fn a_recovery_on_one_machine_raises_the_term_too() {
+fn recovering_a_lost_quorum_raises_the_term_by_over_a_million() {
     let mut cluster = Cluster::founded(&[1, 2]);
     let term = cluster.group(1).status().term;
     cluster.close_all();

@@ -21,7 +21,8 @@ enum Mistake {
     Panics,
 }
 
-/// A queue of workers that wait for a job. All leave 30 seconds after the last command.
+/// A state machine with a queue of workers that wait for a job. All workers leave the queue 30
+/// seconds after the last command.
 #[derive(Default)]
 struct Workers {
     mistake: Mistake,
@@ -38,7 +39,8 @@ impl Workers {
 }
 
 impl StateMachine for Workers {
-    /// The command 0 gives a job to a worker. Any other byte adds a waiting worker.
+    /// A command is one byte. Zero gives a job to a waiting worker. Any other value is the id of a
+    /// worker that starts waiting.
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
         let now = match self.mistake {
             Mistake::ReadsTheClock => SystemTime::UNIX_EPOCH.elapsed().unwrap() + at.time,
@@ -72,7 +74,8 @@ impl StateMachine for Workers {
         Ok(())
     }
 
-    /// Equal states give different bytes, because the set has no order.
+    /// Equal states may be saved as different bytes, because the `HashSet` of waiting workers has
+    /// no fixed order.
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
         let served = if self.mistake == Mistake::SnapshotLacksAField { 0 } else { self.served };
         out.write_all(&self.expiry.to_le_bytes())?;
@@ -129,8 +132,8 @@ fn a_correct_state_machine_passes_with_every_cluster_size() {
     }
 }
 
-/// Counts commands, and also reads with the query "take". With `hides`, the read count is not
-/// saved.
+/// A state machine that counts commands. It has a deliberate bug: a read with the query "take" also
+/// increments the count. If `hides` is set, snapshots omit the count.
 #[derive(Default)]
 struct Counter {
     hides: bool,
@@ -157,7 +160,9 @@ impl StateMachine for Counter {
     }
 }
 
-/// The report about a run in which member 2 answers a read between two commands.
+/// Lets `read` change the state of member 2 between two commands, and returns the test kit's
+/// failure report. Only commands may change the state, so `Simulation::check` must fail. If `hides`
+/// is set, snapshots omit the changed count.
 fn report_after_read(hides: bool, read: impl FnOnce(&Group, Arc<Mutex<u8>>)) -> String {
     let counts: [Arc<Mutex<u8>>; 4] = Default::default();
     let count = Arc::clone(&counts[2]);
@@ -182,13 +187,13 @@ fn a_read_that_changes_the_state_is_reported() {
 }
 
 #[test]
-fn a_read_that_changes_an_unsaved_field_is_reported_as_a_possible_cause() {
+fn the_report_suspects_reads_when_a_read_changes_state_outside_the_snapshot() {
     let report = report_after_read(true, |group, _| drop(group.read("take")));
     assert!(report.contains("Member 2 has answered reads"), "{report}");
 }
 
 #[test]
-fn reading_the_clock_is_found_at_the_first_command() {
+fn a_state_machine_that_reads_the_clock_is_detected_at_the_first_command() {
     let mut simulation = simulate(1, Mistake::ReadsTheClock);
     simulation.group(1).unwrap().propose("a").unwrap();
     simulation.restart(1).unwrap();
@@ -205,38 +210,39 @@ fn dependence_on_hash_set_order_is_detected() {
 }
 
 #[test]
-fn a_field_that_restore_forgets_is_found_at_the_restore() {
+fn a_field_that_is_not_restored_is_detected_right_after_the_restore() {
     let failure = failure_of(Mistake::RestoreForgetsAField);
     assert!(failure.reason.contains("differs after it has restored the snapshot"), "{failure}");
 }
 
 #[test]
-fn a_field_missing_from_snapshot_and_digest_is_detected_through_a_result() {
+fn comparing_command_results_across_members_reveals_an_incomplete_snapshot() {
     let failure = failure_of(Mistake::SnapshotLacksAField);
     assert!(failure.reason.contains("result on member"), "{failure}");
     assert!(failure.reason.contains("has restored the snapshot of command"), "{failure}");
 }
 
 #[test]
-fn a_member_that_stops_is_reported_with_its_command() {
+fn the_failure_report_names_the_command_that_caused_a_panic() {
     let failure = failure_of(Mistake::Panics);
     assert!(failure.reason.contains("panicked: on purpose\n  command 1: "), "{failure}");
     assert_eq!(failure.index, None);
 }
 
 #[test]
-fn equal_states_with_different_bytes_need_a_digest() {
+fn without_a_digest_the_simulation_fails_if_equal_states_save_different_bytes() {
     let mut simulation = Simulation::new(&Setup::new(1), |_| Workers::default()).unwrap();
     let failure = simulation.run(100, client).unwrap_err();
     assert!(failure.reason.contains("give the simulation a digest"), "{failure}");
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run() {
+fn the_same_seed_gives_the_same_simulation_run() {
     let trace = |seed| {
         let mut trace = Vec::new();
         let traced = |group: &Group, number: u64| {
-            // A call whose future is dropped must not race with the next call.
+            // Start a call without waiting for it, so that it races with the `propose` below. The
+            // seed alone must decide which of the two calls runs first.
             drop(group.propose_async([number as u8]));
             trace.push((group.propose([0]), group.status()));
         };
@@ -247,10 +253,11 @@ fn the_same_seed_gives_the_same_run() {
     assert_ne!(trace(5), trace(6));
 }
 
-/// Programs keep the seeds that found their bugs. Every delay and every fault draws from one
-/// generator, so the last random number shows whether a run has changed.
+/// Users keep the seeds that found their bugs, so a seed must give the same simulation run in every
+/// release. All delays and faults come from one random generator. A change in the run therefore
+/// changes the last random number, so the test compares only that number.
 #[test]
-fn released_seeds_give_the_same_runs() {
+fn seeds_give_the_same_simulation_runs_as_in_earlier_releases() {
     let last_step = |(seed, members)| {
         let mut setup = Setup::new(seed);
         setup.members = members;
@@ -308,13 +315,13 @@ fn a_handle_stops_working_when_its_member_crashes() {
 }
 
 #[test]
-fn a_run_without_commands_and_an_unknown_member_are_refused() {
+fn unknown_member_ids_and_empty_simulation_runs_are_errors() {
     let mut simulation = simulate(1, Mistake::None);
     assert_eq!(simulation.crash(4).unwrap_err().kind, ErrorKind::Misuse);
     assert!(simulation.run(3, |_, _| {}).unwrap_err().reason.contains("no command"));
 }
 
-/// Counts commands in a database that outlives it.
+/// A state machine that counts commands in a database. The database outlives the state machine.
 struct Durable {
     count: u8,
     database: Arc<Mutex<(u8, Option<Vec<u8>>)>>,
@@ -382,7 +389,7 @@ mod typed {
     }
 
     #[test]
-    fn a_report_shows_the_values_of_the_program() {
+    fn a_failure_report_shows_commands_and_results_as_typed_values() {
         let mut simulation = Simulation::typed(&Setup::new(1), |_| Account::default()).unwrap();
         assert_eq!(simulation.group(1).unwrap().propose(&Deposit(5)), Ok((5, 1)));
         simulation.group(2).unwrap().barrier().unwrap();
@@ -396,7 +403,7 @@ mod typed {
     }
 
     #[test]
-    fn results_can_be_left_out_of_the_comparison() {
+    fn members_may_return_different_results_when_the_comparison_is_turned_off() {
         let mut setup = Setup::new(1);
         setup.compare_results = false;
         let mut simulation = Simulation::typed(&setup, |_| Account::default()).unwrap();
@@ -406,7 +413,8 @@ mod typed {
     }
 }
 
-/// Counts commands: in version 2 by tens. `save` adds the member's id, and the digest does not.
+/// A counter to which each command adds 1, or 10 after the upgrade to version 2. Its snapshot
+/// includes the member's id, but its digest does not.
 struct Tens {
     member: u8,
     count: u8,
@@ -454,7 +462,7 @@ fn upgraded(converts_again: bool) -> Simulation {
 }
 
 #[test]
-fn a_state_that_an_upgrade_converts_is_accepted() -> Result<(), Failure> {
+fn state_conversion_on_upgrade_passes_the_simulation_check() -> Result<(), Failure> {
     let mut simulation = upgraded(false);
     simulation.check()?;
     assert_eq!(simulation.group(2).unwrap().propose([]).unwrap(), [20]);
@@ -462,7 +470,7 @@ fn a_state_that_an_upgrade_converts_is_accepted() -> Result<(), Failure> {
 }
 
 #[test]
-fn a_state_that_is_converted_again_after_a_restore_is_found() {
+fn simulation_detects_a_state_machine_that_upgrades_its_state_again_after_a_restore() {
     let failure = upgraded(true).check().unwrap_err();
     assert!(failure.reason.contains("differ in version 2 after command 1"), "{failure}");
 }

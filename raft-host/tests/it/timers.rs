@@ -23,7 +23,7 @@ fn a_command_can_make_the_state_machines_deadline_earlier() {
 }
 
 #[test]
-fn a_new_leader_keeps_the_deadline() {
+fn a_state_machine_timer_still_fires_after_the_leader_changes() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     let probes = cluster.probes();
     probes[&1].group.transfer_leadership(1).unwrap();
@@ -43,7 +43,7 @@ fn a_deadline_in_a_snapshot_fires_after_a_restart() {
 }
 
 #[test]
-fn an_error_at_a_deadline_stops_the_member() {
+fn a_member_stops_when_its_timer_callback_fails() {
     let cluster = Cluster::founded(&[1]);
     let group = cluster.probe(1).group;
     index_of(&group, "break");
@@ -53,7 +53,7 @@ fn an_error_at_a_deadline_stops_the_member() {
 }
 
 #[test]
-fn a_deadline_that_never_moves_is_reported() {
+fn a_deadline_that_stays_the_same_after_on_deadline_is_reported() {
     let cluster = Cluster::founded(&[1]);
     let group = cluster.probe(1).group;
     index_of(&group, "keep the deadline");

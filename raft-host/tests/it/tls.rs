@@ -18,8 +18,9 @@ fn start(cluster: &mut Cluster, authority: &Authority, host: u64, name: &str) {
     start_with(cluster, host, Some(authority.sign(host, name)));
 }
 
-/// Creates the folder first, because a host starts with a wrong certificate only on an existing
-/// folder.
+/// Starts a host with a certificate for the wrong name. On its very first start, a host rejects
+/// such a certificate itself. This function creates the data folder beforehand, so the start does
+/// not count as the first.
 fn start_with_wrong_name(cluster: &mut Cluster, authority: &Authority, host: u64, name: &str) {
     drop(Folder::open(cluster.path(host), &cluster.options(host).log).unwrap());
     start(cluster, authority, host, name);
@@ -28,12 +29,13 @@ fn start_with_wrong_name(cluster: &mut Cluster, authority: &Authority, host: u64
 fn start_with(cluster: &mut Cluster, host: u64, tls: Option<Tls>) {
     let mut options = cluster.options(host);
     options.tls = tls;
-    // Under an emulator, a handshake takes longer than the usual timeout of these tests.
+    // Use a longer election timeout: under an emulator, a TLS handshake takes longer than the usual
+    // timeout of these tests.
     options.election_timeout = Duration::from_secs(1);
     cluster.start_with(host, &options);
 }
 
-/// Hosts that are reached by a name.
+/// Returns a cluster whose hosts' addresses use the name `localhost` instead of an IP address.
 fn cluster() -> Cluster {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     for address in cluster.addresses.values_mut() {
@@ -67,14 +69,15 @@ fn added_members_reach_each_other_by_their_names() {
         cluster.group(1).add_member(host, &cluster.addresses[&host]).unwrap();
         wait_for("its vote", || (2..=host).all(|at| votes(&cluster, at, host)));
     }
-    // Restart the hosts, so that their new connections use only the replicated addresses.
+    // Stop all hosts, and restart hosts 2 and 3. They must then connect to each other through the
+    // addresses that the group has stored.
     (1..=3).for_each(|host| cluster.stop(host));
     [2, 3].into_iter().for_each(|host| start(&mut cluster, &authority, host, "localhost"));
     assert_eq!(cluster.group(2).propose("a"), Ok(b"0".to_vec()));
 }
 
 #[test]
-fn a_wrong_certificate_is_reported_even_if_its_host_was_down_before() {
+fn a_peers_wrong_certificate_is_reported_after_the_peer_was_reported_as_down() {
     let mut cluster = cluster();
     let authority = Authority::new(&cluster.folder);
     let reports = |cluster: &Cluster, text: &str| {
@@ -106,7 +109,7 @@ fn a_certificate_for_another_name_is_refused_until_it_is_replaced() {
 }
 
 #[test]
-fn a_certificate_refusal_names_the_ip_address_in_the_certificate() {
+fn refusal_of_a_certificate_for_the_wrong_ip_address_names_both_addresses() {
     let mut cluster = Cluster::new(&[1, 2]);
     let authority = Authority::new(&cluster.folder);
     start(&mut cluster, &authority, 1, "127.0.0.1");
@@ -117,7 +120,8 @@ fn a_certificate_refusal_names_the_ip_address_in_the_certificate() {
     wait_for("the refusal", || cluster.told().iter().any(names_both));
 }
 
-/// The warnings about a peer, as opposed to the events about a connection.
+/// Counts the warnings of `host` that contain `text`. Events that report a peer as "not connected"
+/// are not counted.
 fn warnings(cluster: &Cluster, host: u64, text: &str) -> usize {
     let is_it = |line: &&String| {
         let about = line.split_once(&format!(" host {host}: ")).map_or("", |(_, about)| about);
@@ -126,7 +130,8 @@ fn warnings(cluster: &Cluster, host: u64, text: &str) -> usize {
     cluster.told().iter().filter(is_it).count()
 }
 
-/// Starts hosts 1 and 2. Host 1 trusts the authorities of both, and host 2 only its own.
+/// Starts hosts 1 and 2 with certificates from different certificate authorities. Host 1 trusts
+/// both authorities, but host 2 trusts only its own.
 fn start_so_that_host_2_refuses_host_1(cluster: &mut Cluster) {
     let (ours, theirs) =
         (Authority::new(&cluster.folder), Authority::new(&cluster.folder.join("b")));
@@ -140,8 +145,8 @@ fn start_so_that_host_2_refuses_host_1(cluster: &mut Cluster) {
 /// Retries a call with a short timeout until its error explains why host 2 is not connected.
 fn wait_for_the_refusal_in(group: &Group, cause: &str, call: fn(&Group) -> Option<Error>) {
     let group = group.with_timeout(Duration::from_millis(200));
-    wait_for("the refusal in the error", || {
-        let error = call(&group).expect("the call has succeeded");
+    wait_for("the call's error to mention the refused certificate", || {
+        let error = call(&group).expect("the call should fail, but it succeeded");
         error.reason.contains(cause) && error.reason.contains("the same authority")
     });
 }
@@ -149,7 +154,7 @@ fn wait_for_the_refusal_in(group: &Group, cause: &str, call: fn(&Group) -> Optio
 const REFUSED_BY_2: &str = "host 2: it has refused this host's certificate";
 
 #[test]
-fn a_certificate_refusal_appears_in_call_errors_on_a_founder_and_on_a_member() {
+fn failed_calls_explain_that_one_host_refused_the_certificate_of_another() {
     for has_run_before in [false, true] {
         let mut cluster = Cluster::new(&[1, 2]);
         if has_run_before {
@@ -177,7 +182,7 @@ fn a_certificate_refusal_by_a_peer_causes_only_one_warning() {
 }
 
 #[test]
-fn a_host_without_tls_says_that_its_peer_uses_it() {
+fn a_host_without_tls_warns_that_its_peer_uses_tls() {
     let mut cluster = Cluster::new(&[1, 2]);
     let authority = Authority::new(&cluster.folder);
     start(&mut cluster, &authority, 1, "127.0.0.1");
@@ -193,16 +198,17 @@ fn the_certificate_is_checked_even_if_the_peer_closes_right_after_its_hello() {
     let mut socket = TcpStream::connect(&cluster.addresses[&1]).unwrap();
     let mut client = client(&authority.client_config("elsewhere.example"));
     client.complete_io(&mut socket).unwrap();
-    // Send the hello and the close in one write.
+    // Send the host protocol's hello frame and the TLS `close_notify` in one write.
     client.writer().write_all(&hello(2)).unwrap();
     client.send_close_notify();
     client.write_tls(&mut socket).unwrap();
     wait_for("the refusal", || warnings(&cluster, 1, "elsewhere.example") > 0);
 }
 
-/// A resumed session would skip the check of a certificate that has expired since.
+/// A host must not resume TLS sessions, because resuming would skip the certificate check, and the
+/// certificate may have expired meanwhile.
 #[test]
-fn a_host_resumes_no_session_as_a_server() {
+fn a_host_does_not_resume_tls_sessions_as_a_server() {
     let mut cluster = Cluster::new(&[1]);
     let authority = Authority::new(&cluster.folder);
     start(&mut cluster, &authority, 1, "127.0.0.1");
@@ -212,14 +218,15 @@ fn a_host_resumes_no_session_as_a_server() {
         socket.set_read_timeout(Some(TIMEOUT)).unwrap();
         let mut stream = StreamOwned::new(client(&config), socket);
         stream.write_all(&hello(2)).unwrap();
-        // TLS session tickets, if any, would arrive before this byte.
+        // Read one byte from the host, so that any TLS session tickets sent before it are
+        // processed.
         stream.read_exact(&mut [0]).unwrap();
         assert_eq!(stream.conn.handshake_kind(), Some(HandshakeKind::Full));
     }
 }
 
 #[test]
-fn a_host_resumes_no_session_as_a_client() {
+fn a_host_does_not_resume_tls_sessions_as_a_client() {
     let mut cluster = Cluster::new(&[1, 2]);
     let authority = Authority::new(&cluster.folder);
     let listener = TcpListener::bind(&cluster.addresses[&2]).unwrap();
@@ -242,7 +249,7 @@ fn a_host_resumes_no_session_as_a_client() {
 }
 
 #[test]
-fn a_certificate_refusal_appears_in_the_error_while_a_host_is_added() {
+fn calls_that_fail_while_adding_a_host_report_the_refused_certificate() {
     let mut cluster = Cluster::new(&[1]);
     cluster.add_address(2);
     start_so_that_host_2_refuses_host_1(&mut cluster);

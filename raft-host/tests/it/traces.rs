@@ -8,7 +8,7 @@ use tracing::field::Field;
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Metadata, Subscriber};
 
-/// Sends a line for each event.
+/// A `tracing` subscriber that formats each event as one line, and sends the line to a channel.
 struct Lines(mpsc::Sender<String>);
 
 impl Subscriber for Lines {
@@ -32,7 +32,7 @@ impl Subscriber for Lines {
 }
 
 #[test]
-fn events_have_a_level_and_name_host_and_group() {
+fn traced_events_carry_their_level_host_and_group() {
     let mut options = Options::new(7, [(7, "127.0.0.1:0")]);
     options.trace_events();
     let events = [

@@ -1,4 +1,4 @@
-//! Groups with the program's own types.
+//! Tests of typed groups, which use the application's own Rust types instead of bytes.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -78,7 +78,7 @@ fn open<S: StateMachine + Default>(cluster: &Cluster, host: u64) -> Group<S> {
 }
 
 #[test]
-fn results_rejections_and_reads_have_their_types_on_all_members() {
+fn typed_group_returns_typed_results_rejections_and_reads_on_every_member() {
     let cluster = Cluster::founded(&[1, 2]);
     let [one, two] = [1, 2].map(|host| open::<Stock>(&cluster, host));
     assert_eq!(one.propose(&tea(2)), Ok(2));
@@ -98,7 +98,7 @@ fn results_rejections_and_reads_have_their_types_on_all_members() {
 }
 
 #[test]
-fn requests_and_sessions_apply_a_command_once() {
+fn a_command_retried_with_a_request_id_or_session_is_applied_once() {
     let cluster = Cluster::founded(&[1]);
     let stock = open::<Stock>(&cluster, 1);
     assert_eq!(stock.propose_once("id", &tea(2)), Ok(2));
@@ -111,7 +111,7 @@ fn requests_and_sessions_apply_a_command_once() {
 }
 
 #[test]
-fn the_state_survives_a_snapshot_and_has_timers() {
+fn typed_state_is_restored_from_a_snapshot_and_its_timers_fire() {
     let mut cluster = Cluster::founded(&[1]);
     let stock = open::<Stock>(&cluster, 1);
     stock.propose(&tea(2)).unwrap();
@@ -133,7 +133,7 @@ fn a_handle_of_a_closed_group_does_not_read_its_old_state() {
     assert!(old.read(teas).is_err());
 }
 
-/// Keeps the last command and returns it.
+/// A state machine that stores the last command, and returns it.
 #[derive(Serialize, Deserialize)]
 struct Last<T>(Option<T>);
 
@@ -174,7 +174,7 @@ enum Odd {
 }
 
 #[test]
-fn a_command_that_does_not_survive_encoding_is_refused_with_its_path() {
+fn a_command_that_does_not_survive_encoding_is_refused_with_the_field_path() {
     let cluster = Cluster::founded(&[1]);
     let group = open::<Last<Odd>>(&cluster, 1);
     let second = |odd| Odd::Nested(vec![Odd::Fine, odd]);
@@ -206,7 +206,7 @@ struct New {
 }
 
 #[test]
-fn a_later_program_with_a_new_field_reads_old_snapshots_and_commands() {
+fn a_newer_application_with_a_new_field_reads_old_snapshots_and_commands() {
     let cluster = Cluster::founded(&[1]);
     for name in ["in the log", "in a snapshot"] {
         let old = open::<Last<Old>>(&cluster, 1);
@@ -240,7 +240,8 @@ fn a_member_that_cannot_decode_a_command_stops_until_it_is_upgraded() {
     assert_eq!(open::<Last<New>>(&cluster, 3).read(|last| last.0.clone()), Ok(Some(command)));
 }
 
-/// The host's metadata (mark) and the counter value that the last `persist` stored.
+/// A fake database. It holds what the last `persist` call stored: the host's metadata (the `mark`
+/// argument) and the counter value.
 type Database = Arc<Mutex<Option<(Vec<u8>, u8)>>>;
 
 /// A durable counter that serde cannot encode. Its results cannot be encoded either.
@@ -279,7 +280,7 @@ impl StateMachine for Counter {
 }
 
 #[test]
-fn a_result_that_cannot_be_encoded_stops_no_member_and_a_durable_state_persists() {
+fn state_machine_keeps_running_and_persists_after_a_result_fails_to_encode() {
     let (cluster, database) = (Cluster::founded(&[1]), Database::default());
     let open = || cluster.host(1).typed_group(2, Counter(0, Arc::clone(&database))).unwrap();
     let counter = open();
@@ -295,7 +296,7 @@ fn a_result_that_cannot_be_encoded_stops_no_member_and_a_durable_state_persists(
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 struct Patch {
     limits: Vec<Option<Option<u8>>>,
-    /// The usual way to distinguish "set to null" from "not given".
+    /// A nested `Option` is the usual way to distinguish "set to null" from "not given".
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "given")]
     name: Option<Option<u8>>,
 }
@@ -305,7 +306,7 @@ fn given<'a, D: serde::Deserializer<'a>>(from: D) -> Result<Option<Option<u8>>, 
 }
 
 #[test]
-fn generated_commands_and_states_come_back_identical_or_are_refused_with_their_path() {
+fn generated_commands_and_states_round_trip_or_are_refused_with_the_field_path() {
     let cluster = Cluster::founded(&[1]);
     let group = open::<Last<Patch>>(&cluster, 1);
     let mut random = fastrand::Rng::with_seed(1);
@@ -340,7 +341,7 @@ fn next_number() -> u64 {
 }
 
 #[test]
-fn a_stored_command_that_lacks_a_field_whose_default_varies_stops_the_member() {
+fn a_member_stops_if_decoding_an_old_command_gives_varying_values() {
     let cluster = Cluster::founded(&[1]);
     let old = open::<Last<Old>>(&cluster, 1);
     old.propose(&Old { name: String::new() }).unwrap();

@@ -8,17 +8,19 @@ use raftcore_host::{ApplyError, At, Error, ErrorKind, Host, StateMachine};
 use crate::operator::{IN_VAIN, write};
 use crate::support::{Cluster, wait_for};
 
-/// The commands and the host's metadata (mark) that the state machine persisted last.
+/// The data that the state machine last persisted: its commands, and the host's metadata (the
+/// `mark`).
 type Database = Arc<Mutex<Option<(String, Vec<u8>)>>>;
 
-/// Stores each command with the version that was active. A snapshot starts with its version.
+/// A state machine that stores each command with the state machine version that was active when it
+/// was applied. Each snapshot starts with its version.
 #[derive(Default)]
 struct Versioned {
     supported: u32,
     version: u32,
     commands: String,
     database: Option<Database>,
-    /// Bytes that are saved, but are not part of the state.
+    /// Extra bytes that are written to snapshots, but are not part of the state.
     noise: String,
     has_digest: bool,
 }
@@ -41,7 +43,8 @@ impl StateMachine for Versioned {
         if self.noise == "fail" {
             return Err(io::Error::other("on purpose"));
         }
-        // A durable state machine saves the committed contents of its database.
+        // If this state machine has a database, save the commands that `persist` has stored there,
+        // not those in memory.
         let stored = self.database.as_ref().and_then(|database| database.lock().unwrap().clone());
         let commands = stored.map_or_else(|| self.commands.clone(), |(commands, _)| commands);
         write!(out, "{}|{commands}|{}", self.version, self.noise)
@@ -98,7 +101,7 @@ pub(crate) fn open(
     Ok(())
 }
 
-/// Hosts 1 to `N` with these state machines, after the command "a".
+/// Starts a cluster of hosts 1 to `N` with these state machines, and applies the command "a".
 fn founded<const N: usize>(machines: [Versioned; N]) -> Cluster {
     let mut cluster = Cluster::new(&(1..=N as u64).collect::<Vec<_>>());
     (1..).zip(machines).for_each(|(host, machine)| open(&mut cluster, host, machine).unwrap());
@@ -108,7 +111,7 @@ fn founded<const N: usize>(machines: [Versioned; N]) -> Cluster {
 }
 
 #[test]
-fn the_version_rises_on_request_when_every_member_supports_it() {
+fn upgrade_raises_the_state_machine_version_once_every_member_supports_it() {
     let mut cluster = founded([2, 2, 1].map(program));
     let error = cluster.group(1).upgrade().unwrap_err();
     assert!(error.reason.contains("host 3 supports only version 1"), "{error}");
@@ -138,7 +141,7 @@ fn a_member_that_is_down_prevents_an_upgrade() {
 }
 
 #[test]
-fn a_program_that_is_too_old_stops_at_the_entry_the_snapshot_and_the_database() {
+fn an_old_state_machine_stops_if_log_snapshot_or_database_has_a_newer_version() {
     let mut cluster = founded([program(2)]);
     assert_eq!(cluster.group(1).upgrade(), Ok(2));
     cluster.write(1, "b");
@@ -174,7 +177,7 @@ fn verify_names_the_member_whose_state_differs() {
 }
 
 #[test]
-fn verify_hashes_a_committed_database_while_commands_continue() {
+fn durable_state_machines_can_be_verified_while_commands_keep_arriving() {
     let durable = |_| Versioned { database: Some(Database::default()), ..program(1) };
     let cluster = founded([1, 2, 3].map(durable));
     cluster.group(1).snapshot().unwrap();
@@ -199,12 +202,12 @@ fn a_custom_digest_matches_equal_states_that_save_different_bytes() {
 }
 
 #[test]
-fn members_that_are_down_or_have_no_digest_are_listed_as_silent() {
+fn verify_reports_a_member_as_silent_if_it_is_down_or_its_digest_fails() {
     let failing = Versioned { noise: "fail".to_owned(), ..program(1) };
     let mut cluster = founded([program(1), failing, program(1)]);
     cluster.stop(3);
     let found = cluster.group(1).verify().unwrap();
     assert_eq!((found.differing, found.silent), (vec![], vec![2, 3]));
-    cluster.wait_until_told(2, "the state has no digest: on purpose");
+    cluster.wait_until_told(2, "the digest of the state could not be computed: on purpose");
     cluster.write(2, "b");
 }

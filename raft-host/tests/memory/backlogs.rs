@@ -16,11 +16,12 @@ const MEMORY: i64 = 1 << 20;
 
 fn small_memory(options: &mut Options) {
     options.log.memory_bytes = MEMORY as u64;
-    // The simulated disk is in memory, so it must not grow.
+    // Make one log file large enough for the whole test. The simulated disk is in memory, so a new
+    // file would count as memory growth.
     options.log.segment_bytes = 12 << 20;
 }
 
-/// Commits 200 kB in each group. The state machines keep nothing of it.
+/// Commits 200 kB of commands in each group. The state machines do not store these commands.
 fn write(engines: &mut Engines) {
     for group in (0..4).flat_map(|_| 1..=GROUPS) {
         let command = format!("forget:{}", "x".repeat(50_000));
@@ -30,7 +31,7 @@ fn write(engines: &mut Engines) {
 }
 
 #[test]
-fn many_groups_replay_their_logs_within_memory_bytes() {
+fn replaying_many_logs_uses_less_than_twice_the_memory_budget() {
     let _alone = alone();
     let mut engines = Engines::founded_with(1, GROUPS, small_memory);
     write(&mut engines);
@@ -52,14 +53,14 @@ fn many_groups_replay_their_logs_within_memory_bytes() {
 }
 
 #[test]
-fn many_groups_whose_state_machines_are_slow_follow_within_memory_bytes() {
+fn a_follower_with_many_slow_state_machines_stays_within_memory_bytes() {
     let _alone = alone();
     let mut engines = Engines::founded_with(2, GROUPS, small_memory);
     engines.hang(2, true);
     let before = BYTES.load(Relaxed);
     write(&mut engines);
     let grown = BYTES.load(Relaxed) - before;
-    assert!(grown < 3 * MEMORY, "{grown} bytes on two hosts");
+    assert!(grown < 3 * MEMORY, "the memory use of the two hosts grew by {grown} bytes");
     engines.hang(2, false);
     engines.run_until(|it| it.sides[&2].outside.metrics.groups.iter().all(|it| it.commands == 4));
 }

@@ -14,7 +14,8 @@ use crate::{BYTES, PEAK, alone};
 const MEGABYTE: usize = 1 << 20;
 const LIMIT: i64 = 8 << 20;
 
-/// A state of this many megabytes, which is generated as it is written and verified as it is read.
+/// A state machine whose state has this many megabytes. The state is never held in memory: it is
+/// generated while being saved, and verified while being restored.
 struct Streamed(usize);
 
 fn page(number: usize) -> Vec<u8> {
@@ -57,7 +58,7 @@ fn measured<T>(name: &str, step: impl FnOnce() -> T) -> T {
 }
 
 #[test]
-fn a_backup_and_a_restore_take_at_most_8_mb() {
+fn a_backup_and_a_restore_use_at_most_8_mb_of_memory() {
     let _alone = alone();
     let megabytes = std::env::var("BACKUP_MEGABYTES").map_or(24, |it| it.parse().unwrap());
     let (old, new) = (Cluster::new(&[1]), Cluster::new(&[1]));
@@ -77,7 +78,8 @@ fn a_backup_and_a_restore_take_at_most_8_mb() {
         .unwrap();
     let (group, _host) = measured("start", || open(&new, 0));
     assert_eq!(group.read(""), Ok(megabytes.to_string().into()));
-    // On Linux, also measure memory that does not come from the allocator.
+    // On Linux, print the process's peak memory use, which also includes memory that does not come
+    // from the allocator.
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     status.lines().filter(|line| line.starts_with("VmHWM")).for_each(|line| println!("{line}"));
 }

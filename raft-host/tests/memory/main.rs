@@ -1,20 +1,21 @@
 //! Tests of a host's memory use.
 //!
-//! This is a separate test binary, because it counts the allocations of the whole process.
+//! The memory tests are a separate test binary, because they count the allocations of the whole
+//! process.
 
 mod backlogs;
 mod backups;
-#[allow(dead_code, reason = "the other tests use all of it")]
+#[allow(dead_code, reason = "this test binary uses only part of the shared module")]
 #[path = "../it/engines.rs"]
 mod engines;
-#[allow(dead_code, reason = "the other tests use all of it")]
+#[allow(dead_code, reason = "this test binary uses only part of the shared module")]
 #[path = "../it/pair.rs"]
 mod pair;
-#[allow(dead_code, reason = "the other tests use all of it")]
+#[allow(dead_code, reason = "this test binary uses only part of the shared module")]
 #[path = "../it/probe.rs"]
 mod probe;
 mod rest;
-#[allow(dead_code, reason = "the other tests use all of it")]
+#[allow(dead_code, reason = "this test binary uses only part of the shared module")]
 #[path = "../it/support.rs"]
 mod support;
 
@@ -47,7 +48,7 @@ unsafe impl GlobalAlloc for Counting {
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-/// Keeps the other tests from running.
+/// Takes a lock that keeps the other memory tests from running until the guard is dropped.
 fn alone() -> MutexGuard<'static, ()> {
     static TURN: Mutex<()> = Mutex::new(());
     TURN.lock().unwrap_or_else(PoisonError::into_inner)

@@ -1,4 +1,4 @@
-//! The memory used by a resting group.
+//! Tests of the memory used by a resting (idle, not ticked) group.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use crate::support::{Cluster, List, wait_for};
 use crate::{BYTES, alone};
 
 #[test]
-fn a_group_at_rest_takes_at_most_8_kb() {
+fn an_idle_group_uses_at_most_8_kb_of_memory() {
     let _alone = alone();
     let mut cluster = Cluster::new(&[1, 2, 3]);
     cluster.change = |options| {
@@ -16,8 +16,9 @@ fn a_group_at_rest_takes_at_most_8_kb() {
     };
     (1..=3).for_each(|host| cluster.start(host));
     cluster.group(1).propose("a").unwrap();
-    // The host's own buffers grow with the largest burst, whatever the number of groups. So the
-    // groups open in small batches, and the first batch does not count.
+    // The test measures the memory per group. The host's own buffers would distort that figure,
+    // because they grow with the largest burst of work. So open the groups in small batches, and do
+    // not measure the first batch, during which those buffers grow.
     let mut groups = Vec::new();
     let mut open_batch = |batch: u64| {
         let ids = 2 + 20 * batch..22 + 20 * batch;
@@ -38,6 +39,7 @@ fn a_group_at_rest_takes_at_most_8_kb() {
     let mut growth: Vec<i64> = growth.collect();
     growth.sort_unstable();
     println!("{growth:?} bytes for each group and host");
-    // The median ignores a batch in which a buffer has doubled.
+    // Each `growth` value is measured over one batch of new groups. A value is too high if one of
+    // the host's buffers doubled in size during that batch, so check the median.
     assert!(growth[growth.len() / 2] <= 8 << 10);
 }

@@ -1,4 +1,5 @@
-//! Unidentified clients on a host's port, in a process that has few file descriptors.
+//! Tests with clients that connect to a host's port and never identify themselves, while the
+//! process has few file descriptors.
 
 use std::fs::File;
 use std::io::Write;
@@ -10,7 +11,7 @@ use crate::support::{Cluster, TIMEOUT};
 
 const LIMIT: i32 = 256;
 
-/// Sets the soft limit of open files, or lifts it to the hard one.
+/// Sets the soft limit on open files. `None` raises it to the hard limit.
 fn set_limit(limit: Option<i32>) {
     let mut limits = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: both calls get a valid `rlimit`.
@@ -21,10 +22,12 @@ fn set_limit(limit: Option<i32>) {
     }
 }
 
-/// Sockets whose descriptors are above the limit, so that they use none of the hosts' descriptors.
+/// Returns sockets whose descriptor numbers are at or above the limit on open files. The hosts can
+/// use only numbers below the limit, so these sockets take no descriptors away from them.
 fn sockets_beyond_the_limit() -> Vec<TcpStream> {
     set_limit(None);
-    // SAFETY: each socket is new, and it and its duplicated descriptor each get one owner.
+    // SAFETY: each socket is newly created. Its original descriptor and the duplicate each get
+    // exactly one owner.
     let socket = |_| unsafe {
         let low = TcpStream::from_raw_fd(libc::socket(libc::AF_INET, libc::SOCK_STREAM, 0));
         let high = libc::fcntl(low.as_raw_fd(), libc::F_DUPFD, LIMIT);
@@ -36,7 +39,7 @@ fn sockets_beyond_the_limit() -> Vec<TcpStream> {
     sockets
 }
 
-/// Connects all sockets. Every other one sends the beginning of a frame.
+/// Connects all sockets to `address`. Every second socket also sends the first byte of a frame.
 fn flood(sockets: &mut [TcpStream], address: &str) {
     let port: u16 = address.rsplit_once(':').unwrap().1.parse().unwrap();
     let address = libc::sockaddr_in {
@@ -47,14 +50,15 @@ fn flood(sockets: &mut [TcpStream], address: &str) {
     };
     let (pointer, len) = ((&raw const address).cast(), size_of_val(&address) as libc::socklen_t);
     for (place, socket) in sockets.iter_mut().enumerate() {
-        // SAFETY: an open socket, and an address with its size.
+        // SAFETY: the socket is open, and `pointer` points to an address of `len` bytes.
         assert_eq!(unsafe { libc::connect(socket.as_raw_fd(), pointer, len) }, 0);
-        // The host may have closed it already.
+        // Ignore a write error: the host may already have closed the connection.
         let _ = socket.write_all(&[9][..place % 2]);
     }
 }
 
-/// With this election timeout, a host closes no silent connection during the test.
+/// Returns a cluster whose election timeout is so long that no host closes a silent connection
+/// during the test.
 fn patient_cluster(members: &[u64]) -> Cluster {
     let mut cluster = Cluster::new(members);
     cluster.change = |options| options.election_timeout = TIMEOUT / 20;
@@ -62,15 +66,16 @@ fn patient_cluster(members: &[u64]) -> Cluster {
 }
 
 #[test]
-fn unidentified_clients_leave_descriptors_for_the_log_when_few_are_free() {
+fn a_flood_of_unidentified_clients_does_not_starve_the_log_of_file_descriptors() {
     in_own_process(|| {
         let mut sockets = sockets_beyond_the_limit();
         let mut cluster = patient_cluster(&[1]);
         cluster.start(1);
         cluster.group(1).propose("a").unwrap();
         let mut files: Vec<_> = std::iter::from_fn(|| File::open("/dev/null").ok()).collect();
-        // Leave fewer free descriptors than the eighth of the limit that unidentified clients
-        // normally get.
+        // Leave only 30 file descriptors free. That is fewer than the host normally allows for
+        // clients that have not identified themselves (an eighth of the process's descriptor
+        // limit).
         files.truncate(files.len() - 30);
         flood(&mut sockets, &cluster.addresses[&1]);
         // Each of these commands needs a new log file.
@@ -88,7 +93,8 @@ fn a_flood_of_unidentified_clients_does_not_lock_out_a_member() {
     in_own_process(|| {
         let mut sockets = sockets_beyond_the_limit();
         let mut cluster = patient_cluster(&[1, 2]);
-        // Host 1 cannot dial host 2, so host 2's connection must be accepted.
+        // Give host 1 a wrong address for host 2, so that the two can connect only if host 1
+        // accepts the connection from host 2.
         let mut options = cluster.options(1);
         options.members.insert(2, "127.0.0.1:1".to_owned());
         cluster.start_with(1, &options);

@@ -1,4 +1,4 @@
-//! A forked worker inherits none of the host's resources, and never blocks on the host.
+//! A forked worker keeps none of the host's resources open, and never blocks on the host.
 
 use std::io::{self, PipeWriter, Read};
 use std::net::TcpStream;
@@ -13,7 +13,8 @@ use crate::support::{Cluster, TIMEOUT, wait_for};
 
 /// Runs `child` in a forked process, which exits with the returned code.
 fn fork(child: impl FnOnce() -> i32) -> libc::pid_t {
-    // SAFETY: the child ends without running anything else of the parent's.
+    // SAFETY: the child process runs only `child` and then calls `_exit`, so it runs none of the
+    // parent's other code.
     unsafe {
         let id = libc::fork();
         assert!(id >= 0);
@@ -33,7 +34,8 @@ fn exit_status(child: libc::pid_t) -> i32 {
     status
 }
 
-/// Returns a function that forks a worker, and a pipe. Workers run until the pipe is dropped.
+/// Returns a function that forks a worker process, and the writing end of a pipe. The workers run
+/// until that writing end is dropped.
 fn workers() -> (impl Fn() -> libc::pid_t, PipeWriter) {
     let (reader, writer) = io::pipe().unwrap();
     let inherited = writer.as_raw_fd();
@@ -47,7 +49,7 @@ fn workers() -> (impl Fn() -> libc::pid_t, PipeWriter) {
 }
 
 #[test]
-fn a_closed_host_frees_its_port_and_connections_while_a_worker_runs() {
+fn a_closed_host_frees_its_port_and_connections_while_a_forked_child_runs() {
     in_own_process(|| {
         let (start_worker, running) = workers();
         let mut cluster = Cluster::new(&[1]);
@@ -56,8 +58,10 @@ fn a_closed_host_frees_its_port_and_connections_while_a_worker_runs() {
         let count_descriptors = || std::fs::read_dir("/proc/self/fd").unwrap().count();
         let before = count_descriptors();
         let mut client = TcpStream::connect(host.address()).unwrap();
-        wait_for("the host to accept", || count_descriptors() >= before + 2);
-        // This call returns only after the host has finished accepting.
+        wait_for("the host to accept the connection", || count_descriptors() >= before + 2);
+        // The host may still be setting up the accepted connection, and the fork must come after
+        // that. The host answers the next call only after the setup. So this call serves as a way
+        // to wait.
         host.group(1, Box::new(crate::support::List::default())).unwrap();
         let worker = start_worker();
         drop(host);
@@ -70,7 +74,7 @@ fn a_closed_host_frees_its_port_and_connections_while_a_worker_runs() {
 }
 
 #[test]
-fn a_crashed_host_frees_its_port_and_folder_while_a_worker_runs() {
+fn a_forked_child_does_not_hold_the_port_or_folder_of_a_crashed_host() {
     in_own_process(|| {
         let (start_worker, _running) = workers();
         let cluster = Cluster::new(&[1]);
@@ -86,7 +90,7 @@ fn a_crashed_host_frees_its_port_and_folder_while_a_worker_runs() {
 }
 
 #[test]
-fn a_crashed_host_leaves_no_control_socket_in_its_worker() {
+fn a_forked_worker_does_not_keep_a_crashed_hosts_control_socket_open() {
     in_own_process(|| {
         let (start_worker, _running) = workers();
         let cluster = Cluster::new(&[1]);
@@ -101,19 +105,20 @@ fn a_crashed_host_leaves_no_control_socket_in_its_worker() {
             i32::from(connect().is_err())
         });
         assert_eq!(exit_status(crashing), 0);
-        wait_for("the socket to end", || {
+        wait_for("the control socket to refuse connections", || {
             connect().is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
         });
     });
 }
 
 #[test]
-fn a_forked_worker_keeps_its_own_files_when_it_forks_again() {
+fn forking_does_not_close_unrelated_files_on_reused_descriptor_numbers() {
     in_own_process(|| {
         let cluster = Cluster::started(&[1]);
         let worker = fork(|| {
-            // Like a daemon, the worker closes all descriptors, so its own files reuse the host's
-            // numbers. SAFETY: the worker uses none of the inherited descriptors.
+            // Like a daemon, the worker closes all inherited descriptors, so its own files reuse
+            // the host's descriptor numbers.
+            // SAFETY: the worker uses none of the inherited descriptors.
             (3..100).for_each(|descriptor| _ = unsafe { libc::close(descriptor) });
             let files: Vec<_> = (3..100).flat_map(|_| std::fs::File::open("/dev/zero")).collect();
             let is_intact = |mut file: &std::fs::File| matches!(file.read(&mut [1]), Ok(1));
@@ -125,15 +130,15 @@ fn a_forked_worker_keeps_its_own_files_when_it_forks_again() {
 }
 
 #[test]
-fn a_worker_does_not_wait_for_the_calls_of_its_parent() {
+fn a_forked_worker_does_not_wait_for_the_calls_of_its_parent() {
     in_own_process(|| {
         let cluster = Cluster::started(&[1]);
         let group = cluster.group(1);
         let session = group.session().unwrap();
         let pending = group.wait_for_newer_async(u64::MAX - 1);
         let worker = fork(|| {
-            // The command number is zero, which shows that the call has not taken the session's
-            // lock.
+            // In the forked child, `propose` must fail before it takes the session's lock. The test
+            // detects this by the returned command number, which is zero in that case.
             let (number, answer) = session.propose("a");
             let kinds = [pending.wait().err(), answer.err()].map(|it| it.map(|it| it.kind));
             i32::from((number, kinds) != (0, [Some(ErrorKind::Misuse); 2]))

@@ -10,19 +10,22 @@ use crate::authority::{Authority, client};
 use crate::in_own_process;
 use crate::support::{Cluster, List};
 
-/// Runs a test in the folder of a cluster, with `home` in it as the home folder.
+/// Runs a test with the cluster's temporary directory as the working directory, and with its
+/// subdirectory `home` as `HOME`.
 fn with_home(test: impl FnOnce(&Cluster)) {
     in_own_process(|| {
         let cluster = Cluster::new(&[1]);
         fs::create_dir_all(cluster.folder.join("home")).unwrap();
         std::env::set_current_dir(&cluster.folder).unwrap();
-        // SAFETY: this process runs one test, and no host yet.
+        // SAFETY: no other thread uses the environment, because this process runs only one test and
+        // has not started a host yet.
         unsafe { std::env::set_var("HOME", cluster.folder.join("home")) };
         test(&cluster);
     });
 }
 
-/// Adds a command, and returns how many there were before.
+/// Opens a host on the data folder `path`, and proposes a command. Returns the number of earlier
+/// commands.
 fn append(cluster: &Cluster, path: &str) -> Vec<u8> {
     let host = Host::open(path, &cluster.options(1)).unwrap();
     host.group(1, Box::new(List::default())).unwrap().propose("a").unwrap()
@@ -38,7 +41,7 @@ fn a_leading_tilde_is_the_home_folder_for_a_host_and_for_recovery() {
 }
 
 #[test]
-fn a_folder_that_is_literally_named_tilde_is_used_if_it_has_the_data() {
+fn a_tilde_is_not_expanded_if_the_literal_path_already_holds_a_log() {
     with_home(|cluster| {
         assert_eq!([append(cluster, "./~/raft"), append(cluster, "~/raft")], [b"0", b"1"]);
         assert!(!Path::new("home/raft").exists());
@@ -48,7 +51,7 @@ fn a_folder_that_is_literally_named_tilde_is_used_if_it_has_the_data() {
 }
 
 #[test]
-fn a_path_that_cannot_be_a_folder_is_named_with_the_cause() {
+fn the_error_for_an_unusable_data_folder_path_names_the_path_and_the_cause() {
     with_home(|cluster| {
         fs::write("a-file", "").unwrap();
         for (path, words) in [("~other/raft", "full path"), ("", "empty"), ("a-file", "a-file")] {
@@ -59,7 +62,7 @@ fn a_path_that_cannot_be_a_folder_is_named_with_the_cause() {
 }
 
 #[test]
-fn certificates_in_home_and_working_directory_are_renewed_after_a_change_of_directory() {
+fn tilde_and_relative_certificate_paths_still_reload_after_chdir() {
     with_home(|cluster| {
         let authority = Authority::new(&cluster.folder.join("home"));
         authority.sign(1, "127.0.0.1");

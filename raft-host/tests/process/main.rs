@@ -1,8 +1,8 @@
-//! A host and the state of its process: signals, descriptors, forks, the resolver and the home
-//! folder. A test that changes such state runs in a process of its own.
+//! Tests of how a host interacts with process-wide state: signals, file descriptors, forks, the DNS
+//! resolver and the home directory. A test that changes such state runs in its own process.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
-#[allow(dead_code, reason = "the tests in `it` use the rest")]
+#[allow(dead_code, reason = "only the `it` test binary uses the whole module")]
 #[path = "../it/authority.rs"]
 mod authority;
 mod descriptors;
@@ -12,7 +12,7 @@ mod names;
 mod signals;
 mod stacks;
 mod stderr;
-#[allow(dead_code, reason = "the tests in `it` use the rest")]
+#[allow(dead_code, reason = "only the `it` test binary uses the whole module")]
 #[path = "../it/support.rs"]
 mod support;
 

@@ -11,7 +11,7 @@ use crate::support::{Cluster, TIMEOUT, wait_for};
 
 static HANGING_LOOKUPS: AtomicU32 = AtomicU32::new(0);
 
-/// Overrides libc's function in this test binary, so that no DNS query leaves the machine.
+/// Overrides libc's `getaddrinfo` in this test binary, so that no DNS query leaves the machine.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getaddrinfo(
     name: *const c_char,
@@ -25,12 +25,13 @@ unsafe extern "C" fn getaddrinfo(
         *const addrinfo,
         *mut *mut addrinfo,
     ) -> c_int;
-    // SAFETY: Rust's standard library always passes a name.
+    // SAFETY: this function replaces `getaddrinfo`, and its caller is Rust's standard library. That
+    // caller always passes a valid C string as `name`, never a null pointer.
     let ip = match unsafe { CStr::from_ptr(name) }.to_bytes() {
         b"quick.test" | b"localhost" => c"127.0.0.1",
         b"machine.test" => c"127.0.1.1",
         b"slow.test" => {
-            // Longer than the engine waits for a dial.
+            // Sleep for longer than the engine's timeout for connecting to a peer.
             sleep(Duration::from_secs(5));
             c"127.0.0.1"
         }
@@ -41,14 +42,15 @@ unsafe extern "C" fn getaddrinfo(
         }
         _ => return libc::EAI_NONAME,
     };
-    // SAFETY: libc's function has this type, and gets the caller's other arguments.
+    // SAFETY: `Real` is the function type of libc's `getaddrinfo`. The call replaces only the host
+    // name, and forwards the caller's other arguments unchanged.
     unsafe {
         let real: Real = std::mem::transmute(libc::dlsym(libc::RTLD_NEXT, c"getaddrinfo".as_ptr()));
         real(ip.as_ptr(), service, hints, found)
     }
 }
 
-/// Starts a host that knows the members by these names, in the order of their ids.
+/// Starts a host whose member addresses use these DNS names, listed in order of host id.
 fn start(cluster: &mut Cluster, host: u64, names: &[&str]) {
     let mut options = cluster.options(host);
     for (address, name) in options.members.values_mut().zip(names) {
@@ -59,21 +61,22 @@ fn start(cluster: &mut Cluster, host: u64, names: &[&str]) {
 }
 
 #[test]
-fn a_resolver_that_needs_five_seconds_leads_to_a_connection() {
+fn hosts_connect_even_if_the_dns_lookup_takes_five_seconds() {
     let mut cluster = Cluster::new(&[1, 2]);
     (1..=2).for_each(|host| start(&mut cluster, host, &["slow.test"; 2]));
     assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
 }
 
 #[test]
-fn a_name_that_hangs_delays_neither_another_name_nor_closing() {
+fn a_hanging_dns_lookup_delays_neither_other_lookups_nor_closing_the_host() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     let names = ["hangs.test", "quick.test", "quick.test"];
     (2..=3).for_each(|host| start(&mut cluster, host, &names));
     cluster.wait_for_event("host 2: host 3: connected");
     cluster.wait_for_event("host 2: host 1: not connected");
     wait_for("a lookup of each host", || HANGING_LOOKUPS.load(Ordering::Relaxed) >= 2);
-    // The first dial has timed out. The pause lets later dials try to start more lookups.
+    // The first connection attempt has timed out. Sleep, to check that later attempts start no
+    // further DNS lookups.
     sleep(Duration::from_secs(1));
     assert_eq!(HANGING_LOOKUPS.load(Ordering::Relaxed), 2);
     assert_eq!(cluster.hosts[&2].0.try_close(), Ok(()));
@@ -87,7 +90,7 @@ fn an_unresolvable_name_is_reported_with_advice() {
 }
 
 #[test]
-fn a_host_for_a_network_warns_when_its_name_is_loopback_only() {
+fn a_host_meant_for_the_network_warns_if_its_name_resolves_to_loopback() {
     for (name, is_for_network, warns) in
         [("machine.test", true, true), ("machine.test", false, false), ("localhost", true, false)]
     {

@@ -1,4 +1,4 @@
-//! A host raises no signal, and leaves the program's handlers alone.
+//! Tests that a host raises no signal, and does not change the application's signal handlers.
 
 use std::net::{Shutdown, TcpStream};
 use std::os::fd::AsRawFd;
@@ -7,12 +7,12 @@ use crate::authority::{Authority, client};
 use crate::in_own_process;
 use crate::support::Cluster;
 
-/// Ends a connection like a process that has died: the next write to it fails with EPIPE.
+/// Closes `socket` as if its process had died, so that the peer's next write fails with EPIPE.
 fn die(socket: TcpStream) {
     socket.shutdown(Shutdown::Write).unwrap();
     let reset = libc::linger { l_onoff: 1, l_linger: 0 };
     let (value, len) = ((&raw const reset).cast(), size_of_val(&reset) as libc::socklen_t);
-    // SAFETY: an open socket, and the option's value with its size.
+    // SAFETY: the socket is open, and `value` points to an option value of `len` bytes.
     let result = unsafe {
         libc::setsockopt(socket.as_raw_fd(), libc::SOL_SOCKET, libc::SO_LINGER, value, len)
     };
@@ -36,11 +36,11 @@ fn writing_to_a_dead_tls_peer_raises_no_sigpipe() {
             client(&config).write_tls(&mut socket).unwrap();
             die(socket);
         }
-        // The host accepts in order, so it has responded to the earlier clients when this handshake
-        // ends.
+        // Complete a TLS handshake on one more connection. The host accepts connections in order,
+        // so once this handshake is done, the host has responded to all the connections above.
         let mut socket = TcpStream::connect(&cluster.addresses[&1]).unwrap();
         client(&config).complete_io(&mut socket).unwrap();
         assert_eq!(cluster.group(1).propose("a"), Ok(b"0".to_vec()));
-        assert_eq!(set_default(), libc::SIG_DFL, "the host has changed the handler");
+        assert_eq!(set_default(), libc::SIG_DFL, "the host has changed the SIGPIPE handler");
     });
 }

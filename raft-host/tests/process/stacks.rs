@@ -1,4 +1,5 @@
-//! The program's code has as much stack on a thread of the host as on the program's own threads.
+//! Tests that application code has as much stack on the host's threads as on the application's own
+//! threads.
 
 use std::hint::black_box;
 use std::io::{self, Read, Write};
@@ -94,7 +95,7 @@ fn every_thread_has_8_mib_of_stack_even_with_a_lower_limit() {
 }
 
 #[test]
-fn every_thread_follows_a_higher_stack_limit() {
+fn every_thread_gets_more_stack_if_the_stack_limit_is_higher() {
     in_own_process(|| {
         set_stack_limit(20 * MIB as libc::rlim_t);
         use_stack_everywhere(19 * MIB, |_| {});
@@ -102,7 +103,7 @@ fn every_thread_follows_a_higher_stack_limit() {
 }
 
 #[test]
-fn every_thread_has_64_mib_of_stack_without_a_stack_limit() {
+fn threads_get_64_mib_of_stack_when_the_rlimit_is_unlimited() {
     in_own_process(|| {
         set_stack_limit(libc::RLIM_INFINITY);
         use_stack_everywhere(60 * MIB, |_| {});
@@ -110,7 +111,7 @@ fn every_thread_has_64_mib_of_stack_without_a_stack_limit() {
 }
 
 #[test]
-fn every_thread_follows_rust_min_stack() {
+fn every_thread_gets_the_stack_size_set_by_rust_min_stack() {
     in_own_process(|| {
         // SAFETY: no other thread of this process uses the environment.
         unsafe { std::env::set_var("RUST_MIN_STACK", (20 * MIB).to_string()) };

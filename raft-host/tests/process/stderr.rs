@@ -1,4 +1,5 @@
-//! The default receiver of events, in a program whose standard error is unusable.
+//! Tests of the default event callback, which writes to standard error, in a process whose standard
+//! error is unusable.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -20,7 +21,7 @@ fn redirect_stderr(to: &impl AsRawFd) {
 }
 
 #[test]
-fn a_stderr_pipe_gets_warnings_and_raises_no_sigpipe_once_its_reader_is_gone() {
+fn a_stderr_pipe_gets_warnings_and_raises_no_sigpipe_after_its_reader_closes() {
     in_own_process(|| {
         // SAFETY: this only sets the default disposition, as in a C program.
         unsafe { libc::signal(libc::SIGPIPE, libc::SIG_DFL) };
@@ -37,7 +38,7 @@ fn a_stderr_pipe_gets_warnings_and_raises_no_sigpipe_once_its_reader_is_gone() {
 }
 
 #[test]
-fn a_file_that_reuses_the_closed_stderr_descriptor_gets_no_warning() {
+fn warnings_are_not_written_into_a_file_that_took_over_descriptor_2() {
     in_own_process(|| {
         let cluster = Cluster::new(&[1]);
         fs::create_dir_all(&cluster.folder).unwrap();

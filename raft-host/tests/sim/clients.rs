@@ -22,7 +22,8 @@ pub(crate) struct InSession {
     number: u64,
     command: u64,
     attempts: u32,
-    /// Whether a member had reported the session as expired before this attempt.
+    /// Whether the session was already known to have expired when this attempt to send the command
+    /// began.
     has_expired: bool,
 }
 
@@ -35,11 +36,11 @@ pub(crate) enum Call {
     Read {
         floor: u64,
     },
-    /// A local read that must see this many writes.
+    /// A local read that must see at least `least` writes.
     LocalRead {
         least: u64,
     },
-    /// A write whose request id is its number.
+    /// A write that uses its command number as its request id.
     Once {
         command: u64,
         attempts: u32,
@@ -67,7 +68,7 @@ pub(crate) enum Access {
 pub(crate) struct Clients {
     /// Whether the clients have stopped making calls.
     pub(crate) are_gone: bool,
-    /// The groups that were closed in this turn.
+    /// The groups that were closed in the current engine iteration.
     pub(crate) closed: Vec<usize>,
     /// The pending calls by number, each with its host, group and kind.
     calls: BTreeMap<u64, (usize, usize, Call)>,
@@ -78,19 +79,22 @@ pub(crate) struct Clients {
     /// The sessions that a member has reported as expired, with their group.
     expired: BTreeSet<(usize, u64)>,
     pub(crate) may_sessions_expire: bool,
-    /// The time, host, group and kind of each plain read and write that a caller has begun.
+    /// The plain reads and writes that the clients have started, each as (start time, host, group,
+    /// `Access` value).
     pub(crate) begun: Vec<(u64, usize, usize, usize)>,
-    /// The longest time between two calls.
+    /// The maximum delay between two client calls.
     pub(crate) gap: u64,
     /// When the clients' last long pause ends.
     pub(crate) pause_ends: u64,
-    /// Whether callers only read. Then no snapshot is made unless a member needs it.
+    /// Whether the clients only read. Without writes the log does not grow, so a snapshot is taken
+    /// only if a member needs one.
     pub(crate) only_reads: bool,
-    /// The calls that succeeded in this turn, with their group.
+    /// The calls that succeeded in the current engine iteration, with their group.
     pub(crate) successes: Vec<(usize, Access)>,
-    /// The results that the operator received in this turn.
+    /// The results of the simulated operator's calls that completed in the current engine
+    /// iteration.
     pub(crate) outcomes: Vec<(Order, Answer)>,
-    /// The steps of backups that succeeded in this turn.
+    /// The backup steps that succeeded in the current engine iteration.
     pub(crate) backup_steps: Vec<BackupCall>,
 }
 
@@ -124,18 +128,20 @@ impl Clients {
         self.sessions.iter().filter(|it| it.0 == group).map(|it| it.1).collect()
     }
 
-    /// Sets these clients up for a cluster that was restored from a backup of the cluster that
-    /// `old` called.
+    /// Prepares these clients for a cluster that was restored from a backup. They continue the
+    /// command numbering of `old`, the clients of the original cluster.
     pub(crate) const fn follow(&mut self, old: &Self) {
         (self.next_command, self.may_sessions_expire) = (old.next_command, old.may_sessions_expire);
     }
 
-    /// Continues sessions of the old cluster, with numbers that none of their commands had.
+    /// Resumes, in a restored cluster, sessions that were opened in the original cluster. Each
+    /// session continues with a command number that it has never used.
     pub(crate) fn resume_sessions(&mut self, group: usize, sessions: &[u64]) {
         self.sessions.extend(sessions.iter().map(|&session| (group, session, self.next_command)));
     }
 
-    /// A recovery may lose sessions, and give their numbers to new ones.
+    /// Forgets the sessions of a group. A quorum recovery may lose sessions, and their ids may then
+    /// be reused for new sessions.
     pub(crate) fn forget_sessions(&mut self, group: usize) {
         self.sessions.retain(|it| it.0 != group);
         self.expired.retain(|it| it.0 != group);
@@ -147,7 +153,7 @@ impl Simulator {
         self.world.clock(host) + Duration::from_micros(timeout)
     }
 
-    /// Makes a call with the usual timeout.
+    /// Makes a call with the simulation's default call timeout.
     pub(crate) fn ask(&mut self, host: usize, group: usize, call: Call, what: Ask) {
         self.ask_within(self.plan.call_timeout(), host, group, call, what);
     }
@@ -166,7 +172,8 @@ impl Simulator {
         self.world.request(host, Request { group, call, deadline, what });
     }
 
-    /// Starts an operation. Operations without a timeout in the public API have none here either.
+    /// Starts an operation on a group. An operation that has no timeout in the public API gets no
+    /// timeout in the simulation.
     pub(crate) fn begin(&mut self, host: usize, group: usize, call: Call, kind: OperationKind) {
         use OperationKind::{Close, OpenSnapshot, Snapshot};
         let deadline = match kind {
@@ -184,7 +191,8 @@ impl Simulator {
         self.begin(host, group, Call::LocalRead { least }, read);
     }
 
-    /// Sends a command under its request id, to any host. It must be applied once at most.
+    /// Sends a command with its request id to a random host. The command must be applied at most
+    /// once.
     fn write_once(&mut self, group: usize, command: u64, attempts: u32) {
         let (host, bytes) = (self.random.index(HOSTS), command.to_le_bytes().to_vec());
         let once = OperationKind::ProposeOnce { id: bytes.clone(), command: bytes };
@@ -257,8 +265,10 @@ impl Simulator {
                 self.read_locally(host, group);
             }
             _ => {
-                // This may be the only write between two pauses, so it must be a command that can
-                // succeed.
+                // The progress check fails if none of the writes in `begun` succeeds for too long.
+                // So leave out a command that the state machine will reject. Clients sometimes
+                // pause for a long time, so that command could be the only recent write. The check
+                // would then fail wrongly.
                 if !is_rejected(self.clients.next_command) {
                     self.clients.begun.push((self.world.now, host, group, Access::Write as usize));
                 }
@@ -276,7 +286,7 @@ impl Simulator {
         self.ask(host, group, Call::InSession(call), ask);
     }
 
-    /// Retries a session command on a random host. It must still be applied only once.
+    /// Retries a session command on a random host. The command must still be applied only once.
     fn repeat(&mut self, group: usize, call: InSession) {
         // Limit the attempts, because the commands of an expired session fail every time.
         if call.attempts < 6 {
@@ -285,12 +295,17 @@ impl Simulator {
         }
     }
 
-    /// All members must agree on whether a session has expired, and on its results.
+    /// Checks the result of a session command. All members must agree on whether the session has
+    /// expired, and on the results of its commands.
     fn check_session(&mut self, group: usize, call: InSession, answer: &Answer) {
         let session = call.session;
         match answer {
             Ok(_) => {
-                check!(!call.has_expired, "sessions", "session {session} works after its end");
+                check!(
+                    !call.has_expired,
+                    "sessions",
+                    "a command of session {session} succeeded after the session had expired"
+                );
                 if self.random.percent(20) {
                     self.repeat(group, call);
                 }
@@ -322,7 +337,11 @@ impl Simulator {
             (Call::LocalRead { least }, Ok(state)) => {
                 let (count, hash) = read_state(&state);
                 self.histories.of(host, group).check_state(count, hash);
-                check!(count >= least, "stale-read", "a local read saw {count} of {least} writes");
+                check!(
+                    count >= least,
+                    "stale-read",
+                    "a local read saw {count} writes, but had to see at least {least}"
+                );
             }
             (Call::Once { command, .. }, Ok(place)) => {
                 self.histories.of(host, group).on_written(command, number(&place));
@@ -332,7 +351,11 @@ impl Simulator {
                 check!(found.differing.is_empty(), "digest", "{found:?}");
             }
             (Call::Skip, Err(error)) => {
-                check!(error.kind != ErrorKind::Rejected, "skip", "nobody can apply it: {error}");
+                check!(
+                    error.kind != ErrorKind::Rejected,
+                    "skip",
+                    "skipping a command that no member can apply was rejected: {error}"
+                );
             }
             (Call::Backup(call), Ok(_)) => self.clients.backup_steps.push(call),
             (Call::CloseGroup, Ok(_)) => self.clients.closed.push(group),
@@ -364,7 +387,8 @@ impl Simulator {
             (Call::InSession(call), Err(_)) => self.repeat(group, call),
             _ => {}
         }
-        // Some clients make their next call immediately, in the same turn.
+        // Some clients make their next call immediately, in the same iteration of the host's
+        // engine.
         if !is_session && self.random.percent(30) {
             self.call_at_random(host);
         }

@@ -1,4 +1,5 @@
-//! The latencies of the simulated world, and the small faults that can hit any byte or job.
+//! The latencies of the simulated world, and the minor random faults that can affect any network
+//! data or background job.
 
 use std::sync::atomic::Ordering;
 
@@ -8,7 +9,7 @@ use raftcore_host::testing::parts::{Conditions, End, MILLIS, SECONDS};
 use crate::plan::Feature;
 use crate::simulator::{Event, Simulator};
 
-/// Bytes arrive at most this long after their sender has stopped.
+/// The maximum time for which bytes can still arrive after their sender has stopped.
 pub(crate) const MAX_LATENESS: u64 = 5 * SECONDS;
 
 impl Conditions for Simulator {
@@ -73,7 +74,7 @@ impl Simulator {
         }
     }
 
-    /// Drops a connection with the bytes on it, and tells both sides.
+    /// Drops a connection and the bytes in transit on it, and notifies both ends.
     pub(crate) fn reset(&mut self, end: End) {
         if let Some(other) = self.world.network.disconnect(end) {
             self.world.report_closed(end, 1);

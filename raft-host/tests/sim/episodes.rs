@@ -1,6 +1,7 @@
-//! Long-lasting faults: slow or full hosts, and load above capacity. During an episode one such
-//! fault persists and no other starts. Once the group has had time to adapt, its healthy members
-//! must serve most calls, and a healthy member must lead steadily.
+//! Episodes, which are long-lasting faults: slow hosts, full disks, or load above capacity. During
+//! an episode one such fault persists, and no other fault starts. Once the group has had time to
+//! adapt, its healthy members must serve most calls. The leader must be able to do its work, and
+//! must rarely change.
 
 use raftcore_host::{Answer, ErrorKind};
 
@@ -9,14 +10,15 @@ use crate::plan::Feature;
 use crate::roster::place;
 use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
 
-/// The commands that a state machine applies in an election timeout during an overload. That is
-/// three times the usual load.
+/// The number of commands that a state machine can apply per election timeout during an overload.
+/// This is three times the usual load.
 const CAPACITY: u64 = 40;
-/// The maximum number of leader changes in an episode. Slow jobs and corrupt bytes continue, and
-/// may cause an election.
+/// The maximum number of leader changes during an episode (a long-lasting fault). Some are allowed,
+/// because slow jobs and corrupt bytes still occur and may cause an election.
 const MAX_LEADER_CHANGES: u32 = 4;
 
-/// The period of a long-lasting fault (an episode) during which the group's behaviour is checked.
+/// An episode: the time span of a long-lasting fault, during which the simulator checks how the
+/// groups behave.
 pub(crate) struct Episode {
     feature: Feature,
     /// The host that is too slow to lead.
@@ -28,7 +30,9 @@ pub(crate) struct Episode {
 
 #[derive(Default)]
 struct Counts {
-    /// The number of plain reads and writes that succeeded on healthy members.
+    /// The number of answered calls: plain reads and writes that succeeded, or that the state
+    /// machine rejected. `failed` counts the calls with any other error. Both count only calls on
+    /// hosts that are connected to a healthy majority.
     answered: u32,
     failed: u32,
     leader: Option<usize>,
@@ -41,7 +45,9 @@ impl Simulator {
         self.hosts[host].apply_time > self.plan.timeout / CAPACITY
     }
 
-    /// A host gets a slow state machine: in an episode, or among other faults and actions.
+    /// Sometimes makes a host's state machines slow, in one of two ways. The first way is an
+    /// episode: other faults are repaired, and the slowdown gets its own checks. The second way
+    /// simply adds the slowdown to the other faults and operator actions.
     pub(crate) fn slow_down_apply(&mut self, host: usize) {
         if self.random.percent(50) {
             self.begin_episode(Feature::SlowApply, host);
@@ -52,23 +58,25 @@ impl Simulator {
         }
     }
 
-    /// Injects the fault of a feature. `time` is the duration of a command, or of a disk operation.
+    /// Injects the fault that `feature` names: a slow state machine, a slow disk or a full disk.
+    /// `time` is how long each command or each disk operation then takes.
     fn make_unwell(&mut self, feature: Feature, host: usize, time: u64) {
         let state = &mut self.hosts[host];
         match feature {
             Feature::SlowApply => {
-                trace!(self, "fault: {state} applies a command in {}", seconds(time));
+                trace!(self, "fault: {state} takes {} to apply each command", seconds(time));
                 state.apply_time = time;
             }
             Feature::SlowDisk => {
-                trace!(self, "fault: the disk of {state} takes {}", seconds(time));
+                trace!(self, "fault: each disk operation of {state} takes {}", seconds(time));
                 self.world.hosts[host].disk_latency = time;
             }
             _ => self.fill_disk(host, 0),
         }
     }
 
-    /// Occasionally starts an episode with a feature's fault, on this host or on all hosts.
+    /// Occasionally starts an episode (a long-lasting fault) of the kind that `feature` names,
+    /// either on `host` or on all hosts.
     pub(crate) fn begin_episode(&mut self, feature: Feature, host: usize) {
         if !self.random.percent(30) {
             return;
@@ -86,8 +94,9 @@ impl Simulator {
             let episode = self.watch_after(feature, self.plan.progress_bound(), 6 * timeout);
             episode.unfit = (time >= least).then_some(host);
         } else {
-            // Make all hosts just slow enough to count as slow. With still slower disks, elections
-            // time out.
+            // Give every host the same fault. If the fault is a slow disk, no fast host is left to
+            // win an election. So each disk operation takes only 35% of an election timeout, which
+            // just counts as slow. Slower disks would make elections time out.
             for host in 0..HOSTS {
                 self.make_unwell(feature, host, timeout * 35 / 100);
                 if feature == Feature::SlowDisk {
@@ -98,20 +107,22 @@ impl Simulator {
         }
     }
 
-    /// Occasionally sends a group four times as many commands as its members can apply. One call
-    /// timeout after the overload, its calls have expired, and new calls must succeed.
+    /// Occasionally overloads a group with four times as many commands as its members can apply.
+    /// After the overload, waits for one call timeout so that the excess calls expire. From then
+    /// on, new calls must succeed.
     pub(crate) fn overload(&mut self, group: usize) {
         if !self.random.percent(25) || self.clients.pause_ends > self.world.now {
             return;
         }
         let timeout = self.plan.timeout;
         let time = self.random.between(6 * timeout, 12 * timeout);
-        // A lagging member could not catch up under this load, so let all members catch up first.
+        // Delay the overload to give all members time to catch up, because a lagging member could
+        // not catch up under that load.
         let pause = self.plan.progress_bound() / 2;
         let (from, until) = (self.world.now + pause, self.world.now + pause + time);
         trace!(
             self,
-            "callers overload group {}: {} to {}",
+            "clients overload group {} from {} to {}",
             group + 1,
             seconds(from),
             seconds(until)
@@ -125,7 +136,9 @@ impl Simulator {
     pub(crate) fn send_burst(&mut self, group: usize, until: u64) {
         for state in &mut self.hosts[..HOSTS] {
             state.apply_time = self.plan.timeout / CAPACITY;
-            // A host whose volume is full for a moment falls behind, and cannot catch up either.
+            // These bursts of writes overload the group. A host that has had a full disk for a
+            // while is behind, and cannot catch up now. Mark it as disturbed on every burst, so
+            // that the checks do not count it as healthy.
             if state.had_space_at + self.plan.timeout < self.world.now {
                 state.disturbed_at = state.disturbed_at.max(self.world.now);
             }
@@ -140,7 +153,8 @@ impl Simulator {
         }
     }
 
-    /// Gives the group `time` to adapt, and then checks it for `span`.
+    /// Starts an episode (a long-lasting fault). The group gets `time` to adapt, and then its
+    /// behaviour is checked for the duration `span`.
     fn watch_after(&mut self, feature: Feature, time: u64, span: u64) -> &mut Episode {
         let (from, until) = (self.world.now + time, self.world.now + time + span);
         self.leave_alone(time + span + self.sample_interval());
@@ -148,8 +162,9 @@ impl Simulator {
         self.episode.insert(Episode { feature, unfit: None, from, until, groups })
     }
 
-    /// Counts the result of a plain read or write, if its host has had a healthy majority for long
-    /// enough.
+    /// Counts a plain read or write as answered or failed in the current episode (a long-lasting
+    /// fault). Only calls that complete after the episode's checks began are counted. `host` must
+    /// also have been connected to a healthy majority since well before that time.
     pub(crate) fn count_answer(&mut self, host: usize, group: usize, answer: &Answer) {
         let Some(episode) = self.episode.as_mut().filter(|_| host < HOSTS) else { return };
         let long_ago = episode.from.saturating_sub(self.plan.progress_bound() / 2);
@@ -163,7 +178,8 @@ impl Simulator {
         }
     }
 
-    /// Counts the changes of leaders, and checks the episode at its end.
+    /// Counts the leader changes during the current episode (a long-lasting fault), and runs the
+    /// episode's checks when it ends.
     pub(crate) fn watch_episode(&mut self) {
         let now = self.world.now;
         let Some(mut episode) = self.episode.take_if(|it| now >= it.from) else { return };
@@ -177,7 +193,9 @@ impl Simulator {
             return;
         }
         let Episode { feature, unfit, from, groups, .. } = episode;
-        // An operator action that was scheduled earlier may have repaired the host.
+        // `unfit` is the host that was too slow to lead, and should have given up leadership. An
+        // operator action from earlier in the schedule may have repaired that host since. A
+        // repaired host may stay the leader.
         let unfit = unfit.filter(|&host| self.is_degraded(host));
         for (counts, id) in groups.into_iter().zip(1..) {
             let Counts { answered, failed, leader, leader_changes } = counts;
@@ -185,7 +203,8 @@ impl Simulator {
             check!(
                 failed <= answered + 10,
                 "service",
-                "{place}: healthy members have answered {answered} calls, and failed {failed}"
+                "{place}: too many calls on healthy members failed: {failed} failed, {answered} \
+                 were answered"
             );
             let is_kept = unfit.is_some() && leader == unfit && leader_changes == 0;
             check!(!is_kept || answered < 10, "hand-over", "{place}: the slow host still leads");

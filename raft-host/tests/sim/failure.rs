@@ -1,4 +1,5 @@
-//! How a failed check ends a run. Each failure has a kind, by which the summary groups it.
+//! How a failed check ends a simulation run. Each failure has a kind, and the final summary groups
+//! the failures by kind.
 
 use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -10,12 +11,13 @@ pub(crate) struct Failure {
 }
 
 thread_local! {
-    /// The first failure of the run. The engine catches what unwinds out of a state machine, so
-    /// the failure is kept here.
+    /// The first failure of the simulation run. A panic alone cannot report it: if a check fails
+    /// inside a state machine, the engine catches the panic. So the failure is also stored in this
+    /// variable.
     static FIRST: RefCell<Option<Failure>> = const { RefCell::new(None) };
 }
 
-/// Ends the run with a failure of this kind unless the condition holds.
+/// Ends the simulation run with a failure of the kind `$kind`, unless `$condition` holds.
 macro_rules! check {
     ($condition:expr, $kind:literal, $($text:tt)+) => {
         let holds: bool = $condition;
@@ -26,7 +28,8 @@ macro_rules! check {
 }
 pub(crate) use check;
 
-/// Ends the run, unless `HOST_SIM_IGNORE` names the kind.
+/// Ends the simulation run with a failure, unless the environment variable `HOST_SIM_IGNORE` lists
+/// `kind`.
 pub(crate) fn report(kind: &'static str, text: String) {
     let ignored = std::env::var("HOST_SIM_IGNORE").unwrap_or_default();
     if !ignored.split(',').any(|name| name == kind) {
@@ -35,14 +38,16 @@ pub(crate) fn report(kind: &'static str, text: String) {
     }
 }
 
-/// Ends the run if a check has failed inside the engine.
+/// Panics to end the simulation run if a check has failed. This is needed when a check fails inside
+/// a state machine, because the engine catches the check's own panic.
 pub(crate) fn resume() {
     if FIRST.with_borrow(Option::is_some) {
         resume_unwind(Box::new(()));
     }
 }
 
-/// Runs a simulation and returns its first failure. Any other panic has the kind "panic".
+/// Runs a simulation and returns its first failure. A panic that does not come from a failed check
+/// is returned as a failure of the kind "panic".
 pub(crate) fn catch<T>(run: impl FnOnce() -> T) -> Result<T, Failure> {
     let result = catch_unwind(AssertUnwindSafe(run));
     if let Some(failure) = FIRST.take() {

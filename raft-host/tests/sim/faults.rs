@@ -1,4 +1,5 @@
-//! Faults of processes, disks and the network. Human actions are in `operator`.
+//! Simulated faults of processes, disks and the network. The simulated operator's actions are in
+//! the module `operator`.
 
 use std::io;
 use std::sync::Arc;
@@ -38,24 +39,25 @@ impl Simulator {
                 (state.power_fails_at, state.may_stop) = (Some(soon), true);
             }
             6 if is_up => {
-                trace!(self, "fault: a sync of {state} may fail");
+                trace!(self, "fault: a disk sync of {state} may fail");
                 machine.disk.fail_sync_at(soon, io::ErrorKind::Other);
-                // Also schedule a power failure: the sync fault may never trigger, and the operator
-                // cannot wait for it.
+                // The sync fault may never trigger, so the simulated operator cannot rely on it to
+                // stop the host. Schedule a power failure as well, which stops the host in any
+                // case.
                 (state.power_fails_at, state.may_stop) = (Some(soon + 20), true);
             }
             7 | 8 => self.fill_disk(host, 4096 * (soon % 8)),
             9 => self.free_disks(),
             10 | 11 => {
                 let other = self.random.index(HOSTS);
-                trace!(self, "fault: {state} is cut from host {}", other + 1);
+                trace!(self, "fault: {state} is partitioned from host {}", other + 1);
                 self.world.network.cut(host, other);
             }
             12 | 13 => self.end_cuts(),
             14 => {
                 let latency =
                     self.random.pick(&[LINK_LATENCY, LINK_LATENCY, 5 * MILLIS, 200 * MILLIS]);
-                trace!(self, "fault: the links of {state} take up to {}", seconds(latency));
+                trace!(self, "fault: the network latency of {state} is up to {}", seconds(latency));
                 state.link_latency = latency;
             }
             15 => {
@@ -65,7 +67,11 @@ impl Simulator {
             16 => {
                 machine.disk_latency =
                     self.random.pick(&[100, 100, 100, 20 * MILLIS, 300 * MILLIS]);
-                trace!(self, "fault: the disk of {state} takes {}", seconds(machine.disk_latency));
+                trace!(
+                    self,
+                    "fault: each disk operation of {state} takes {}",
+                    seconds(machine.disk_latency)
+                );
             }
             17 => {
                 trace!(self, "fault: the connections of {state} are reset");
@@ -84,7 +90,7 @@ impl Simulator {
         }
     }
 
-    /// Fills a disk from outside, leaving `left` bytes free.
+    /// Simulates another program filling a host's disk, leaving `left` bytes free.
     pub(crate) fn fill_disk(&mut self, host: usize, left: u64) {
         let (state, disk) = (&mut self.hosts[host], &self.world.hosts[host].disk);
         trace!(self, "fault: the disk of {state} fills up");
@@ -94,7 +100,7 @@ impl Simulator {
         state.is_disk_limited = true;
     }
 
-    /// Pauses the process or its disk for this time.
+    /// Pauses a host's process or its disk for the duration `time`.
     pub(crate) fn pause(&mut self, host: usize, time: u64) {
         let state = &mut self.hosts[host];
         trace!(self, "fault: {state} pauses for {}", seconds(time));
@@ -125,7 +131,7 @@ impl Simulator {
     /// Changes one bit in the log of a stopped host.
     pub(crate) fn flip_bit(&mut self, host: usize) {
         let disk = &self.world.hosts[host].disk;
-        let mut names = disk.list().expect("it has power");
+        let mut names = disk.list().expect("the disk should have power");
         names.retain(|name| name.starts_with('0') && name.ends_with(".log"));
         let Some(place) = (self.random.next() as usize).checked_rem(names.len()) else { return };
         let bytes = disk.open(&names[place]).and_then(|file| file.bytes()).expect("it is listed");
@@ -134,8 +140,8 @@ impl Simulator {
         disk.flip_bit(&names[place], offset, self.random.next() as u32);
     }
 
-    /// Replaces a disk whose log reports corruption. A log that reports none must have lost
-    /// nothing.
+    /// Replaces the host's disk if opening its log reports corruption. A log that opens without an
+    /// error must have lost no data.
     fn replace_disk_if_damaged(&mut self, host: usize) {
         let copy = Arc::new(self.world.hosts[host].disk.copy());
         if let Err(error) = Folder::open_on(copy, &self.options(host).log) {
@@ -146,7 +152,7 @@ impl Simulator {
 
     fn end_cuts(&mut self) {
         if !self.world.network.cuts.is_empty() {
-            trace!(self, "repair: all cuts end");
+            trace!(self, "repair: all network partitions end");
         }
         self.world.network.cuts.clear();
     }
@@ -169,7 +175,8 @@ impl Simulator {
         }
     }
 
-    /// Ends all persistent and scheduled faults of the network, disks and programs.
+    /// Ends all ongoing and scheduled faults of the network, the disks and the applications on the
+    /// hosts.
     pub(crate) fn repair(&mut self) {
         self.end_cuts();
         self.world.network.firewalled = None;

@@ -1,5 +1,5 @@
-//! Checks that a member that is behind or has stopped does not report itself ready, and is not
-//! promoted.
+//! Checks that a lagging or stopped member does not report itself ready, and is not promoted to
+//! voter.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,18 +10,22 @@ use crate::failure::check;
 use crate::roster::place;
 use crate::simulator::{HOSTS, Simulator, seconds};
 
-/// A ready member must have applied its leader's commit index from this many samples ago. That is
-/// eight election timeouts, in which a member also notices a partition.
+/// A member that reports itself ready must not be far behind its leader. The simulator samples the
+/// commit indexes periodically. A ready member must have applied what its leader had committed this
+/// many samples ago. That is eight election timeouts: enough for a partitioned member to notice,
+/// and stop reporting itself ready.
 const READY_SAMPLES: usize = 16;
-/// A ready member may lag behind that earlier commit index by this many entries, which can wait
-/// long for a new leader's first entry.
+/// The number of committed entries by which a ready member may lag in the readiness check (see
+/// `READY_SAMPLES`). This tolerance is needed because the last few entries can stay unapplied for a
+/// long time, until a new leader commits its first entry.
 const FEW_ENTRIES: u64 = 3;
 
 #[derive(Debug, Default)]
 pub(crate) struct Health {
-    /// The commit index of each host at the last samples, the oldest first.
+    /// The commit index of each host at each of the most recent periodic samples, oldest first.
     commits: VecDeque<[u64; HOSTS]>,
-    /// By member number: whether the member has been unable to apply ever since it was first seen.
+    /// By member id: true for a member that must not be promoted to voter. Such a member was a
+    /// learner when the simulator first saw it, and has been unable to apply commands ever since.
     is_unable: BTreeMap<u64, bool>,
     /// By host: when its engine was last paused or slow, so that its status was stale.
     stalled_at: [u64; HOSTS],
@@ -51,7 +55,11 @@ impl Simulator {
         let state = &self.hosts[host];
         for status in state.statuses.iter().filter(|status| status.is_ready) {
             let Status { group, applied, leader, stopped, .. } = status;
-            check!(stopped.is_none(), "ready", "{state} is ready in group {group}: {stopped:?}");
+            check!(
+                stopped.is_none(),
+                "ready",
+                "{state} reports itself ready in group {group}, but has stopped: {stopped:?}"
+            );
             let health = &self.health[*group as usize - 1];
             let span = READY_SAMPLES as u64 * self.sample_interval();
             let oldest = health.commits.front().zip(*leader);
@@ -59,15 +67,16 @@ impl Simulator {
             check!(
                 applied + FEW_ENTRIES >= commit || health.stalled_at[host] + span > self.world.now,
                 "ready",
-                "{state} is ready in group {group} at entry {applied}, but its leader was at \
-                 {commit} already {} ago",
+                "{state} reports itself ready in group {group} at applied index {applied}, but \
+                 {} ago its leader had already committed index {commit}",
                 seconds(span)
             );
         }
     }
 
-    /// Checks that a learner is not promoted if its state machine has hung, or been older than this
-    /// version, ever since it was added.
+    /// Checks that a learner is promoted only if it was able to apply commands at some point after
+    /// it was added. A learner cannot apply commands while its state machine hangs, or while its
+    /// application supports only state machine versions below `version`.
     pub(crate) fn check_promotions(&mut self, group: usize, version: u32) {
         for member in self.rosters[group].members() {
             let state = &self.hosts[place(member)];

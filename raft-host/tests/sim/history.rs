@@ -1,9 +1,10 @@
-//! The linearizability check: a group's calls and writes are checked at every command, result and
-//! read. The test kit's referee checks that all members have the same results and states.
+//! The linearizability check. A group's history is checked whenever a command is applied, a result
+//! is returned or a read completes. Separately, the test kit's `Referee` checks that all members
+//! have the same results and states.
 //!
-//! The order in which members apply commands is the linearization. A write has its position in that
-//! order, and a read that saw `n` writes comes after the n-th. No call may come before a call that
-//! completed before it started.
+//! The order in which members apply commands is the linearization order. Each write has its
+//! position in that order, and a read that saw `n` writes comes after the n-th write. If call A
+//! completed before call B started, B must not come before A.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -15,7 +16,8 @@ use crate::failure::{check, report};
 use crate::host::MAX_SKEW;
 use crate::simulator::{FOREIGN_HOSTS, GROUPS};
 
-/// How far the time of a command may be from the span between its call and its first `apply`.
+/// A command's timestamp (`at.time`) should lie between the time of its proposal and the time of
+/// its first `apply`. The timestamp may be outside that interval by at most this much.
 const TIME_TOLERANCE: u64 = MAX_SKEW + 20 * SECONDS;
 
 /// A command in the history, with the hash of the state after it.
@@ -30,7 +32,8 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The histories of the groups: by cluster, and then by group. State machines share them.
+/// The history of each group, indexed by cluster and then by group. All state machines of a group
+/// share its history.
 pub(crate) struct Histories([[Arc<Mutex<History>>; GROUPS]; 2]);
 
 impl Histories {
@@ -38,7 +41,8 @@ impl Histories {
         Self([[(); GROUPS]; 2].map(|all| all.map(|()| Arc::new(Mutex::new(History::new(seed))))))
     }
 
-    /// The history of a group in the cluster of this host.
+    /// Returns the history of `group` in the cluster that `host` belongs to. The hosts in
+    /// `FOREIGN_HOSTS` form a second cluster with its own histories.
     pub(crate) fn of(&self, host: usize, group: usize) -> MutexGuard<'_, History> {
         lock(self.share(host, group))
     }
@@ -52,35 +56,44 @@ impl Histories {
 pub(crate) struct History {
     pub(crate) referee: Arc<Mutex<Referee>>,
     writes: Vec<Applied>,
-    /// For each proposed command: its earliest possible position, and when it was proposed.
+    /// For each proposed command: (`floor`, virtual time), both recorded at the moment of the
+    /// proposal. The field `floor` below is the latest position of any completed call in the
+    /// history. Linearizability requires the command to come after that position.
     begun: BTreeMap<u64, (u64, u64)>,
     applied: BTreeSet<u64>,
-    /// The commands whose callers got `NotAccepted`.
+    /// The commands whose callers were told that the command was not accepted.
     refused: BTreeSet<u64>,
-    /// The earliest position in the linearization order that a call starting now may have.
+    /// The highest position, in the linearization order, of any completed call. A call that starts
+    /// now must not be ordered before this position.
     floor: u64,
-    /// After a quorum recovery, the history may be truncated once, at this index or later.
+    /// The first command index that a quorum recovery may have lost. After a recovery, new commands
+    /// may replace the recorded history from this index on. The first such replacement resets this
+    /// field to `None`.
     may_lose_from: Option<u64>,
-    /// The index of the last command that set a deadline, and of the last `on_deadline` call.
+    /// Two indexes: that of the last command that set a deadline, and that of the last
+    /// `on_deadline` call.
     pub(crate) timer_indexes: (u64, u64),
     pub(crate) answers: u64,
     /// The simulation's current virtual time.
     pub(crate) now: u64,
-    /// Whether wrong clocks have always been a minority.
+    /// Whether the hosts with a wrong clock have always been a minority of the voters.
     pub(crate) has_true_time: bool,
-    /// Whether a clock was set back. While only a bare majority is connected, a leader cannot
-    /// distinguish that from a clock that is ahead, so the group's time may lag.
+    /// Whether the checks allow command timestamps to be earlier than the true time. This is set
+    /// when a host's clock is put back. The leader needs the clocks of other voters to recognise a
+    /// wrong clock. With only a bare majority connected, it cannot tell which of two clocks is
+    /// wrong. The timestamps may then fall behind.
     pub(crate) may_lag: bool,
 }
 
-/// A prefix of a history, from which a restored group continues.
+/// The starting point of a restored group: a prefix of the original group's `History`.
 pub(crate) struct Start {
     writes: Vec<Applied>,
     has_true_time: bool,
     may_lag: bool,
 }
 
-/// The hash of a state after one more command.
+/// Returns the hash of the state that results from applying `command` to a state with the hash
+/// `hash`.
 pub(crate) const fn mix(hash: u64, command: u64) -> u64 {
     let x = (hash.rotate_left(23) ^ command).wrapping_mul(0x9fb2_1c65_1e98_df25);
     x ^ (x >> 29)
@@ -109,7 +122,8 @@ impl History {
         verdict.unwrap_or_else(|failure| report("agreement", failure.reason));
     }
 
-    /// The earliest position in the linearization order that a call starting now may have.
+    /// The earliest position in the linearization order that a call can have if it starts now. The
+    /// call must be ordered after all calls that have already completed.
     pub(crate) const fn floor(&self) -> u64 {
         self.floor
     }
@@ -118,11 +132,15 @@ impl History {
         self.begun.insert(command, (self.floor, now));
     }
 
-    /// Checks and records that a member applies a command at this position.
+    /// Checks and records that a member applies a command at position `place` of the history.
     pub(crate) fn on_apply(&mut self, place: u64, applied: Applied) {
         let command = applied.command;
         let begun = self.begun.get(&command).copied();
-        check!(begun.is_some(), "clusters-mixed", "command {command} is of another group");
+        check!(
+            begun.is_some(),
+            "clusters-mixed",
+            "command {command} was applied in a group in which it was never proposed"
+        );
         if let Some(&first) = self.writes.get(place as usize) {
             if first == applied {
                 return;
@@ -133,15 +151,27 @@ impl History {
                 self.applied.remove(&lost.command);
             }
         }
-        check!(self.len() == place, "history", "a member is ahead of the history");
+        check!(
+            self.len() == place,
+            "history",
+            "a member applied a command beyond the end of the history, leaving a gap"
+        );
         let last = self.writes.last().map_or_else(At::default, |last| last.at);
         check!(applied.at.time >= last.time, "time", "{:?} follows {last:?}", applied.at);
         self.writes.push(applied);
         check!(self.applied.insert(command), "applied-twice", "command {command}");
         check!(!self.refused.contains(&command), "applied-refused", "command {command}");
         let (floor, begun) = begun.unwrap_or_default();
-        // Reads have even positions, and writes the odd positions between them.
-        check!(2 * place + 1 > floor, "history", "command {command} stands before its time");
+        // Check linearizability by giving every call a position in one order. A read that saw `n`
+        // writes has position `2 * n`. The write at index `place` of the history has position
+        // `2 * place + 1`. This command must come after `floor`, the highest position of any call
+        // that completed before the command was proposed.
+        check!(
+            2 * place + 1 > floor,
+            "history",
+            "command {command} was proposed after another call had completed, but is ordered \
+             before that call"
+        );
         let time = self.last_time();
         let off = time - time.clamp(begun as i64, self.now.max(begun) as i64);
         let is_near =
@@ -149,14 +179,15 @@ impl History {
         check!(is_near, "time", "at.time is off by {} s", off / SECONDS as i64);
     }
 
-    /// A state that is restored or read must be one that the group had.
+    /// Checks that a restored or read state is one that the group really had: `hash` must match the
+    /// history after `count` writes.
     pub(crate) fn check_state(&self, count: u64, hash: u64) {
         let last = count.checked_sub(1);
         let expected = last.map_or(Some(0), |last| Some(self.writes.get(last as usize)?.hash));
         check!(Some(hash) == expected, "history", "the state after {count} commands is wrong");
     }
 
-    /// Checks a completed write, whose result is its position.
+    /// Checks a completed write. Its result, `place`, is its position in the history.
     pub(crate) fn on_written(&mut self, command: u64, place: u64) {
         self.answers += 1;
         let found = self.writes.get(place as usize).map(|applied| applied.command);
@@ -164,12 +195,17 @@ impl History {
         self.floor = self.floor.max(2 * place + 1);
     }
 
-    /// Checks a completed read, whose result is the number of writes that it saw.
+    /// Checks that a completed read is linearizable. The read saw `count` writes and a state with
+    /// this `hash`. `floor` is the value of `self.floor` when the read began.
     pub(crate) fn on_read(&mut self, floor: u64, count: u64, hash: u64) {
         self.answers += 1;
         self.check_state(count, hash);
         let least = floor.div_ceil(2);
-        check!(count >= least, "stale-read", "a read saw {count} of {least} writes");
+        check!(
+            count >= least,
+            "stale-read",
+            "a read saw {count} writes, but had to see at least {least}"
+        );
         self.floor = self.floor.max(2 * count);
     }
 
@@ -179,7 +215,8 @@ impl History {
         self.refused.insert(command);
     }
 
-    /// Records a quorum recovery from a member that had applied this many commands.
+    /// Records a quorum recovery. The recovered group keeps its first `commands` commands, and may
+    /// lose the later ones.
     pub(crate) fn on_recovery(&mut self, commands: u64) {
         lock(&self.referee).forget_after(commands);
         self.may_lose_from = Some(commands + 1);
@@ -187,13 +224,14 @@ impl History {
         self.begun.values_mut().for_each(|(floor, _)| *floor = 0);
     }
 
-    /// The first `count` writes, as contained in a backup.
+    /// Returns the first `count` writes of the history, which is what a backup made at that point
+    /// contains.
     pub(crate) fn up_to(&self, count: u64) -> Start {
         let Self { has_true_time, may_lag, .. } = *self;
         Start { writes: self.writes[..count as usize].to_vec(), has_true_time, may_lag }
     }
 
-    /// Initializes the history of a group that is restored from a backup.
+    /// Initialises the history of a group that is restored from a backup.
     pub(crate) fn restore(&mut self, start: Start) {
         Start { writes: self.writes, has_true_time: self.has_true_time, may_lag: self.may_lag } =
             start;
@@ -201,7 +239,8 @@ impl History {
         self.floor = 2 * self.len();
     }
 
-    /// Whether the end of the history may be lost, and no new write has replaced it yet.
+    /// Whether the last writes of the history may have been lost in a quorum recovery. This stays
+    /// true until a new write takes the place of the lost ones.
     pub(crate) const fn is_cut(&self) -> bool {
         self.may_lose_from.is_some()
     }
@@ -215,7 +254,7 @@ impl History {
         (self.writes.last().map_or(0, |last| last.at.index), self.len())
     }
 
-    /// The time of the last command, on the scale of the world's clock.
+    /// The timestamp of the last command, converted to the simulation's virtual time.
     pub(crate) fn last_time(&self) -> i64 {
         self.writes.last().map_or(0, |last| last.at.time.as_micros() as i64 - FIRST_DATE as i64)
     }

@@ -1,4 +1,4 @@
-//! The program on a simulated host: its options, its startup and its shutdown.
+//! The application on a simulated host: its options, its startup and its shutdown.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,73 +17,79 @@ use crate::operator::FolderState;
 use crate::plan::{Feature, Plan};
 use crate::simulator::{CLONE, Event, FOREIGN_HOSTS, GROUPS, HOSTS, Simulator, trace};
 
-/// A correct wall clock is ahead by less than this.
+/// The bound on normal clock skew. A wall clock without an injected fault is ahead of true time by
+/// less than `MAX_SKEW`.
 pub(crate) const MAX_SKEW: u64 = 10 * SECONDS;
 /// The maximum latency of a link without a fault.
 pub(crate) const LINK_LATENCY: u64 = 500;
-/// The size of a file of the log, and of the reserve.
+/// The size in bytes of one log file, and of the disk space that the log reserves.
 pub(crate) const SEGMENT_BYTES: u64 = 32 << 10;
-/// How much of the log stays in memory.
+/// The number of bytes of the log that stay in memory.
 pub(crate) const MEMORY_BYTES: u64 = 16 << 10;
 
-/// The simulator's state for a host. Its disk, address and process are in the world.
+/// The simulator's state for a host. The host's disk, address and process are kept separately, in
+/// `Simulator::world`.
 pub(crate) struct HostState {
     place: usize,
     pub(crate) id: u64,
-    /// The ids and addresses of the host's `members` option, if they differ from the founders.
+    /// The host ids and addresses in this host's `members` option, if they differ from the
+    /// cluster's initial members.
     pub(crate) list: Option<Vec<(u64, u64)>>,
     pub(crate) folder: FolderState,
-    /// `None` if its state machines are in memory only.
+    /// The databases of the host's state machines. `None` if the state machines are in memory only.
     pub(crate) databases: Option<Databases>,
-    /// The version of the state machine that its program supports.
+    /// The newest state machine version that the host's application supports.
     pub(crate) program: u32,
-    /// A host that is switched off is not restarted.
+    /// Whether the operator has switched the host off. Such a host is not restarted.
     pub(crate) is_off: bool,
-    /// When it was last switched off.
+    /// When the host was last switched off.
     pub(crate) off_since: u64,
-    /// When it last started, or its last pause ends.
+    /// When the host's latest disturbance, such as a start or a pause, ended or will end.
     pub(crate) disturbed_at: u64,
     pub(crate) statuses: Vec<Status>,
-    /// By group: why the group did not open in the present start.
+    /// By group: why the group failed to open since the host last started.
     pub(crate) open_errors: [Option<String>; GROUPS],
     /// The offset that the operator has added to the host's wall clock.
     pub(crate) clock_error: i64,
     /// The maximum latency to and from the host.
     pub(crate) link_latency: u64,
     pub(crate) is_disk_limited: bool,
-    /// The power fails with this operation of the disk.
+    /// The number of the disk operation at which the power will fail, if a power failure is
+    /// scheduled.
     pub(crate) power_fails_at: Option<u64>,
     turns_in_a_row: u32,
     /// Whether the host may stop by itself, because a disk fault was injected.
     pub(crate) may_stop: bool,
     /// The host's state machines hang until this time.
     pub(crate) hangs_until: u64,
-    /// How long its state machines take for each command.
+    /// How long the host's state machines take to apply each command.
     pub(crate) apply_time: u64,
-    /// The number of commands that the host's last job has applied.
+    /// The number of commands that the host's state machines applied in their last background job.
     pub(crate) apply_calls: Arc<AtomicU64>,
-    /// When the last job ends that began while `apply` was slow.
+    /// The time at which the host's slow background jobs end. These are the jobs that its state
+    /// machines started while `apply` was slow. The host counts as unhealthy until this time.
     pub(crate) applies_until: u64,
-    /// By group: whether the program has closed it, or has not opened it yet.
+    /// By group: whether the host's application has closed the group, or has not opened it yet.
     pub(crate) is_closed: [bool; GROUPS],
-    /// The group that the program opens late at its next start, and how late.
+    /// The group that the host's application will open late at its next start, and the delay.
     pub(crate) late_group: Option<(usize, u64)>,
     /// When the host last reported enough disk space.
     pub(crate) had_space_at: u64,
-    /// The recent peak size of unapplied entries, and when it occurred.
+    /// The recent peak size in bytes of the host's unapplied entries, and the time of that peak.
     pub(crate) waited: (u64, u64),
-    /// The memory that the host's log uses, in bytes.
+    /// The memory that the host's log used at the time `had_space_at`, in bytes.
     pub(crate) bytes_in_memory: u64,
 }
 
 impl HostState {
-    /// Creates the state, and sets the simulated host's clock and disk latency.
+    /// Creates the simulator's state for a host, and sets that host's clock and disk latency.
     pub(crate) fn new(place: usize, host: &mut SimHost, plan: &Plan, random: &mut Random) -> Self {
         host.drift = random.between(0, 2000);
         host.date_error = random.between(0, MAX_SKEW) as i64;
         host.disk_latency = random.between(50, 500);
-        // Usually only one disk operation per clock reading is slow: a leader whose disk is slow
-        // for every operation soon loses leadership.
+        // With `SlowDisk`, a leader would soon be deposed if every disk operation were slow. So
+        // limit the delay on most hosts. The simulator adds the disk's delay whenever a host reads
+        // its clock. With this limit, it charges for at most one disk operation each time.
         if plan.has(Feature::SlowDisk) && random.percent(70) {
             host.timed_operations = 1;
         }
@@ -121,7 +127,7 @@ impl HostState {
         self.statuses.iter().find(|status| status.group == group as u64 + 1)
     }
 
-    /// Empties the databases, if it has any.
+    /// Empties the databases of the host's state machines, if the host has any.
     pub(crate) fn empty_databases(&mut self) {
         self.databases = self.databases.is_some().then(new_databases);
     }
@@ -161,7 +167,8 @@ impl Simulator {
             options.balance_leaders = true;
             options.persist_interval = Some(options.election_timeout * host as u32);
         }
-        // Use an unlimited window, so that a wrong clock cannot expire request ids.
+        // Never expire request ids. With a time limit, a host with a wrong clock could expire them
+        // too early.
         options.request_window = Duration::MAX;
         options.log.segment_bytes = SEGMENT_BYTES;
         options.log.reserve_bytes = SEGMENT_BYTES;
@@ -191,7 +198,11 @@ impl Simulator {
             return;
         }
         trace!(self, "{state} starts");
-        check!(!state.folder.was_refused, "old-copy", "{state} starts on a refused folder");
+        check!(
+            !state.folder.was_refused,
+            "old-copy",
+            "{state} started on a data folder that had been refused as an old copy"
+        );
         state.statuses.clear();
         (state.disturbed_at, state.folder.was_opened) = (self.world.now, true);
         self.open_groups(host);
@@ -207,7 +218,8 @@ impl Simulator {
         self.ask(host, group, Call::OpenGroup, Ask::Open(Box::new(machine.observed(state.id))));
     }
 
-    /// Ends the process of a host. Without power its disk loses what was not synced.
+    /// Kills the process of a host. If `loss` is set, the power fails as well, and the disk loses
+    /// unsynced writes.
     pub(crate) fn crash(&mut self, host: usize, loss: Option<PowerLoss>) {
         let state = &mut self.hosts[host];
         if self.world.stop(host, loss).is_some() {
@@ -223,12 +235,13 @@ impl Simulator {
         self.world.add(self.random.between(10 * MILLIS, 4 * SECONDS), Event::Start { host });
     }
 
-    /// Why the whole engine of a running host has stopped, if it has.
+    /// Returns the reason if the host's process is running but its whole engine has stopped.
     pub(crate) fn engine_stop(&self, host: usize) -> Option<&str> {
         self.world.hosts[host].engine()?.stopped()
     }
 
-    /// Checks a host after its turn, and crashes it if its power has failed.
+    /// Checks a host after an iteration of its engine, and crashes the host if its power has
+    /// failed.
     pub(crate) fn look_after(&mut self, host: usize) {
         (0..GROUPS).for_each(|group| self.histories.of(host, group).check_agreement());
         failure::resume();
@@ -249,7 +262,8 @@ impl Simulator {
         if let Snapshot { group, what, .. } = event {
             self.sizes.on_snapshot(*group as usize - 1, what);
         }
-        // Crash after the snapshot is stored, and before the state is restored.
+        // Sometimes crash the host after it has stored a received snapshot, but before it has
+        // restored the state from that snapshot.
         if matches!(event, Snapshot { what, .. } if what.contains("received"))
             && self.has_faults
             && self.world.now >= self.quiet_until
@@ -259,12 +273,13 @@ impl Simulator {
         }
     }
 
-    /// Fails if a host has work after every turn, which would be a busy loop.
+    /// Detects a busy loop: fails if a host's engine still has work after each of many consecutive
+    /// iterations.
     pub(crate) fn check_spinning(&mut self, host: usize) {
         let next = self.world.hosts[host].engine().map(Engine::next_turn);
         let has_work = next.is_some_and(|next| next <= self.world.clock(host));
         let state = &mut self.hosts[host];
         state.turns_in_a_row = if has_work { state.turns_in_a_row + 1 } else { 0 };
-        check!(state.turns_in_a_row <= 1000, "spinning", "{state} has one turn after the other");
+        check!(state.turns_in_a_row <= 1000, "spinning", "the engine of {state} is in a busy loop");
     }
 }

@@ -14,15 +14,16 @@ use crate::history::{Applied, History, lock, mix};
 use crate::plan::{Feature, Plan};
 use crate::simulator::GROUPS;
 
-/// This command fails on every member.
+/// A command that makes `apply` fail on every member.
 pub(crate) const FAILING_COMMAND: u64 = u64::MAX;
 
-/// Commands with such a number are rejected.
+/// Whether the state machine rejects the command with this number.
 pub(crate) const fn is_rejected(command: u64) -> bool {
     command % 16 == 7
 }
 
-/// The database of a durable state machine: its last transaction, with the host's metadata (mark).
+/// The database of a durable state machine. It holds the last persisted state, with the host's
+/// metadata (the `mark`).
 #[derive(Clone, Default)]
 pub(crate) struct Database(Option<(u64, u64, At, u64, Vec<u8>)>);
 
@@ -38,7 +39,8 @@ pub(crate) fn copy_databases(databases: &Databases) -> Databases {
     databases.each_ref().map(|database| Arc::new(Mutex::new(copy(database))))
 }
 
-/// A snapshot: the state, and padding that depends on the state and the offset.
+/// Returns the bytes of a snapshot: `state`, padded to at least `filling` bytes. The value of each
+/// padding block is derived from `state` and from the block's offset.
 fn snapshot(state: [u8; 16], filling: usize) -> Vec<u8> {
     let mut bytes = state.to_vec();
     while bytes.len() < filling {
@@ -49,22 +51,23 @@ fn snapshot(state: [u8; 16], filling: usize) -> Vec<u8> {
 }
 
 pub(crate) struct Machine {
-    /// `None` if its state is in memory only.
+    /// The state machine's database. `None` if the state is in memory only.
     pub(crate) database: Option<Arc<Mutex<Database>>>,
     history: Arc<Mutex<History>>,
     /// Whether `freeze` returns a point-in-time copy for snapshots.
     pub(crate) can_freeze: bool,
     filling: usize,
-    /// Counts the calls of `apply`, for which the simulator charges time.
+    /// Counts the calls of `apply`, so that the simulator can add virtual time for each call.
     pub(crate) calls: Arc<AtomicU64>,
     count: u64,
     hash: u64,
     last: At,
-    /// Whether some commands set a deadline, and the next one in microseconds, or zero.
+    /// `has_timers` is whether some commands set a deadline. `deadline` is the next deadline in
+    /// microseconds, or zero if there is none.
     has_timers: bool,
     deadline: u64,
-    /// The newest version that the program supports, and the active version, on which the hash
-    /// depends.
+    /// `supported` is the newest state machine version that the application supports. `version` is
+    /// the active version, which affects the state's hash.
     pub(crate) supported: u32,
     version: u32,
 }
@@ -87,7 +90,8 @@ impl Machine {
         }
     }
 
-    /// Wraps the state machine, so that the test kit's referee compares it with the other members.
+    /// Wraps the state machine, so that the test kit's `Referee` compares it with the state
+    /// machines of the other members.
     pub(crate) fn observed(self, member: u64) -> Observed {
         let referee = Arc::clone(&lock(&self.history).referee);
         Observed::new(Box::new(self), member, referee, true)
@@ -101,7 +105,7 @@ impl Machine {
     }
 }
 
-/// The number of writes and the hash that a state shows.
+/// Decodes a serialized state into its number of writes and its hash.
 pub(crate) fn read_state(state: &[u8]) -> (u64, u64) {
     let (count, hash) = state.split_at(8);
     let number = |bytes: &[u8]| u64::from_le_bytes(bytes.try_into().expect("eight bytes"));
@@ -117,7 +121,9 @@ impl Subject for Machine {
         self
     }
 
-    /// A cheap digest, so that a big state is not saved after each command.
+    /// Without a digest, the members' states are compared by calling `save` after each command.
+    /// That is slow when the state is padded to a large size. So a padded state machine returns its
+    /// unpadded state as a digest.
     fn digest(&self) -> Option<io::Result<Vec<u8>>> {
         (self.filling > 0).then(|| Ok(self.state().to_vec()))
     }
@@ -154,11 +160,17 @@ impl StateMachine for Machine {
         (self.deadline > 0).then(|| Duration::from_micros(self.deadline))
     }
 
-    /// A deadline consumes an index. So a member that misses it, or runs it twice, diverges at the
-    /// next write.
+    /// Each call of `on_deadline` uses up a command index. If a member misses a deadline or runs it
+    /// twice, its later commands get different indexes. The member therefore diverges at the next
+    /// write.
     fn on_deadline(&mut self, at: At) -> io::Result<()> {
         let is_due = self.next_deadline().is_some_and(|deadline| deadline <= at.time);
-        check!(is_due, "timer", "{at:?} is before the deadline {}", self.deadline);
+        check!(
+            is_due,
+            "timer",
+            "on_deadline was called at {at:?}, before the deadline {}",
+            self.deadline
+        );
         (self.last, self.deadline) = (at, 0);
         let mut history = lock(&self.history);
         history.timer_indexes.1 = history.timer_indexes.1.max(at.index);
@@ -178,14 +190,22 @@ impl StateMachine for Machine {
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
         let (mut version, mut deadline, mut state) = ([0], [0; 8], [0; 16]);
         from.read_exact(&mut version)?;
-        check!(version == [self.version as u8], "version", "a snapshot has version {version:?}");
+        check!(
+            version == [self.version as u8],
+            "version",
+            "a restored snapshot has the unexpected version {version:?}"
+        );
         from.read_exact(&mut deadline)?;
         self.deadline = u64::from_le_bytes(deadline);
         from.read_exact(&mut state)?;
         if self.filling > 0 {
             let mut bytes = state.to_vec();
             from.read_to_end(&mut bytes)?;
-            check!(bytes == snapshot(state, self.filling), "snapshot", "its filling has changed");
+            check!(
+                bytes == snapshot(state, self.filling),
+                "snapshot",
+                "the padding of a restored snapshot is corrupt"
+            );
         }
         (self.count, self.hash) = read_state(&state);
         self.last = At::default();

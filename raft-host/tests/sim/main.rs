@@ -1,10 +1,12 @@
-//! Whole hosts in virtual time, under faults and under the mistakes of an operator.
+//! A simulation of whole hosts in virtual time, with injected faults and operator mistakes.
 //!
 //! `cargo test --release -p raftcore-host --test sim` runs the seeds 1 to 30. A failure prints its
-//! seed and the command that replays it. Only `HOST_SIM_SECONDS` makes a run depend on a clock.
+//! seed and the command that replays it. The test depends on real time only if `HOST_SIM_SECONDS`
+//! is set.
 //!
-//! The event queue, the network, the disks, the hosts' environment and the referee that compares
-//! the members are those of the test kit, in `raftcore_host::testing::parts`. The files here add:
+//! The simulation reuses parts of the test kit, from `raftcore_host::testing::parts`: the event
+//! queue, the network, the disks, the hosts' environment, and the `Referee`, which compares the
+//! members. The files in this directory add the following:
 //!
 //! | file | what it has |
 //! |---|---|
@@ -57,12 +59,14 @@ fn number(name: &str) -> Option<u64> {
     Some(text.parse().unwrap_or_else(|_| panic!("{name}: {text:?} is not a number")))
 }
 
-/// The features that the operator may use.
+/// Returns `HOST_SIM_OPERATOR`, which selects the features (kinds of fault and action) that the
+/// simulation may use.
 fn selection() -> String {
     std::env::var("HOST_SIM_OPERATOR").unwrap_or_else(|_| "all".to_owned())
 }
 
-/// Runs one seed. Returns the number of events, and a hash of the run or its failure.
+/// Runs the simulation with one seed. Returns the number of events, and either a hash of the run or
+/// the run's failure.
 fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
     let plan = Plan::new(seed, selection);
     let mut simulator = Simulator::new(0, seed, plan, number("HOST_SIM_TRACE").unwrap_or(0));
@@ -108,7 +112,8 @@ fn hosts_keep_their_guarantees_under_faults() {
     let start = Instant::now();
     let seconds = number("HOST_SIM_SECONDS").unwrap_or(0);
     let least_events = number("HOST_SIM_EVENTS").unwrap_or(0);
-    // A debug build is slow, and checks the invariants of the core as well.
+    // Run fewer seeds in a debug build, which is slow and also checks the invariants of the Raft
+    // core.
     let seeds = if cfg!(debug_assertions) { 2 } else { 30 };
     let first = number("HOST_SIM_FIRST").unwrap_or(1);
     let (mut seed, mut events) = (first, 0);
@@ -136,7 +141,7 @@ fn hosts_keep_their_guarantees_under_faults() {
 }
 
 #[test]
-fn a_seed_gives_the_same_run_again() {
+fn the_same_seed_reproduces_the_same_simulation_run() {
     for selection in ["all", "recover"] {
         assert_eq!(run(5, selection), run(5, selection));
     }

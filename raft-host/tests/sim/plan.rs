@@ -1,5 +1,5 @@
-//! The features that a seed enables. Small subsets of features reach states that all features
-//! together do not (swarm testing).
+//! The features (kinds of fault and operator action) that each seed enables. A seed enables only a
+//! subset, because small subsets reach states that all features together do not (swarm testing).
 
 use std::fmt;
 
@@ -20,52 +20,61 @@ macro_rules! features {
 }
 
 features! {
-    /// Empties a folder, or replaces a disk whose log is damaged.
+    /// Empties a host's data folder, or replaces a disk whose log is damaged.
     Wipe = ("wipe", 35),
-    /// Rolls a host back to a copy of its folder, whose later state another host knows.
+    /// Rolls a host back to an old copy of its data folder. The rollback is detectable, because
+    /// another host has seen a later state of that folder.
     OldCopy = ("old-copy", 25),
-    /// Rolls a host back to a copy of its folder that is too recent for other hosts to distinguish
-    /// from the current folder.
+    /// Rolls a host back to a copy of its data folder. The copy is so recent that other hosts
+    /// cannot distinguish it from the current folder.
     YoungCopy = ("young-copy", 12),
-    /// Runs a host on an old copy of its folder while the original host runs too.
+    /// Starts a second process on an old copy of a host's data folder, while the original host
+    /// keeps running.
     Clone = ("clone", 15),
-    /// Copies a running host's folder and starts a second host on the copy at once. The peers may
-    /// refuse either of the two.
+    /// Copies a running host's data folder, and at once starts a second host on the copy. The peers
+    /// may refuse either of the two hosts.
     LiveClone = ("live-clone", 10),
-    /// Starts two hosts with each other's folders.
+    /// Starts two hosts with each other's data folders.
     Swap = ("swap", 10),
     EmptyDatabase = ("empty-database", 20),
     Add = ("add", 50),
-    /// Removes a member, and may switch it off as soon as the call has returned.
+    /// Removes a member. The member's host may be switched off as soon as the removal call has
+    /// returned.
     Remove = ("remove", 35),
     /// Removes a member and adds it again.
     Readd = ("readd", 25),
     /// Adds a host and removes another.
     Replace = ("replace", 25),
-    /// Grows a group to five members or shrinks it to one. It may have 1, 2, 3 or 5 founders.
+    /// Grows a group to five members or shrinks it to one. The group may start with 1, 2, 3 or 5
+    /// members.
     Resize = ("resize", 35),
     Transfer = ("transfer", 35),
     /// Adds a host with a wrong address, and corrects it later.
     WrongAddress = ("wrong-address", 15),
     /// Restarts a host at a new address.
     Move = ("move", 15),
-    /// Restarts a host with other `members`. A joiner names itself.
+    /// Restarts a host with a wrong `members` option. The option lists the initial members, the
+    /// restarted host itself even if it joined later, and one random host.
     WrongList = ("wrong-list", 15),
-    /// One founder has other `members` at its first start.
+    /// At its first start, one initial member has a different `members` option from the others.
     FounderList = ("founder-list", 6),
-    /// Runs another cluster with the same ids, one of them at the same address.
+    /// Runs a second cluster whose hosts have the same ids as those of the first cluster. One host
+    /// of the second cluster takes over the network address of the first cluster's host with the
+    /// same id.
     SecondCluster = ("second-cluster", 12),
     Clock = ("clock", 15),
     Close = ("close", 25),
-    /// Keeps a host down for long.
+    /// Keeps a host switched off for a long time.
     SwitchOff = ("switch-off", 30),
-    /// Destroys some folders, damages others, and recovers the rest in whatever state they are.
+    /// Destroys some data folders and damages others. Then runs a quorum recovery on the surviving
+    /// folders, whatever their state.
     Recover = ("recover", 30),
-    /// Bytes pass in one direction only.
+    /// Between a host and one or all of its peers, bytes pass in one direction only.
     OneWay = ("one-way", 30),
     /// A host can dial but cannot be dialed.
     Firewall = ("firewall", 15),
-    /// A round trip takes a third of the election timeout, up to a second.
+    /// The network is slow: a round trip takes a third of the election timeout, which is 1 or 3
+    /// seconds.
     SlowLinks = ("slow-links", 15),
     /// A host is paused for minutes.
     LongPause = ("long-pause", 10),
@@ -73,58 +82,63 @@ features! {
     LateBytes = ("late-bytes", 30),
     /// Snapshots have several chunks.
     BigSnapshots = ("big-snapshots", 6),
-    /// A snapshot is made after a few entries, so members often need one.
+    /// Snapshots are made every few entries, so lagging members often need a snapshot to catch up.
     ShortLog = ("short-log", 15),
-    /// Callers open so many sessions that the older ones expire.
+    /// Clients open so many sessions that the older ones expire.
     ExpireSessions = ("expire-sessions", 1),
     /// All hosts lose power right after a change of the voters, and the leader stays off.
     Outage = ("outage", 25),
-    /// A leader is paused during the removal of a member, and then reaches only that host.
+    /// A member is removed while a leader is paused. When the paused leader resumes, it can reach
+    /// only the removed member's host.
     StaleLeader = ("stale-leader", 10),
-    /// Each cluster has a name.
+    /// Each cluster is configured with a cluster name.
     ClusterNames = ("cluster-names", 50),
-    /// Callers pause, so that the groups rest.
+    /// The clients pause for long enough that the groups rest (go idle and stop ticking).
     Idle = ("idle", 50),
-    /// Calls of state machines are slow, and hang on single hosts.
+    /// Calls into state machines are slow, and sometimes hang on one host.
     SlowMachines = ("slow-machines", 40),
     /// Closes a group on a host that keeps running, and opens it again.
     CloseGroup = ("close-group", 30),
-    /// Hosts balance their leaders, and durable state machines persist at intervals.
+    /// Turns on two independent options. `balance_leaders` spreads the groups' leaders evenly over
+    /// the hosts. `persist_interval` makes durable state machines persist periodically.
     Balance = ("balance", 25),
-    /// Some commands set a deadline, some have request ids, and some reads are local.
+    /// Clients use three more features: commands that set a timer in the state machine, commands
+    /// with request ids, and local reads.
     Service = ("service", 50),
-    /// Restarts hosts with newer and older programs, and raises the state machine's version.
+    /// Restarts hosts with newer and older versions of the application, and raises the state
+    /// machine's version.
     Upgrade = ("upgrade", 30),
-    /// Compares the members' digests.
+    /// Compares the digests of the members' states.
     Verify = ("verify", 30),
     /// A command fails on every member, and is skipped.
     FailingCommand = ("failing-command", 15),
-    /// Takes backups, and after the run restores them into a new cluster.
+    /// Takes backups, and restores them into a new cluster at the end of the simulation run.
     Backup = ("backup", 30),
     /// Each command takes time in `apply`, so that one host or all of them get a backlog.
     SlowApply = ("slow-apply", 25),
-    /// The disk of one host, or of all, stays slow for long.
+    /// The disk of one host, or of every host, stays slow for a long time.
     SlowDisk = ("slow-disk", 20),
-    /// Something else fills the disk of one host, or of all, for long.
+    /// Another program keeps the disk of one host, or of every host, full for a long time.
     FullDisk = ("full-disk", 20),
-    /// The volumes have the minimum size that the guide allows, and fill up before a snapshot is
+    /// The disks have the minimum size that the user guide allows, and fill up before a snapshot is
     /// due.
     SmallVolume = ("small-volume", 15),
     /// For a while, commands come faster than any member applies them.
     Overload = ("overload", 15),
-    /// Adds a host whose program is too old for the group.
+    /// Adds a host whose application is too old for the group's state machine version.
     OldJoiner = ("old-joiner", 15),
-    /// A program opens a group long after its start, or never.
+    /// A host's application opens a group long after the host has started, or never opens it.
     LateOpen = ("late-open", 25),
     /// Adds members that stay learners.
     Learners = ("learners", 20),
 }
 
-/// The settings of one run. Times are in microseconds.
+/// The settings of one simulation run. Times are in microseconds.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     pub(crate) features: Vec<Feature>,
-    /// The first hosts found the groups; the others join.
+    /// The number of initial members. The first `founders` hosts bootstrap the groups, and the
+    /// other hosts join later.
     pub(crate) founders: usize,
     /// The election timeout.
     pub(crate) timeout: u64,
@@ -135,7 +149,9 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// `selection` is the value of `HOST_SIM_OPERATOR`. It changes no other choice of the seed.
+    /// Derives the settings of a simulation run from `seed`. `selection` is the value of
+    /// `HOST_SIM_OPERATOR`. It restricts the enabled features, and affects none of the seed's other
+    /// random choices.
     pub(crate) fn new(seed: u64, selection: &str) -> Self {
         let names: Vec<&str> = selection.split(',').collect();
         let known: Vec<&str> = FEATURES.iter().map(|(_, name, _)| *name).collect();
@@ -189,13 +205,15 @@ impl Plan {
         }
     }
 
-    /// The option `snapshot_bytes`, which also limits the backlog of a slow state machine. `None`:
-    /// the default.
+    /// The value for the host option `snapshot_bytes`, or `None` for the default. `SlowApply` sets
+    /// the option because it also limits how many unapplied bytes a slow state machine can
+    /// accumulate.
     pub(crate) fn snapshot_bytes(&self) -> Option<u64> {
         (self.has(Feature::SlowApply) && !self.has(Feature::SmallVolume)).then_some(SEGMENT_BYTES)
     }
 
-    /// The padding of a snapshot. A big snapshot needs three chunks in a transfer.
+    /// The number of padding bytes in each snapshot. With `BigSnapshots`, a snapshot transfer needs
+    /// three chunks.
     pub(crate) fn snapshot_filling(&self) -> usize {
         match (self.has(Feature::BigSnapshots), self.has(Feature::SmallVolume)) {
             (true, _) => (2 << 20) + 4096,
@@ -204,7 +222,7 @@ impl Plan {
         }
     }
 
-    /// The maximum padding of a command.
+    /// The maximum number of padding bytes in a command.
     pub(crate) fn command_filling(&self) -> usize {
         if self.has(Feature::SmallVolume) || self.has(Feature::SlowApply) { 2000 } else { 60 }
     }

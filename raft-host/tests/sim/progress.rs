@@ -1,6 +1,7 @@
-//! Progress during the run: while a majority of the reported voters is healthy and connected,
-//! writes and reads succeed within [`Plan::progress_bound`](crate::plan::Plan::progress_bound),
-//! whoever leads.
+//! Liveness checks during the simulation run. While a majority of the voters (as listed in the
+//! hosts' statuses) is healthy and connected, writes and reads must succeed within
+//! [`Plan::progress_bound`](crate::plan::Plan::progress_bound). This must hold no matter which host
+//! is the leader.
 
 use raftcore_host::MemberStatus;
 use raftcore_host::testing::parts::{MILLIS, address_text};
@@ -18,15 +19,18 @@ const MANY_ENTRIES: u64 = 25;
 pub(crate) struct Progress {
     /// By host and [`Access`]: when a call last succeeded.
     pub(crate) last_success: [[u64; 2]; HOSTS],
-    /// By set of hosts, one bit for each: since when it is a healthy, connected majority.
+    /// For each set of hosts: the time since which that set has been a healthy, connected majority.
+    /// The array index is the set as a bit mask.
     majority_since: [Option<u64>; 1 << HOSTS],
-    /// By host: since when it has been a healthy member, with a healthy majority and all running
-    /// members connected.
+    /// For each host: the start of the current period in which its calls must succeed. They must
+    /// succeed while the host is a healthy member, a majority is healthy, and all running members
+    /// are connected.
     pub(crate) served_since: [Option<u64>; HOSTS],
-    /// By host: when it last followed a leader that works.
+    /// By host: when the host last followed a working leader.
     last_led: [u64; HOSTS],
-    /// When the leader's disk was last nearly full. It keeps no log for a member that is behind
-    /// then, so only the majority must answer.
+    /// The last time at which the leader's disk was nearly full. Such a leader keeps no log entries
+    /// for a lagging member, so calls on that member may fail. The check that each individual host
+    /// answers calls therefore starts no earlier than this time.
     leader_lacked_room: u64,
 }
 
@@ -36,7 +40,7 @@ impl Progress {
     }
 }
 
-/// The hosts in a set, which has one bit for each.
+/// Iterates over the hosts in the bit set `set`.
 pub(crate) fn hosts_in(set: usize) -> impl Iterator<Item = usize> + Clone {
     (0..HOSTS).filter(move |host| set >> host & 1 == 1)
 }
@@ -57,20 +61,21 @@ impl Simulator {
         self.world.add(self.sample_interval(), Event::Sample);
     }
 
-    /// Whether a process has run without a fault since the last sample.
+    /// Whether a host has run without a fault since the last periodic check.
     pub(crate) fn is_healthy(&self, host: usize) -> bool {
         let state = &self.hosts[host];
         self.world.is_up(host)
             && state.disturbed_at + self.sample_interval() <= self.world.now
             && state.hangs_until.max(state.applies_until) + self.sample_interval() <= self.world.now
-            // A turn that started on a slow disk continues after the repair.
+            // The engine must not be stuck in a long iteration of its event loop. An iteration that
+            // began on a slow disk may still be running after the disk has recovered.
             && self.world.hosts[host].busy_until <= self.world.now + self.plan.timeout
             && !state.may_stop
             && !self.is_degraded(host)
     }
 
-    /// Whether a host has a full or slow disk, a slow state machine, or links that do not suit the
-    /// election timeout.
+    /// Whether a host has a full or slow disk, a slow state machine, or a network latency that is
+    /// too high for the election timeout.
     pub(crate) fn is_degraded(&self, host: usize) -> bool {
         let state = &self.hosts[host];
         state.is_disk_limited
@@ -79,7 +84,8 @@ impl Simulator {
             || state.link_latency > self.plan.timeout / 20
     }
 
-    /// Whether bytes pass both ways, and one of two hosts can dial the other.
+    /// Whether bytes pass in both directions between two hosts, and at least one of them can dial
+    /// the other.
     pub(crate) fn are_connected(&self, one: usize, other: usize) -> bool {
         let knows = |from: usize, to: usize| {
             let address = address_text(self.world.hosts[to].address);
@@ -90,11 +96,13 @@ impl Simulator {
         one == other || dials(one, other) || dials(other, one)
     }
 
-    /// The members that have their state and run without a fault, one bit for each host.
+    /// Returns, as a bit set of hosts, the members that have not lost their data and run without a
+    /// fault.
     fn healthy_members(&self, group: usize) -> usize {
         let roster = &self.rosters[group];
-        // A learner counts only once it reports this member number: its host may still run an
-        // earlier member, or not know yet that it was added.
+        // A learner counts as healthy only once its host reports the learner's member id as its
+        // own. Before that, the host may still be using an earlier member id, or may not know that
+        // it was added to the group.
         let has_joined = |member: &&MemberStatus| {
             let own = self.hosts[place(member)].status(group).map(|status| status.member);
             member.is_voter || own == Some(member.member)
@@ -109,8 +117,9 @@ impl Simulator {
         members.map(place).filter(takes_part).fold(0, |set, host| set | 1 << host)
     }
 
-    /// The running host that leads in the highest term, or else that led last. The roster alone
-    /// does not know of a leader that has committed nothing.
+    /// Returns the running host that is the leader in the highest term, or else the last known
+    /// leader. Checks the hosts' own statuses, because the `Roster` does not know of a leader that
+    /// has committed nothing yet.
     pub(crate) fn leader(&self, group: usize) -> Option<usize> {
         let term_led = |host: usize| {
             let status = self.hosts[host].status(group).filter(|_| self.world.is_up(host))?;
@@ -165,11 +174,12 @@ impl Simulator {
         }
     }
 
-    /// Whether slow state machine calls have made a member fall behind. Its own calls may then time
-    /// out.
+    /// Whether a member has fallen behind because its state machine is slow. Client calls on that
+    /// member may then time out.
     fn works_off_slow_calls(&self, host: usize, group: usize) -> bool {
-        // With a small disk, compare with the leader's commit index: the leader has no room to
-        // retain the entries that the member lacks.
+        // With small disks, the leader has no room to retain the entries that a slow member is
+        // missing. The member's commit index can then be far behind the leader's. So measure the
+        // member's lag against the leader's commit index.
         let holder = self.leader(group).filter(|_| self.plan.has(Feature::SmallVolume));
         let commit = self.hosts[holder.unwrap_or(host)].status(group).map_or(0, |it| it.commit);
         let applied = self.hosts[host].status(group).map_or(commit, |it| it.applied);
@@ -177,7 +187,8 @@ impl Simulator {
         self.has_faults && self.plan.has(Feature::SlowMachines) && waiting > MANY_ENTRIES
     }
 
-    /// The bound for progress. On slow links about every second election splits the votes.
+    /// The time within which a call must succeed. It is doubled on slow links, where about every
+    /// second election ends in a split vote.
     fn patience(&self) -> u64 {
         self.plan.progress_bound() * if self.plan.has(Feature::SlowLinks) { 2 } else { 1 }
     }
@@ -200,7 +211,8 @@ impl Simulator {
         );
     }
 
-    /// Checks that one of the hosts in `callers` has served a write and a read in time.
+    /// Checks that a write and a read have each succeeded on one of the hosts in the bit set
+    /// `callers`, within the time that the simulation allows for progress.
     fn check_success(&self, group: usize, healthy: usize, callers: usize, since: u64) {
         let ids = |set| hosts_in(set).map(|host| host + 1).collect::<Vec<_>>();
         for access in [Access::Write, Access::Read] {
@@ -208,9 +220,11 @@ impl Simulator {
             let last = hosts_in(callers).map(|host| successes[host][access as usize]);
             let last = last.fold(since, u64::max);
             let bound = self.patience();
-            // Clients call at random, so the time counts from a host's first call. A later call
-            // must have started late enough to succeed, and have completed. That must hold for each
-            // host, because some may be partitioned from the leader.
+            // `last` is the latest success on any calling host. Clients call at random times, so a
+            // host's waiting time starts at its first call after `last`. The host has failed once
+            // it has waited longer than `bound`. It must also have tried again: a call begun after
+            // half of `bound` must have timed out. One host may just be partitioned from the
+            // leader. So the check fails only if all healthy calling hosts have failed.
             let has_failed = |caller: usize| {
                 let calls = self.clients.begun.iter().filter(|&&(time, host, of, kind)| {
                     (host, of, kind) == (caller, group, access as usize) && time >= last
@@ -224,7 +238,8 @@ impl Simulator {
             check!(
                 self.world.now <= last + bound || !hosts_in(callers & healthy).all(has_failed),
                 "progress",
-                "group {}: no {access:?} at hosts {:?} since {} though {:?} are healthy; {}",
+                "group {}: no {access:?} has succeeded on hosts {:?} since {}, although hosts \
+                 {:?} are healthy; {}",
                 group + 1,
                 ids(callers),
                 seconds(last),

@@ -1,5 +1,7 @@
-//! Idle groups must rest, and still elect a new leader. Also injects faults that hit only a state
-//! machine or one group, while the process keeps sending pings.
+//! Checks that idle groups rest (stop ticking), and can still elect a new leader. A resting group
+//! sends no heartbeats, and relies on pings between hosts to detect failures. So this module also
+//! injects faults that pings do not reveal. These affect only a state machine or one group, while
+//! the host keeps running.
 
 use raftcore_host::engine::OperationKind;
 use raftcore_host::testing::parts::Harness;
@@ -10,10 +12,13 @@ use crate::plan::Feature;
 use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
 
 impl Simulator {
-    /// The time until the next client call. Occasionally it is long enough for the groups to rest.
+    /// Returns the time until the next client call. Occasionally this pause is long enough for the
+    /// groups to rest (stop ticking).
     pub(crate) fn pause_of_callers(&mut self) -> u64 {
         let may_idle = self.plan.has(Feature::Idle) && self.world.now >= self.quiet_until;
-        // The second-cluster check counts successful calls, so the clients must keep calling.
+        // A second cluster sometimes borrows a host's address. The simulated clients call that
+        // cluster too, and `return_address` checks that it answered enough calls. Do not pause the
+        // clients meanwhile, or there could be too few calls.
         let is_counting = self.operator.has_displaced_host();
         if may_idle && !is_counting && self.has_faults && self.random.percent(2) {
             let longest = self.random.pick(&[self.plan.timeout, 2 * self.plan.progress_bound()]);
@@ -27,8 +32,9 @@ impl Simulator {
 
     /// Makes a host's state machines hang for a while.
     pub(crate) fn hang_machines(&mut self, host: usize) {
-        // Check the promotions first, because an earlier hang may have ended since the last
-        // periodic check.
+        // `check_promotions` fails if a learner is promoted although its state machine has hung
+        // ever since it was added. An earlier hang may have ended since that check last ran. Run
+        // the check before the new hang starts, or it would mistake the two hangs for a single one.
         for group in 0..GROUPS {
             self.check_promotions(group, self.rosters[group].machine_version);
         }
@@ -38,7 +44,7 @@ impl Simulator {
         state.hangs_until = state.hangs_until.max(self.world.now + time);
     }
 
-    /// The program closes a group, and opens it again later.
+    /// Makes the host's application close a group, and open it again later.
     pub(crate) fn close_group(&mut self, host: usize, group: usize) {
         let state = &self.hosts[host];
         let is_open = state.status(group).is_some_and(|status| status.stopped.is_none());
@@ -49,7 +55,8 @@ impl Simulator {
         }
     }
 
-    /// The program of a host that has started opens its groups. It may do so late, or never.
+    /// Makes the application on a newly started host open its groups. As a fault, the simulator
+    /// sometimes delays opening a group, or leaves it closed.
     pub(crate) fn open_groups(&mut self, host: usize) {
         let may_be_late = self.plan.has(Feature::LateOpen)
             && self.has_faults
@@ -100,7 +107,8 @@ impl Simulator {
         }
     }
 
-    /// Whether a host follows a leader that runs, and whose state machine is not stuck.
+    /// Whether `host` knows a leader of `group` that is running, still considers itself the leader,
+    /// and has a state machine that is not stuck.
     pub(crate) fn is_led(&self, host: usize, group: usize) -> bool {
         let leader = self.hosts[host].status(group).and_then(|status| status.leader);
         let mut running = self.hosts.iter().zip(0..).filter(|(_, other)| self.world.is_up(*other));
@@ -112,7 +120,8 @@ impl Simulator {
         })
     }
 
-    /// Checks that without calls all members rest, write nothing, and are ready.
+    /// Stops the clients, and checks that all members then rest (stop ticking), write nothing to
+    /// disk, and report themselves ready.
     pub(crate) fn check_rest(&mut self) {
         self.clients.are_gone = true;
         let is_member = |(host, group): &(usize, usize)| {
@@ -133,13 +142,23 @@ impl Simulator {
             for &(host, group) in &members {
                 let rests =
                     self.hosts[host].status(group).is_some_and(|it| it.is_resting && it.is_ready);
-                check!(rests, "rest", "group {} does not rest on host {}", group + 1, host + 1);
+                check!(
+                    rests,
+                    "rest",
+                    "idle group {} is not both resting and ready on host {}",
+                    group + 1,
+                    host + 1
+                );
             }
         }
-        check!(operations(self) == before, "rest", "a host at rest uses its disk");
+        check!(
+            operations(self) == before,
+            "rest",
+            "a host used its disk although all its groups are idle"
+        );
         for group in 0..GROUPS {
             let is_missed = self.histories.of(0, group).is_timer_open();
-            check!(!is_missed, "timer", "the last deadline of group {} has not come", group + 1);
+            check!(!is_missed, "timer", "the last deadline of group {} never fired", group + 1);
         }
     }
 }

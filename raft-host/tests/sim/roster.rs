@@ -7,38 +7,40 @@ use raftcore_host::{MemberStatus, Status};
 use crate::failure::check;
 use crate::simulator::HOSTS;
 
-/// The replicated part of a status: the count of commands, and each member's host, number and
-/// address. Whether a member votes is missing, because hosts learn that at different times.
+/// The replicated part of a status: the number of commands, and each member's host id, member id
+/// and address. It omits whether a member is a voter, because hosts learn that at different times.
 type Table = (u64, Vec<(u64, u64, String)>);
 
 #[derive(Debug, Default)]
 pub(crate) struct Roster {
-    /// The members in the status with the highest applied index.
+    /// The group's members, taken from the reported status with the highest applied index.
     members: Vec<MemberStatus>,
     applied: u64,
     pub(crate) leader: Option<usize>,
-    /// The version of the state machine that is in force.
+    /// The group's active state machine version.
     pub(crate) machine_version: u32,
     /// Counts the changes of `members`.
     pub(crate) version: u64,
-    /// The first table that was reported for each applied index, and by which host.
+    /// Maps an applied index to the first `Table` that was reported at that index, and the id of
+    /// the reporting host. Later reports at the same index must match it.
     tables: BTreeMap<u64, (u64, Table)>,
-    /// The numbers of the members that may have lost their state, and since when.
+    /// The ids of the members that may have lost their state, each with the time of the loss.
     pub(crate) lost: BTreeMap<u64, u64>,
-    /// The numbers of the members whose `remove_member` has returned.
+    /// The ids of the members for which `remove_member` has returned.
     pub(crate) removed: BTreeSet<u64>,
-    /// By host: the removals that may still take effect.
+    /// By host: the number of requested removals of that host that may still take effect.
     pub(crate) leaving: [u32; HOSTS],
-    /// By host: whether a removal of it has succeeded, or it has lost a folder.
+    /// By host: whether the host has ever been removed from the group, or has lost a data folder.
     pub(crate) has_left: [bool; HOSTS],
 }
 
-/// The index of a member's host in the world.
+/// The index of a member's host among the simulated hosts, which is the host id minus one.
 pub(crate) const fn place(member: &MemberStatus) -> usize {
     member.host as usize - 1
 }
 
-/// Members in one line: `host#number`, with `?` for a learner.
+/// Formats members on one line, each as `host#member` (host id and member id). A `?` marks a
+/// learner.
 pub(crate) fn list(members: &[MemberStatus]) -> String {
     let text =
         |m: &MemberStatus| format!("{}#{}{}", m.host, m.member, if m.is_voter { "" } else { "?" });
@@ -46,7 +48,8 @@ pub(crate) fn list(members: &[MemberStatus]) -> String {
 }
 
 impl Roster {
-    /// The reported members, without those whose removal has returned.
+    /// The members in the newest status that the simulator has seen from any host. A member is left
+    /// out once its `remove_member` call has returned.
     pub(crate) fn members(&self) -> impl Iterator<Item = &MemberStatus> {
         self.members.iter().filter(|member| !self.removed.contains(&member.member))
     }
@@ -72,7 +75,8 @@ impl Roster {
         self.lost.contains_key(&member.member)
     }
 
-    /// Whether the operator has given this host a reason to leave.
+    /// Whether this host may have left the group, because the operator has requested its removal or
+    /// made it lose its data folder.
     pub(crate) const fn may_have_left(&self, host: usize) -> bool {
         self.has_left[host] || self.leaving[host] > 0
     }
@@ -82,8 +86,10 @@ impl Roster {
         format!("members [{}], lost {lost:?}, removed {:?}", list(&self.members), self.removed)
     }
 
-    /// Rolls the roster back to logs that end at `last`, without the members on the hosts in the
-    /// bit set `lost_hosts`. Known changes may be lost.
+    /// Resets the roster after a recovery or restore that kept the log only up to index `last`.
+    /// First, this marks every known member on the hosts in the bit set `lost_hosts` as lost. Then
+    /// it clears the member list, because later membership changes may have been undone. The marks
+    /// remain.
     pub(crate) fn go_back(&mut self, last: u64, lost_hosts: usize, now: u64) {
         let rows = std::mem::take(&mut self.tables).into_values().flat_map(|(_, table)| table.1);
         let lost = rows.filter(|(host, ..)| lost_hosts >> (host - 1) & 1 == 1);
@@ -92,7 +98,8 @@ impl Roster {
         (self.applied, self.has_left) = (last + 1, [true; HOSTS]);
     }
 
-    /// Compares a status with those of other hosts, and keeps it if it is the newest.
+    /// Checks that a host's status agrees with the statuses of the other hosts, and stores it if it
+    /// is the newest.
     pub(crate) fn on_status(&mut self, status: &Status) {
         self.compare(status);
         let is_leader = status.leader == Some(status.host);
@@ -127,7 +134,8 @@ impl Roster {
         check!(
             *first == table,
             "tables",
-            "group {group} at entry {applied}: host {other} has {first:?}, host {host} {table:?}"
+            "group {group} differs between hosts at entry {applied}: host {other} has {first:?}, \
+             but host {host} has {table:?}"
         );
     }
 }

@@ -1,5 +1,5 @@
-//! The simulator: a harness for the test kit's world, with callers, faults and an operator. Times
-//! are in microseconds.
+//! The simulator: adds clients, faults and an operator to the test kit's simulated hosts and
+//! network. Times are in microseconds.
 
 use raftcore_host::testing::parts::{End, Harness, MILLIS, Random, SECONDS, World};
 use raftcore_host::{Answer, Event as HostEvent, Metrics, Status};
@@ -16,13 +16,15 @@ use crate::progress::Progress;
 use crate::roster::Roster;
 use crate::space::Sizes;
 
-/// The hosts of the cluster under test are the first in the world. Host `n` has id `n + 1`.
+/// The number of hosts in the cluster under test. They come first among the simulated hosts, and
+/// the host at index `n` has id `n + 1`.
 pub(crate) const HOSTS: usize = 5;
-/// The index of the process that runs a clone.
+/// The index of the extra simulated host that runs a clone (a copy of another host's data folder).
 pub(crate) const CLONE: usize = HOSTS;
-/// The indexes of the hosts of the second cluster.
+/// The indexes of the simulated hosts that form a second, unrelated cluster.
 pub(crate) const FOREIGN_HOSTS: std::ops::Range<usize> = CLONE + 1..CLONE + 4;
-/// Groups are counted from zero here. Group `n` has id `n + 1`.
+/// The number of groups. The simulator indexes groups from zero, so the group at index `n` has id
+/// `n + 1`.
 pub(crate) const GROUPS: usize = 2;
 
 /// Prints a line of the trace.
@@ -48,33 +50,33 @@ pub(crate) enum Event {
     Restart {
         host: usize,
     },
-    /// The program opens a group late or reopens it, unless the host has stopped since the event
-    /// was scheduled.
+    /// The host's application opens a group late, or reopens it. Ignored if the host has stopped
+    /// since the event was scheduled.
     Reopen {
         host: usize,
         life: u64,
         group: usize,
     },
-    /// The network drops a connection whose host is gone.
+    /// The network resets a connection because one of its two hosts has stopped.
     Reset {
         end: End,
     },
     Client,
-    /// Callers send more commands than the group can apply, until this moment.
+    /// Clients send more commands than the group can apply, up to the time `until`.
     Overload {
         group: usize,
         until: u64,
     },
     Fault,
     Operator(Step),
-    /// The checks that run at intervals.
+    /// Runs the periodic checks.
     Sample,
 }
 
 pub(crate) struct Simulator {
     pub(crate) world: World<Event>,
     pub(crate) plan: Plan,
-    /// The simulator's state for each host of the world.
+    /// The simulator's state for each simulated host.
     pub(crate) hosts: Vec<HostState>,
     pub(crate) clients: Clients,
     pub(crate) histories: Histories,
@@ -84,20 +86,21 @@ pub(crate) struct Simulator {
     pub(crate) sizes: Sizes,
     pub(crate) episode: Option<Episode>,
     pub(crate) operator: Operator,
-    /// Decides calls, faults and actions. The world has its own generator for delays.
+    /// The random generator that decides client calls, faults and operator actions. `world` has a
+    /// separate generator for delays.
     pub(crate) random: Random,
     pub(crate) has_faults: bool,
     /// No new fault and no action of the operator begins before this moment.
     pub(crate) quiet_until: u64,
     pub(crate) trace_level: u64,
-    /// Counts the events and turns.
+    /// The number of simulation events and engine iterations so far.
     pub(crate) events: u64,
     /// The current virtual second, and the number of events in it.
     pace: (u64, u32),
 }
 
 impl Simulator {
-    /// Creates new hosts that start at the time `now`.
+    /// Creates a simulator with new hosts, starting at the virtual time `now`.
     pub(crate) fn new(now: u64, seed: u64, plan: Plan, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
         let mut world = World::new(random.next(), FOREIGN_HOSTS.end);
@@ -186,7 +189,9 @@ impl Harness for Simulator {
     fn on_publish(&mut self, host: usize, metrics: &Metrics) {
         let state = &mut self.hosts[host];
         state.statuses.clone_from(&metrics.groups);
-        // Data that a full disk cannot take stays in memory, limited by the leader's flow control.
+        // Record the log's memory use only while the disk has space, because the log's memory limit
+        // does not hold on a full disk. Data that cannot be written stays in memory, and only the
+        // leader's flow control limits how much.
         if !metrics.is_space_short {
             state.bytes_in_memory = metrics.log.bytes_in_memory;
             state.had_space_at = self.world.now;
@@ -209,11 +214,16 @@ impl Harness for Simulator {
         self.events += 1;
         let second = self.world.now / SECONDS;
         self.pace = (second, if second == self.pace.0 { self.pace.1 + 1 } else { 1 });
-        check!(self.pace.1 < 200_000, "spinning", "no end of events");
+        check!(
+            self.pace.1 < 200_000,
+            "spinning",
+            "livelock: too many events in one virtual second"
+        );
     }
 }
 
-/// A status in one line. A member is `host#number`, and `?` marks a learner.
+/// Formats a status on one line. Each member is shown as `host#member` (host id and member id), and
+/// `?` marks a learner.
 fn summary(status: &Status) -> String {
     let Status { group, member, leader, term, commit, applied, last, stopped, is_resting, .. } =
         status;

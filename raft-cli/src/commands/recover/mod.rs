@@ -1,4 +1,5 @@
-//! The `recover` commands, for a lost quorum with survivors on several machines.
+//! The `recover` commands, which restore a lost quorum when the surviving hosts are on different
+//! machines.
 
 mod next;
 mod reports;
@@ -31,7 +32,10 @@ pub(crate) fn carry_out(arguments: &Arguments<'_>) -> Result<Output> {
     let progress = Progress::start("reading the snapshots", 0);
     let mut plan = RecoveryPlan::of(&folder, &given).map_err(|it| with_path(&it.reason, &paths))?;
     drop((folder, progress));
-    // Include this folder's report, so that a change during the confirmation prompt is detected.
+    // The data folder could change while the user reads the confirmation prompt. A report describes
+    // a folder's contents, and `own_report` was made before the prompt. Pass it to the recovery
+    // together with the user's reports. The recovery fails if the folder no longer matches that
+    // report.
     let own = plan.own_report.clone();
     let reports = [&given[..], &[&own]].concat();
     let hosts = reporting_hosts(&reports)?;
@@ -78,9 +82,9 @@ fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String>
     }
     let [continued, left] = [RecoveryAction::Continue, RecoveryAction::Leave]
         .map(|action| named("group", &groups_with(plan, action)));
-    lines.push(format!("This host continues {continued} alone."));
+    lines.push(format!("This host is now the only member of {continued}."));
     if !groups_with(plan, RecoveryAction::Leave).is_empty() {
-        lines.push(format!("It has deleted its copy of {left}."));
+        lines.push(format!("This host has deleted its copy of {left}."));
     }
     if let Some(copy) = &plan.set_aside {
         lines.push(format!("A copy of the original folder is in {}.", folder.join(copy).display()));
@@ -90,7 +94,8 @@ fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String>
     lines
 }
 
-/// Replaces the report's number in a library error with the path of its file.
+/// Converts a library error that refers to a report by number ("report 2 ...") into a failure that
+/// names the report's file.
 fn with_path(reason: &str, paths: &[PathBuf]) -> Failure {
     let named = (1..).zip(paths).find_map(|(number, path)| {
         let flaw = reason.strip_prefix(&format!("report {number} "))?;
@@ -123,7 +128,7 @@ fn entry(step: &RecoveryStep) -> Value {
 }
 
 fn host_name(host: Option<u64>) -> String {
-    host.map_or_else(|| "a host of an early release".to_owned(), |id| format!("host {id}"))
+    host.map_or_else(|| "a host whose id is unknown".to_owned(), |id| format!("host {id}"))
 }
 
 fn warning(plan: &RecoveryPlan, folder: &Path, hosts: &[Option<u64>]) -> Vec<String> {
@@ -134,7 +139,8 @@ fn warning(plan: &RecoveryPlan, folder: &Path, hosts: &[Option<u64>]) -> Vec<Str
     let hosts = hosts.iter().map(|host| host_name(*host)).collect::<Vec<_>>().join(", ");
     lines.push(format!("The survivors are: {hosts}. Every other voter counts as lost."));
     let always = [
-        "A group without a quorum continues on the newest host, with its log up to the entry LAST.",
+        "A group without a quorum continues on the host with the newest log, up to the index in \
+         the column LAST.",
         "Any write that only the lost members had is lost, even if it was acknowledged.",
         "A lost host must never run on its old folder again. If one has survived, add its report.",
     ];

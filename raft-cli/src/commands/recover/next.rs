@@ -7,7 +7,8 @@ use raftcore_host::{RecoveryAction, RecoveryPlan, Rejoining};
 
 use crate::output::named;
 
-/// A command that applies to all groups of the folder lists them only up to this count.
+/// The CLI suggests `members add` commands with a `--group` list. It omits the list if the command
+/// applies to all groups and there are more than this many.
 const MAX_LISTED_GROUPS: usize = 20;
 
 /// Quotes a word for the shell.
@@ -41,8 +42,9 @@ pub(super) fn additions(plan: &RecoveryPlan, folder: &Path) -> Vec<String> {
     hosts.into_iter().map(command).collect()
 }
 
-/// The numbered steps. `others` are the other survivors. `reports` are the report files, or `None`
-/// if these files are not enough for the other survivors.
+/// Returns the operator's next steps as numbered lines. `others` names the other surviving hosts.
+/// `reports` holds the paths of the report files, or `None` if those files do not include every
+/// survivor's report.
 pub(super) fn steps(
     plan: &RecoveryPlan,
     folder: &Path,
@@ -63,9 +65,13 @@ pub(super) fn steps(
     }
     if !left.is_empty() {
         let groups = named("group", &left.values().flatten().collect::<Vec<_>>());
-        steps.push((format!("If this host has a database for {groups}, move it away."), vec![]));
+        steps.push((
+            format!("If this host's state machine has a database for {groups}, move it away."),
+            vec![],
+        ));
     }
-    let start = "Start the survivors. Start lost hosts on empty folders, with first_start join.";
+    let start = "Start the survivors. Start lost hosts on empty folders, with the option \
+                 `first_start` set to join.";
     steps.push((start.to_owned(), vec![]));
     let additions = additions(plan, folder);
     if !additions.is_empty() {
@@ -74,12 +80,15 @@ pub(super) fn steps(
     }
     for (host, groups) in left {
         let (host, groups) = (super::host_name(host), named("group", &groups));
-        let text =
-            format!("Add this host to {groups} on {host}: the recovery there prints the command.");
+        let text = format!(
+            "Add this host to {groups} on {host}: `recover continue` on that host prints the \
+             command."
+        );
         steps.push((text, vec![]));
     }
     if let Some(copy) = &plan.set_aside {
-        let text = "When all hosts are members again and no data is missing, delete the copy:";
+        let text = "When all hosts are members again and no data is missing, delete the copy of \
+                    the original folder:";
         steps.push((text.to_owned(), vec![format!("rm -r {}", quoted_path(&folder.join(copy)))]));
     }
     let lines = (1..).zip(steps).flat_map(|(number, (text, commands))| {

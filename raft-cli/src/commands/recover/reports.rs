@@ -1,4 +1,5 @@
-//! Reads report files, tolerating the encodings that shells, editors and chat programs produce.
+//! Reads the report files that `recover inspect` produced. A shell, editor or chat program may have
+//! changed a file's text encoding, so several encodings are accepted.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -23,12 +24,15 @@ pub(super) fn read(path: &Path) -> Result<String> {
     Ok(unwrapped(&text).unwrap_or(text))
 }
 
-/// Reports are ASCII, so UTF-16 and UTF-32 only add zeros and byte order marks, even if files with
-/// different encodings were concatenated. The reports' checksums detect any other corruption.
+/// Converts the bytes of a report file to text. Reports are ASCII, but the file may be in UTF-16 or
+/// UTF-32. Those encodings add only zero bytes and byte order marks to ASCII, so this function
+/// drops both. That works even if files with different encodings were concatenated. The reports'
+/// checksums detect any other corruption.
 fn decoded(bytes: &[u8]) -> String {
     let is_text = |byte: &u8| !matches!(byte, 0 | 0xfe | 0xff);
     let bytes: Vec<u8> = bytes.iter().copied().filter(is_text).collect();
-    // Treat invalid UTF-8 as a non-breaking space from a single-byte encoding.
+    // Replace invalid UTF-8 with a space. Such a byte is assumed to be a non-breaking space from a
+    // single-byte encoding such as Latin-1.
     String::from_utf8_lossy(&bytes).replace(['\u{feff}', '\u{fffd}'], " ")
 }
 

@@ -1,8 +1,10 @@
-//! The socket of the control channel, and the file in the host's folder that names it.
+//! The socket through which the CLI controls a running host, and the file in the host's data folder
+//! that holds the socket's name.
 //!
-//! The socket itself is not in the folder: programs that copy folders fail on sockets, and a socket
-//! path is limited to about 100 bytes. So any local user can connect, and must authenticate with
-//! the secret from the file.
+//! The control socket is not in the data folder, for two reasons: tools that copy folders fail on
+//! sockets, and a socket path is limited to about 100 bytes. The folder's permissions therefore do
+//! not protect the socket, and any local user can connect. So a client must authenticate with a
+//! secret, which it reads from the contact file in the data folder.
 
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
 use std::io::{self, Write};
@@ -58,8 +60,8 @@ impl Published {
 impl Drop for Published {
     fn drop(&mut self) {
         remove_socket(&self.contact);
-        // Remove only our own file: after an engine failure, another host may own the folder by
-        // now.
+        // Remove the contact file only if this host wrote it. After an engine failure, another host
+        // may have taken over the data folder.
         if Contact::read(&self.folder).is_ok_and(|it| it.as_ref() == Some(&self.contact)) {
             let _ = fs::remove_file(self.folder.join(FILE));
         }
@@ -82,13 +84,15 @@ fn secret() -> io::Result<String> {
     Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
 }
 
-/// Makes the file readable for the users who may modify the folder's files. If that fails, the file
-/// keeps its stricter permissions.
+/// Makes `file` readable by the users who may modify the files in the data folder. If that fails,
+/// `file` keeps its stricter permissions.
 fn share_with_writers(file: &File, path: &Path, folder: &Metadata) {
     let _ = fchown(file, Some(folder.uid()), None);
     let has_group = fchown(file, None, Some(folder.gid())).is_ok();
-    // Do not share the file in two cases. With the folder's sticky bit, other users can only add
-    // files. With an ACL, the mode bits have another meaning.
+    // Users who may write to the data folder get read access to the file. The code below infers
+    // write access from the folder's mode bits, so return early if those bits are misleading. With
+    // the sticky bit, other users can only add files to the folder. With an ACL, the mode bits have
+    // a different meaning.
     if folder.mode() & 0o1000 != 0 || has_acl(path) {
         return;
     }

@@ -1,7 +1,9 @@
-//! The host's side of the channel for the tool `raftcore`. [`crate::control`] has the protocol.
+//! The host's side of the control channel, through which the `raftcore` CLI talks to a running
+//! host. The protocol is defined in [`crate::control`].
 //!
-//! One thread waits for connections, and checks the secret. Each authenticated client gets its own
-//! thread. None of these is the engine's thread, so the CLI also reaches a host whose disk hangs.
+//! One thread accepts CLI connections and checks each client's secret. Each authenticated client
+//! then gets its own thread. The engine's thread is not involved, so the CLI can reach a host even
+//! while its disk hangs.
 
 mod contact;
 mod problems;
@@ -35,7 +37,8 @@ const UNIDENTIFIED_TIMEOUT: Timespec = Timespec { tv_sec: 30, tv_nsec: 0 };
 /// The pause after a system call has failed, for example for lack of descriptors.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-/// A local connection. It uses the TCP stream type, whose writes never raise `SIGPIPE`.
+/// A Unix socket connection, wrapped in `TcpStream` because writes through that type never raise
+/// `SIGPIPE`.
 type Socket = CloseOnFork<TcpStream>;
 
 fn socket(stream: UnixStream) -> Socket {
@@ -90,7 +93,8 @@ impl Server {
         self.sessions.into_iter().for_each(|(thread, _)| drop(thread.join()));
     }
 
-    /// Sleeps until something happens. Returns whether the host is still open.
+    /// Blocks until a socket is readable, or until the unauthenticated clients time out. Returns
+    /// whether the host is still open.
     fn wait(&mut self) -> bool {
         let mut watched = vec![
             PollFd::new(&*self.stop, PollFlags::IN),
@@ -121,8 +125,8 @@ impl Server {
         }
     }
 
-    /// Reads the secret from an unauthenticated client, which then keeps waiting, is served, or is
-    /// closed.
+    /// Reads the available bytes of an unauthenticated client's secret. The client stays queued if
+    /// the secret is incomplete, is served if it is correct, and is disconnected if it is wrong.
     fn read_secret(&mut self, mut socket: Socket, mut received: Vec<u8>, link: &Arc<Link>) {
         let mut part = [0; SECRET_BYTES];
         match socket.read(&mut part[received.len()..]) {
@@ -134,7 +138,7 @@ impl Server {
             return self.unidentified.push((socket, received));
         }
         let contact = &self.published.contact;
-        // Compare in constant time.
+        // Compare the received secret with the expected one in constant time.
         let pairs = received.iter().zip(contact.tool_secret.as_bytes());
         let difference = pairs.fold(0, |sum, (a, b)| std::hint::black_box(sum | a ^ b));
         if difference == 0 && socket.write_all(contact.host_secret.as_bytes()).is_ok() {
@@ -148,14 +152,14 @@ impl Server {
         if self.sessions.len() < MAX_SESSIONS {
             let (own, link) = (Arc::clone(&socket), Arc::clone(link));
             let builder = thread::Builder::new().name("raftcore-tool".to_owned());
-            // Ignore a session error: the client is gone or too slow, so the error cannot be sent
-            // to it.
+            // Ignore a session's I/O error. It means that the client has disconnected or is too
+            // slow, so the client cannot be told about it.
             if let Ok(thread) = builder.spawn(move || drop(session::run(&own, &link))) {
                 return self.sessions.push((thread, Arc::downgrade(&socket)));
             }
         }
         let reason =
-            "the host serves too many tools at once: repeat the command when one has ended";
+            "too many tools are connected to the host: retry when another command has finished";
         let _ = Reply::Failed(Error::new(ErrorKind::NotAccepted, reason)).write(&mut &**socket);
     }
 }

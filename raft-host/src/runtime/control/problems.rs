@@ -7,7 +7,8 @@ use crate::event::Event;
 use crate::json;
 
 const MAX_WARNINGS: usize = 8;
-/// Limit for the hosts whose connection error is kept. A new host evicts the oldest.
+/// The maximum number of remote hosts for which a connection error is stored. Above the limit, the
+/// oldest error is dropped.
 const MAX_HOSTS: usize = 64;
 /// Messages with more characters than this are truncated.
 const MAX_CHARACTERS: usize = 1000;
@@ -60,14 +61,16 @@ impl Problems {
         }
     }
 
-    /// A JSON array with the warnings about the host and about these groups.
+    /// Returns a JSON array with the warnings about the host itself, and about the groups that
+    /// `is_wanted` selects.
     pub(super) fn warnings(&self, is_wanted: impl Fn(u64) -> bool, now: Duration) -> String {
         let wanted = self.warnings.iter().filter(|(group, _)| *group == 0 || is_wanted(*group));
         let entries = wanted.map(|(group, it)| it.to_json(("group", *group), now));
         json::array(&entries.collect::<Vec<_>>())
     }
 
-    /// A JSON array with the connection errors of the wanted hosts that are not connected.
+    /// Returns a JSON array with the connection errors of the disconnected hosts that `is_wanted`
+    /// selects.
     pub(super) fn connections(&self, is_wanted: impl Fn(u64) -> bool, now: Duration) -> String {
         let wanted = self.connections.iter().filter(|(host, _)| is_wanted(**host));
         let entries = wanted.map(|(host, it)| it.to_json(("host", *host), now));

@@ -74,8 +74,9 @@ fn status(link: &Link, wanted: &[u64]) -> String {
     let stored = link.shared_status.stored();
     let unopened: Vec<_> = stored.iter().filter(|it| is_wanted(**it) && !is_open(it)).collect();
     let left: Vec<_> = groups.iter().map(|it| it.group).filter(|it| !stored.contains(it)).collect();
-    // Hide connection errors of removed hosts. Before a group has members, any host may be
-    // relevant.
+    // Report connection errors only for hosts that are a member of some group. This hides the
+    // errors of removed hosts, for example. If a group does not know its members yet, report the
+    // errors of all hosts.
     let is_needed = |host| {
         let mut tables = groups.iter().map(|group| &group.members);
         tables.any(|members| members.is_empty() || members.iter().any(|it| it.host == host))
@@ -137,7 +138,8 @@ struct DataWriter(Arc<Socket>);
 
 impl Write for DataWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        // After an error, part of the frame may have been sent, so nothing can follow it.
+        // Shut the socket down after a write error. Part of the frame may have been sent, so the
+        // client could not parse any later frame.
         let sent = Reply::Data(bytes.to_vec()).write(&mut &**self.0);
         sent.map(|()| bytes.len()).inspect_err(|_| drop(self.0.shutdown(Shutdown::Both)))
     }

@@ -1,5 +1,6 @@
-//! Detects a stalled engine. The engine cannot report that itself, so the watchdog thread does: in
-//! the statuses, in a warning, and to the leadership watches, which stops the leader tasks.
+//! Detects a stalled engine. A stalled engine cannot report its own stall, so the watchdog thread
+//! does. It updates the group statuses, issues a warning, and notifies the calls that watch
+//! leadership, which stops the application's leader-only tasks.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,8 +11,8 @@ use super::task::Task;
 use super::workers::WATCH_INTERVAL;
 use crate::event::Event;
 
-/// An engine counts as stalled after this many election timeouts without a turn. By then the other
-/// members consider it dead.
+/// The engine counts as stalled after this many election timeouts without an iteration of its event
+/// loop. By then the other members consider this host dead.
 const STALL_ELECTION_TIMEOUTS: u32 = 2;
 /// The minimum time without progress that counts as a stall. A shorter pause is normal on a busy
 /// machine.
@@ -21,8 +22,9 @@ const MIN_STALL: Duration = Duration::from_secs(2);
 pub(super) struct Stall {
     limit: Duration,
     turns: u64,
-    /// For how long the engine's turn counter has not changed. It is counted in watchdog checks and
-    /// not by the clock, so that a pause of the whole process is not blamed on the disk.
+    /// How long the engine's event loop counter has been unchanged. The time is measured by
+    /// counting watchdog checks, not by the clock, so that a pause of the whole process is not
+    /// blamed on the disk.
     quiet: Duration,
     is_stalled: bool,
 }
@@ -39,7 +41,8 @@ impl Stall {
         self.observe(link.turns.load(Ordering::Relaxed));
         if self.is_stalled != was_stalled {
             link.shared_status.set_stalled(self.is_stalled);
-            // The engine of a closing host no longer runs, and `close` reports a hang itself.
+            // Do not warn while the host is closing. The engine is expected to stop then, and
+            // `close` itself reports a hang.
             if !link.is_closing() {
                 link.report(Event::Warning { group: 0, reason: self.news(link) });
             }
@@ -50,8 +53,10 @@ impl Stall {
         }
     }
 
-    /// A stall ends only when the engine is seen to make progress a second time. After the first
-    /// time, the statuses are still stale, and the next sync may hang again.
+    /// Updates the stall state from `turns`, the iteration count of the engine's event loop. The
+    /// watchdog calls this at regular intervals. One advance of the count does not end a stall. The
+    /// group statuses are still stale then, and the next disk sync may hang again. The stall ends
+    /// when a later call sees another advance, before the count has stood still for `limit`.
     fn observe(&mut self, turns: u64) {
         if std::mem::replace(&mut self.turns, turns) == turns {
             self.quiet = self.quiet.saturating_add(WATCH_INTERVAL);

@@ -1,5 +1,5 @@
-//! Tests with real threads on a simulated disk that hangs. They need crate-private access for that
-//! disk.
+//! Tests with real threads on a simulated disk that hangs. They are unit tests because starting a
+//! host on a simulated disk needs crate-private access.
 
 use std::io::{self, Read, Write};
 use std::path::Path;
@@ -13,7 +13,7 @@ use super::*;
 use crate::runtime::{Runtime, Setup};
 use crate::{ApplyError, At, ErrorKind, FirstStart, Group, Host, Options, StateMachine};
 
-/// The timeout for a test that hangs.
+/// How long a test waits for an expected state before it fails.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 struct Empty;
@@ -51,7 +51,7 @@ fn only_voter(disk: &SimDisk) -> (Host, Group, Receiver<String>) {
 fn wait_until_ready(group: &Group) {
     let began = Instant::now();
     while !group.status().is_ready {
-        assert!(began.elapsed() < PATIENCE, "the group is not ready");
+        assert!(began.elapsed() < PATIENCE, "the group did not become ready before the timeout");
         thread::sleep(Duration::from_millis(5));
     }
 }
@@ -94,7 +94,7 @@ fn a_leader_task_ends_while_the_disk_hangs_and_starts_again_in_a_later_term() {
 }
 
 #[test]
-fn one_engine_turn_between_two_hanging_syncs_does_not_end_a_stall() {
+fn a_stall_ends_only_after_the_engine_advances_twice_in_quick_succession() {
     let mut stall = Stall::new(Duration::from_secs(1));
     let seen = [1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4].map(|turns| {
         stall.observe(turns);

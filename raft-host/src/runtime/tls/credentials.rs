@@ -40,7 +40,8 @@ impl Contents {
         })
     }
 
-    /// Reads the files again. A pipe can be read only once, so its earlier contents are kept.
+    /// Reads the TLS files again. If a path is a pipe, its earlier contents are kept, because a
+    /// pipe can be read only once.
     pub(super) fn read_again(&self, files: &Tls) -> Result<Self, String> {
         let again = |path: &Path, role, old: &Vec<u8>| match path.metadata() {
             Ok(found) if !found.is_file() && !found.is_dir() => Ok(old.clone()),
@@ -68,7 +69,8 @@ fn read(path: &Path, role: &str) -> Result<Vec<u8>, String> {
     ))
 }
 
-/// TLS files that rustls accepts. Other hosts may still refuse them: see [`Credentials::check`].
+/// The rustls configurations, built from TLS files that rustls has accepted. Other hosts may still
+/// refuse the certificate: see [`Credentials::check`].
 pub(super) struct Credentials {
     pub(super) contents: Contents,
     pub(super) client: Arc<ClientConfig>,
@@ -82,7 +84,10 @@ pub(super) struct Credentials {
 
 impl Credentials {
     pub(super) fn new(files: &Tls, contents: Contents) -> Result<Self, String> {
-        #[allow(deprecated, reason = "the newer provider is several times as large")]
+        #[allow(
+            deprecated,
+            reason = "the newer crypto provider has several times the code size of `ring`"
+        )]
         let provider = Arc::new(ring::default_provider());
         let in_authority = |cause: String| in_file(&files.authority, &cause);
         let authority = pem::certificates(&contents.authority).map_err(in_authority)?;
@@ -107,7 +112,8 @@ impl Credentials {
             .map_err(text)?
             .with_client_cert_verifier(Arc::clone(&client_verifier))
             .with_cert_resolver(key);
-        // A resumed session skips the check of the certificate, which may have expired since.
+        // Disable TLS session resumption. A resumed session skips the certificate check, and the
+        // certificate may have expired since the original handshake.
         client.resumption = Resumption::disabled();
         server.session_storage = Arc::new(NoServerSessionStorage {});
         server.send_tls13_tickets = 0;
@@ -142,7 +148,7 @@ fn roots(authority: &[CertificateDer<'_>]) -> Result<Arc<RootCertStore>, String>
     let mut roots = RootCertStore::empty();
     for (number, root) in (1..).zip(authority) {
         roots.add(root.clone()).map_err(|error| {
-            format!("certificate {number} of the authority {}", explain::certificate(&error))
+            format!("certificate {number} in the authority file {}", explain::certificate(&error))
         })?;
     }
     Ok(Arc::new(roots))

@@ -19,8 +19,12 @@ pub(in crate::runtime) struct Expiry {
 }
 
 impl Expiry {
-    /// The days until the certificate expires, and until the authority does.
-    #[expect(clippy::cast_precision_loss, reason = "years have four digits")]
+    /// Returns the days until the host's certificate expires, and the days until the CA certificate
+    /// expires.
+    #[expect(
+        clippy::cast_precision_loss,
+        reason = "certificate dates have four-digit years, so their seconds fit in an `f64` exactly"
+    )]
     pub(in crate::runtime) fn days_left(self) -> (Option<f64>, Option<f64>) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO);
         let days = |end: i64| (end as f64 - now.as_secs_f64()) / SECONDS_PER_DAY as f64;
@@ -28,7 +32,7 @@ impl Expiry {
     }
 }
 
-/// When the first of these certificates expires.
+/// Returns the earliest expiry time among these certificates, as Unix time in seconds.
 pub(super) fn earliest(certificates: &[CertificateDer<'_>]) -> Option<i64> {
     certificates.iter().filter_map(|certificate| not_after(certificate)).min()
 }
@@ -36,7 +40,8 @@ pub(super) fn earliest(certificates: &[CertificateDer<'_>]) -> Option<i64> {
 /// Parses a certificate's expiry time, following the structure of RFC 5280, section 4.1.
 fn not_after(certificate: &[u8]) -> Option<i64> {
     let mut fields = enter(enter(certificate)?)?;
-    // The version is optional. The serial number, the algorithm and the issuer follow it.
+    // Skip the fields before the validity period: the optional version, the serial number, the
+    // signature algorithm and the issuer.
     for _ in 0..3 + usize::from(fields.first() == Some(&VERSION)) {
         take(&mut fields)?;
     }
@@ -51,7 +56,7 @@ fn enter(mut bytes: &[u8]) -> Option<&[u8]> {
     take(&mut bytes).filter(|(tag, _)| *tag == SEQUENCE).map(|(_, contents)| contents)
 }
 
-/// Takes one value in DER form: its tag and its contents.
+/// Consumes one DER value from the front of `bytes`, and returns its tag and its contents.
 fn take<'a>(bytes: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
     let (&[tag, first], rest) = bytes.split_first_chunk()?;
     let (len, rest) = match first {
@@ -67,7 +72,7 @@ fn take<'a>(bytes: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
     Some((tag, contents))
 }
 
-/// Reads `YYMMDDhhmmssZ` or `YYYYMMDDhhmmssZ`.
+/// Parses a time of the form `YYMMDDhhmmssZ` or `YYYYMMDDhhmmssZ` into Unix time in seconds.
 fn seconds(tag: u8, text: &[u8]) -> Option<i64> {
     let digits = text.strip_suffix(b"Z").filter(|it| it.iter().all(u8::is_ascii_digit))?;
     let number = |pair: &[u8]| pair.iter().fold(0, |sum, it| sum * 10 + i64::from(it - b'0'));
@@ -79,7 +84,7 @@ fn seconds(tag: u8, text: &[u8]) -> Option<i64> {
         _ => return None,
     };
     let &[month @ 1..=12, day @ 1..=31, hour, minute, second] = rest else { return None };
-    // In a year that begins with March, the leap day is the last one.
+    // Count years from March, so that a leap day is the last day of its year.
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     let days = year * 365 + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day - 1;
     let days_until_1970 = 719_468;
@@ -91,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dates_follow_the_calendar() {
+    fn certificate_dates_are_parsed_into_unix_time_and_invalid_dates_are_rejected() {
         for (tag, text, expected) in [
             (UTC_TIME, "700101000000Z", Some(0)),
             (UTC_TIME, "000229235959Z", Some(951_868_799)),

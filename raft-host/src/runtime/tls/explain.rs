@@ -3,7 +3,8 @@
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, Error};
 
-/// What is wrong with a certificate. The text continues "the certificate ...".
+/// Describes what is wrong with a certificate. The returned text completes a sentence that begins
+/// with "the certificate".
 pub(super) fn certificate(error: &Error) -> String {
     use CertificateError as Cause;
     let Error::InvalidCertificate(cause) = error else { return format!("is refused: {error}") };
@@ -23,9 +24,11 @@ pub(super) fn certificate(error: &Error) -> String {
         Cause::InvalidPurposeContext { required, .. } => format!(
             "does not allow {required}: issue one with extendedKeyUsage=serverAuth,clientAuth"
         ),
-        Cause::UnknownIssuer => "has an issuer that the authority file lacks: give all hosts the \
-                                 same authority, and append intermediate certificates to the host's"
-            .to_owned(),
+        Cause::UnknownIssuer => {
+            "has an issuer that the authority file lacks: give all hosts the same authority, and \
+             append intermediate certificates to the host's certificate file"
+                .to_owned()
+        }
         Cause::BadSignature => {
             "was signed by another authority of the same name, or with an RSA key of less than \
              2048 bits: give all hosts the same authority, with a key of P-256, P-384, Ed25519, or \
@@ -55,8 +58,9 @@ pub(super) fn certificate(error: &Error) -> String {
     }
 }
 
-/// Why one side of a connection has refused the other's certificate. `None` for other errors, which
-/// any client on the port can cause.
+/// If `error` means that either side of a connection refused the other side's certificate, returns
+/// an explanation. Returns `None` for all other TLS errors, which any client that connects to the
+/// port can cause.
 pub(in crate::runtime) fn refusal(error: &Error) -> Option<String> {
     use AlertDescription as Alert;
     let cause = match error {
@@ -64,17 +68,17 @@ pub(in crate::runtime) fn refusal(error: &Error) -> Option<String> {
             return Some(format!("its certificate {}", certificate(error)));
         }
         Error::AlertReceived(Alert::UnknownCA | Alert::DecryptError) => {
-            "it does not trust the issuer: give all hosts the same authority"
+            "the peer does not trust the issuer: give all hosts the same authority"
         }
         Error::AlertReceived(Alert::CertificateExpired) => {
-            "it has expired or is not valid yet: renew it, or check the clocks"
+            "the certificate has expired or is not valid yet: renew it, or check the clocks"
         }
         Error::AlertReceived(Alert::UnsupportedCertificate) => {
             "issue one with extendedKeyUsage=serverAuth,clientAuth"
         }
         Error::AlertReceived(Alert::BadCertificate | Alert::CertificateUnknown) => {
-            "check that it is valid for the address under which the other host knows this one; the \
-             other host's warning has the details"
+            "check that the certificate is valid for the address by which the other host knows \
+             this host; the other host's warning has the details"
         }
         _ => return None,
     };
@@ -108,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dates_follow_the_calendar() {
+    fn unix_times_are_formatted_as_utc_dates_with_correct_leap_days() {
         for (seconds, expected) in [
             (0, "1970-01-01 00:00 UTC"),
             (951_868_799, "2000-02-29 23:59 UTC"),

@@ -28,10 +28,12 @@ pub(super) use explain::refusal;
 /// certificates take effect without a restart.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Tls {
-    /// The certificates of the authority that all hosts trust, and no others.
+    /// The file with the certificates of the certificate authority (CA) that all hosts trust. The
+    /// file must contain no other certificates.
     pub authority: PathBuf,
-    /// The certificate of this host, for the name or the IP address in its address, followed by
-    /// intermediate ones. It must be allowed for servers and for clients.
+    /// The file with this host's certificate, followed by any intermediate certificates. The
+    /// certificate must be valid for the DNS name or IP address by which other hosts know this
+    /// host. It must allow both server and client authentication.
     pub certificate: PathBuf,
     /// The private key of the certificate, without a passphrase.
     pub key: PathBuf,
@@ -40,17 +42,18 @@ pub struct Tls {
 /// This host's certificate and trusted authorities, reloaded when the files change.
 pub(super) struct Identity {
     files: Tls,
-    /// The certificate must be valid for one of these names. Empty if the host does not know its
-    /// own name.
+    /// The DNS names and IP addresses of this host. Its certificate must be valid for one of them.
+    /// Empty if the host does not know its own name.
     names: Vec<ServerName<'static>>,
     credentials: Credentials,
-    /// The contents of the TLS files that last failed to reload, so that they are not checked
-    /// again.
+    /// The TLS file contents that the last reload rejected. They are remembered so that the same
+    /// contents are not checked again.
     refused: Option<Contents>,
 }
 
 impl Identity {
-    /// Reads the TLS files of a host that has these addresses.
+    /// Reads this host's TLS files. The names in `addresses`, the host's own addresses, are kept so
+    /// that `defect` can check the certificate against them.
     pub(super) fn load(files: &Tls, addresses: &[&str]) -> Result<Self, Error> {
         let files = Tls {
             authority: paths::file(&files.authority)?,
@@ -67,13 +70,15 @@ impl Identity {
         self.credentials.expiry
     }
 
-    /// Why other hosts would refuse the certificate in use, if they would.
+    /// Returns the reason why other hosts would refuse this host's current certificate, or `None`
+    /// if they would accept it.
     pub(super) fn defect(&self) -> Option<String> {
         self.credentials.check(&self.files, &self.names).err()
     }
 
-    /// Reloads files whose contents have changed. It ignores file times, because some tools
-    /// preserve them. Returns a warning if the new files are not used, or have a defect.
+    /// Reloads the TLS files if their contents have changed. Modification times are ignored,
+    /// because some tools preserve them. Returns a warning if the new files are rejected, or if
+    /// other hosts would refuse the new certificate.
     pub(super) fn renew(&mut self) -> Option<String> {
         let failed = |cause| {
             Some(format!("the TLS files cannot be renewed, the previous ones stay in use: {cause}"))
@@ -100,8 +105,8 @@ impl Identity {
         }
     }
 
-    /// As [`renew`](Self::renew), and also rechecks the dates: a rejected certificate can become
-    /// valid, and the one in use can expire.
+    /// Like [`renew`](Self::renew), but also rechecks unchanged files against the current date. A
+    /// rejected certificate can become valid over time, and the certificate in use can expire.
     pub(super) fn review(&mut self) -> [Option<String>; 2] {
         self.refused = None;
         [self.renew(), self.defect()]

@@ -1,8 +1,8 @@
 //! Parses certificates and keys, tolerating the variations that tools and editors produce.
 //!
-//! The rustls parser needs each marker at the start of a line, and skips unknown sections. This
-//! module normalizes the text for it, and reports what a file contains instead of the expected
-//! item.
+//! The PEM parser of rustls needs each BEGIN and END marker at the start of a line, and skips
+//! unknown sections. This module normalises the text for that parser. If a file does not contain
+//! the expected certificate or key, the error says what the file does contain.
 
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -11,7 +11,7 @@ const BEGIN: &str = "-----BEGIN ";
 /// The first byte of every certificate and key in DER form.
 const DER_SEQUENCE: u8 = 0x30;
 
-/// The certificates in a file, at least one.
+/// Parses all certificates in a file. Fails if there are none.
 pub(super) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     refuse_pkcs12(bytes)?;
     let Some(text) = clean_text(bytes) else { return Ok(vec![bytes.to_vec().into()]) };
@@ -44,10 +44,12 @@ pub(super) fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     })
 }
 
-/// PKCS #12 is a sequence that begins with the version 3 and another sequence (RFC 7292).
+/// Fails if the file is a PKCS #12 archive. Such an archive is a DER sequence that begins with the
+/// version number 3 and a nested sequence (RFC 7292).
 fn refuse_pkcs12(bytes: &[u8]) -> Result<(), String> {
     let [DER_SEQUENCE, length, rest @ ..] = bytes else { return Ok(()) };
-    // A first byte above 0x80 counts the further bytes of the length.
+    // Skip the rest of the DER length field. If the field's first byte, `length`, is above 0x80, it
+    // is followed by `length - 0x80` more length bytes.
     let contents = rest.get(usize::from(length.saturating_sub(0x80))..).unwrap_or_default();
     if contents.starts_with(&[2, 1, 3, DER_SEQUENCE]) {
         return Err("the file is a PKCS #12 archive (.p12, .pfx): convert it to PEM with \
@@ -59,13 +61,15 @@ fn refuse_pkcs12(bytes: &[u8]) -> Result<(), String> {
 
 /// The text without byte order marks and indentation. `None` if the file is in DER form.
 fn clean_text(bytes: &[u8]) -> Option<String> {
-    // PEM is ASCII. In UTF-16, as PowerShell writes it, every other byte is zero.
+    // Keep only non-zero ASCII bytes, since PEM is ASCII. This also decodes the UTF-16 files that
+    // PowerShell writes, in which every other byte is zero.
     let ascii = bytes.iter().filter(|byte| (1..0x80).contains(*byte));
     let text: String = ascii.map(|&byte| char::from(byte)).collect();
     if bytes.first() == Some(&DER_SEQUENCE) && !text.contains(BEGIN) {
         return None;
     }
-    // `cat` joins two markers if the first file lacks its last newline.
+    // Split an END and a BEGIN marker that share a line. This happens when `cat` joins two PEM
+    // files and the first has no final newline.
     let text = text.replace("----------BEGIN ", "-----\n-----BEGIN ");
     let lines = text.split(['\n', '\r']).map(str::trim).filter(|line| !line.is_empty());
     Some(lines.flat_map(|line| [line, "\n"]).collect())

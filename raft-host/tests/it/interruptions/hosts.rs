@@ -1,4 +1,5 @@
-//! Hosts with three groups on given disks, in virtual time: as a cluster, or one in isolation.
+//! Test helpers that run hosts with three groups on given disks, in virtual time, either as a
+//! cluster or as one isolated host.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -84,7 +85,7 @@ impl Hosts {
         self.engines.ask_in(group, host, Ask::Open(Box::new(List::default())));
     }
 
-    /// Returns the disks, which have all that was written.
+    /// Stops the hosts, and returns copies of their disks. No write is lost.
     pub(super) fn stop(self) -> Disks {
         self.engines.disks.iter().map(|(host, disk)| (*host, disk.copy())).collect()
     }
@@ -105,10 +106,11 @@ impl Hosts {
         String::from_utf8(state).unwrap()
     }
 
-    /// Applies a command, with the number of the group at its end.
+    /// Appends the group id to `command`, proposes it on `host`, and waits until it is applied.
     #[track_caller]
     pub(super) fn write(&mut self, host: u64, group: u64, command: &str) {
-        // Read first, to wait until the group has a running leader.
+        // A read completes only when the group has a running leader, so use one to wait for a
+        // leader.
         self.read(host, group);
         let command = Ask::Propose(CommandKind::Plain, format!("{command}{group} ").into());
         self.ask(host, group, command).unwrap();
@@ -120,7 +122,8 @@ impl Hosts {
         self.engines.wait(call).unwrap();
     }
 
-    /// Proposes a command that fails, and returns the first host that stops at it.
+    /// Proposes a command that the state machine fails to apply. Returns the first host that stops
+    /// because of the failure.
     pub(super) fn fail(&mut self, group: u64) -> u64 {
         self.engines.ask_in(group, 1, Ask::Propose(CommandKind::Plain, "fail".into()));
         let has_failed = |side: &Side| status_in(side, group).failed_command.is_some();
@@ -128,7 +131,8 @@ impl Hosts {
         *self.engines.sides.iter().find(|(_, side)| has_failed(side)).unwrap().0
     }
 
-    /// Adds all hosts that are not members of a group, through calls on `member`.
+    /// Adds to `group` every host that is not yet a member. The calls are made on the host
+    /// `member`.
     pub(super) fn add_all(&mut self, member: u64, group: u64) {
         self.read(member, group);
         for host in self.engines.disks.keys().copied().collect::<Vec<_>>() {
@@ -139,7 +143,8 @@ impl Hosts {
         }
     }
 
-    /// Asserts that the group accepts a new command, and that every host has it after `commands`.
+    /// Asserts that the group accepts a new command, and that every host's state is then `commands`
+    /// followed by the new command.
     #[track_caller]
     pub(super) fn assert_serves(&mut self, group: u64, commands: &[&str]) {
         self.write(1, group, "new");
@@ -180,7 +185,7 @@ impl Lone {
                 return answer;
             }
             side.outside.now = side.next_turn();
-            assert!(side.outside.now < end, "waited in vain");
+            assert!(side.outside.now < end, "timed out waiting in virtual time");
         }
     }
 

@@ -1,7 +1,8 @@
-//! Each operation that changes a folder is interrupted at every write, sync, rename and deletion.
+//! Tests that interrupt each operation on a data folder at every write, sync, rename and deletion.
 //!
-//! `sweep` checks the common invariants: no host starts on a half-finished operation, and a retry
-//! completes the operation durably. The tests here check the resulting state of the groups.
+//! The function `sweep` checks what must hold for every operation: no host starts on a half-changed
+//! data folder, and a retry completes the operation durably. The tests in this file check the
+//! resulting state of the groups.
 
 mod hosts;
 mod sweep;
@@ -23,8 +24,8 @@ use crate::pair::ELECTION_TIMEOUT;
 
 const RANDOM_AND_TIME: (u64, u64) = (77, 0);
 
-/// Each group has "a" in a snapshot, and "b" in the log after it. Each command ends with its
-/// group's id.
+/// Starts a cluster in which each group has the command "a" in a snapshot, and the command "b" in
+/// the log after the snapshot. The group id is appended to each command.
 fn written(founders: u64) -> Hosts {
     let mut hosts = Hosts::founded(founders);
     for group in GROUPS {
@@ -44,7 +45,7 @@ fn backups() -> [Vec<u8>; 3] {
     })
 }
 
-/// Restores on host 1, for a cluster of these hosts.
+/// Restores the backups onto the disk of host 1, for a new cluster of hosts 1 to `founders`.
 fn restore(backups: &[Vec<u8>], disks: &Disks, founders: u64) -> Result<(), Error> {
     let mut bytes: Vec<&[u8]> = backups.iter().map(Vec::as_slice).collect();
     let mut readers: Vec<&mut dyn Read> = bytes.iter_mut().map(|it| it as &mut dyn Read).collect();
@@ -65,7 +66,7 @@ fn an_interrupted_restore_of_several_groups_can_be_retried() {
 }
 
 #[test]
-fn an_interrupted_restore_of_a_deleted_group_beside_others_can_be_retried() {
+fn an_interrupted_restore_of_one_group_can_be_retried_and_keeps_the_other_groups() {
     let (backups, disks) = (backups(), written(1).stop());
     delete(&disks, 1, 2).unwrap();
     let operation = |disks: &Disks| restore(&backups[1..2], disks, 1);
@@ -76,9 +77,10 @@ fn an_interrupted_restore_of_a_deleted_group_beside_others_can_be_retried() {
     });
 }
 
-/// Hosts 1 to 3 are left of five, and host 3 runs on an old copy of its folder that was refused.
-/// Group 1 has no other members and keeps its quorum. Only host 1 has the command "c" of group 2,
-/// and only host 2 that of group 3.
+/// Returns the disks of hosts 1 to 3, the survivors of five hosts. Host 3 has an old copy of its
+/// data folder, which the other hosts have refused. There are three groups. Group 1 keeps its
+/// quorum, because all its members are survivors. In group 2, only host 1 has the command "c". In
+/// group 3, only host 2 has that command.
 fn survivors() -> Disks {
     let mut hosts = written(5);
     for lost in [4u64, 5] {
@@ -96,15 +98,16 @@ fn survivors() -> Disks {
     hosts.engines.stop(2);
     hosts.write(1, 2, "c");
     hosts.engines.stop(1);
-    // Host 2 must not catch up in group 2.
+    // Restart host 2 with only group 3 open, so that it does not receive the command "c" that it
+    // missed in group 2.
     hosts.engines.start_without_groups(2);
     hosts.open_group(2, 3);
     hosts.write(2, 3, "c");
     hosts.stop().into_iter().take(3).collect()
 }
 
-/// Asserts that the survivors' data is set aside, and that they join each other's groups and have
-/// all commands.
+/// Asserts that the recovery has saved each survivor's old data in the subfolder `set-aside-1`.
+/// Also asserts that the survivors can rejoin every group, and then have all commands.
 fn assert_recovered(before: &Disks, mut hosts: Hosts) {
     let groups = |disk: &dyn Disk| inspect_disk(disk, true).unwrap().groups.split_off(1);
     for (host, disk) in &hosts.engines.disks {
@@ -118,7 +121,7 @@ fn assert_recovered(before: &Disks, mut hosts: Hosts) {
 }
 
 #[test]
-fn an_interrupted_recovery_of_several_folders_can_be_retried() {
+fn an_interrupted_quorum_recovery_of_several_data_folders_can_be_retried() {
     let operation = |disks: &Disks| {
         let folders = disks.values().map(open).collect::<Result<Vec<Folder>, _>>()?;
         let paths: Vec<PathBuf> = disks.keys().map(|host| host.to_string().into()).collect();
@@ -130,7 +133,7 @@ fn an_interrupted_recovery_of_several_folders_can_be_retried() {
 }
 
 #[test]
-fn an_interrupted_recovery_on_each_machine_can_be_retried() {
+fn an_interrupted_recover_survivor_call_can_be_retried() {
     let disks = survivors();
     let inspect = |disk: &SimDisk| inspect_survivor_on(&open(&disk.copy()).unwrap()).unwrap();
     let reports: Vec<String> = disks.values().map(inspect).collect();
@@ -144,7 +147,7 @@ fn an_interrupted_recovery_on_each_machine_can_be_retried() {
 }
 
 #[test]
-fn an_interrupted_skip_on_a_stopped_host_can_be_retried() {
+fn skipping_a_command_on_a_stopped_host_can_be_retried_after_an_interruption() {
     let mut hosts = written(2);
     let stopped = hosts.fail(2);
     let operation = |disks: &Disks| repair::skip_command(&open(&disks[&stopped])?, 2, 3);
@@ -161,7 +164,7 @@ fn an_interrupted_snapshot_replacement_can_be_retried() {
         lone.operate(2, OperationKind::Snapshot).map(drop)
     };
     let mut hosts = written(2);
-    // Write once more, so that the commit of "b" is stored.
+    // Write one more command, so that the commit index that covers "b" is stored on disk.
     hosts.write(1, 2, "c");
     sweep(2, &hosts.stop(), operation, |mut hosts| {
         hosts.assert_serves(2, &["a", "b", "c"]);
@@ -169,7 +172,8 @@ fn an_interrupted_snapshot_replacement_can_be_retried() {
     });
 }
 
-/// Starts each host in isolation, and deletes a group.
+/// Deletes `group` from each disk, by starting that disk's host without a connection to the other
+/// hosts.
 fn delete(disks: &Disks, founders: u64, group: u64) -> Result<(), Error> {
     disks.iter().try_for_each(|(&host, disk)| {
         let mut lone = Lone::start(host, founders, disk)?;
@@ -186,7 +190,11 @@ fn an_interrupted_group_deletion_can_be_retried() {
         hosts.assert_serves(3, &["a", "b"]);
         for (host, disk) in &hosts.engines.disks {
             let status = hosts.status(*host, 2);
-            assert_eq!((status.member, status.last), (0, 0), "it is founded again");
+            assert_eq!(
+                (status.member, status.last),
+                (0, 0),
+                "the deleted group should not be created again when its hosts restart"
+            );
             let names = disk.list().unwrap();
             assert_eq!(names.iter().filter(|it| it.ends_with(".snapshot")).count(), 2, "{names:?}");
         }

@@ -15,7 +15,8 @@ enum Interruption {
     Kill,
     /// The power fails, and all unsynced writes are lost.
     LosesAll,
-    /// The power fails, and some unsynced writes are lost. The first retry is interrupted too.
+    /// The power fails, and some unsynced writes are lost. The operation is then retried, and the
+    /// power fails in the same way once more.
     LosesSome,
 }
 
@@ -31,8 +32,9 @@ impl Interruption {
     }
 }
 
-/// The status of each group on a host that starts in isolation: its member number, term, last entry
-/// and skipped commands. `None` if the host rejects the group or the folder.
+/// The state that a host sees when it starts without its peers. There is one element for each
+/// group: (member id, term, last log index, skipped commands). An element is `None` if the host
+/// refuses to open that group or the data folder.
 type View = [Option<(u64, u64, u64, Vec<u64>)>; GROUPS.len()];
 
 fn view(host: u64, founders: u64, disk: &SimDisk) -> View {
@@ -45,7 +47,8 @@ fn view(host: u64, founders: u64, disk: &SimDisk) -> View {
     })
 }
 
-/// Asserts that a host sees none of the operation or all of it, or rejects each affected group.
+/// Asserts that a host never sees the partial result of an interrupted operation. The host must see
+/// the state from before or after the operation, or refuse to open each affected group.
 fn assert_not_half(before: &View, found: &View, after: &View) {
     let is_unchanged = |place: usize| found[place] == before[place] && found[place] == after[place];
     let is_refused = (0..GROUPS.len()).all(|place| found[place].is_none() || is_unchanged(place));
@@ -55,8 +58,8 @@ fn assert_not_half(before: &View, found: &View, after: &View) {
     );
 }
 
-/// Hashes the files on these disks. Many interruptions leave the same files, which need only one
-/// check.
+/// Hashes the files on these disks. Many interruptions leave identical files, and the hash lets the
+/// caller check each such state only once.
 fn hash<'a>(disks: impl IntoIterator<Item = &'a SimDisk>) -> u64 {
     let mut hasher = DefaultHasher::new();
     for disk in disks {
@@ -74,8 +77,10 @@ fn copies(disks: &Disks) -> Disks {
     disks.iter().map(|(host, disk)| (*host, disk.copy())).collect()
 }
 
-/// Interrupts `operation` at each change of each disk, and retries it. Then the power fails, and
-/// `check` gets the restarted hosts, whose options list `founders` founders.
+/// Runs `operation` many times, each time interrupting it at a different disk change, until every
+/// change on every disk is covered. After each interruption, retries the operation, simulates a
+/// power failure, restarts the hosts, and passes them to `check`. `founders` is the number of
+/// initial members that the hosts are configured with.
 pub(super) fn sweep(
     founders: u64,
     start: &Disks,
@@ -87,8 +92,8 @@ pub(super) fn sweep(
     let (mut seen, mut checked) = (BTreeSet::new(), BTreeSet::new());
     for (&host, disk) in &whole {
         let (before, after) = (view(host, founders, &start[&host]), view(host, founders, disk));
-        // The last interruption comes after the last disk operation, before the caller has the
-        // result.
+        // Interrupt at each disk operation. The `+ 1` adds an interruption after the last disk
+        // operation, but before the caller has the result.
         for (change, how) in (1..=disk.operations() + 1).flat_map(|change| {
             [Interruption::Kill, Interruption::LosesAll, Interruption::LosesSome]
                 .map(|how| (change, how))
@@ -98,15 +103,15 @@ pub(super) fn sweep(
             for _ in 0..if matches!(how, Interruption::LosesSome) { 2 } else { 1 } {
                 disks[&host].fail_power_at(change);
                 let _ = operation(&disks);
-                // Advance the disk's random generator, which decides which unsynced writes are
-                // lost.
+                // The disk's random generator decides which unsynced writes are lost. Advance it
+                // `change` times, so that each interruption point gets a different choice.
                 (0..change).for_each(|_| _ = disks[&host].random());
                 how.apply(&mut disks);
                 if seen.insert(hash([&disks[&host]])) {
                     assert_not_half(&before, &view(host, founders, &disks[&host]), &after);
                 }
             }
-            operation(&disks).expect("the operation can be repeated");
+            operation(&disks).expect("repeating the operation should succeed");
             Interruption::LosesAll.apply(&mut disks);
             if checked.insert(hash(disks.values())) {
                 assert_eq!(view(host, founders, &disks[&host]), after);
@@ -114,5 +119,5 @@ pub(super) fn sweep(
             }
         }
     }
-    assert!(seen.len() > 1, "the operation changes nothing");
+    assert!(seen.len() > 1, "the operation did not change any disk");
 }

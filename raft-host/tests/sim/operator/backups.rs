@@ -1,4 +1,5 @@
-//! The operator takes backups at random times. `restores` restores them.
+//! The simulated operator takes backups at random times. The module `restores` restores these
+//! backups.
 
 use std::io::Read;
 use std::sync::Arc;
@@ -19,8 +20,9 @@ use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 #[derive(Clone, Debug)]
 pub(crate) struct BackupCall {
     pub(crate) group: usize,
-    /// The acknowledged state when the backup started: the earliest position in the history that it
-    /// must reach, and the open sessions.
+    /// `floor` and `sessions` describe the moment when the backup started. The backup must include
+    /// every command that had completed by then. `floor` marks that point in the group's history
+    /// (see `History::floor`). `sessions` lists the client sessions that were open.
     floor: u64,
     sessions: Vec<u64>,
     stage: Stage,
@@ -60,7 +62,8 @@ impl Simulator {
         self.begin(host, call.group, Call::Backup(call), kind);
     }
 
-    /// Continues the backups whose step has succeeded in the last turn of this host.
+    /// A backup takes several calls. Starts the next call of each backup whose previous call
+    /// succeeded in the host's latest engine iteration.
     pub(super) fn continue_backups(&mut self, host: usize) {
         for call in std::mem::take(&mut self.clients.backup_steps) {
             let stage = match &call.stage {
@@ -81,12 +84,12 @@ impl Simulator {
         }
     }
 
-    /// Checks and keeps a backup. Like a linearizable read, it must contain all acknowledged
-    /// writes.
+    /// Checks a backup, and stores it for later restores. Like a linearizable read, the backup must
+    /// contain all writes that were acknowledged before it started.
     fn keep_backup(&mut self, call: BackupCall, bytes: Vec<u8>, index: u64) {
         let BackupCall { group, floor, sessions, .. } = call;
-        trace!(self, "operator: has a backup of group {} at command {index}", group + 1);
-        let info = check_backup(&mut &bytes[..]).expect("a new backup is whole");
+        trace!(self, "operator: finished a backup of group {} at command {index}", group + 1);
+        let info = check_backup(&mut &bytes[..]).expect("a newly made backup should be intact");
         check!((info.group, info.index) == (group as u64 + 1, index), "backup", "{info:?}");
         let (count, hash) = self.state_in(&bytes, &info);
         let mut history = self.histories.of(0, group);
@@ -95,12 +98,13 @@ impl Simulator {
         self.operator.group_backups[group].push(backup);
     }
 
-    /// The number of writes in a backup, and their hash.
+    /// Returns the number of writes in a backup, and the hash of the resulting state.
     fn state_in(&self, backup: &[u8], info: &BackupInfo) -> (u64, u64) {
         let disk = SimDisk::new(1);
         let restored = self.restore_on(&disk, &[backup], 0..1, 1);
         check!(restored.is_ok(), "restore", "{restored:?}");
-        let folder = Folder::open_on(Arc::new(disk), &self.options(0).log).expect("it is whole");
+        let folder = Folder::open_on(Arc::new(disk), &self.options(0).log)
+            .expect("the log should be intact");
         let storage = folder.group(info.group).expect("it was restored");
         let snapshot = storage.snapshot().expect("it was restored");
         let mut reader = storage.open_snapshot(&snapshot).expect("it was restored");
@@ -109,19 +113,26 @@ impl Simulator {
         let mut machine = Machine::new(history, &self.plan);
         machine.supported = info.machine_version;
         let mut machine = machine.observed(0);
-        machine.on_version(info.machine_version).expect("it supports that version");
-        machine.restore(reader.by_ref()).expect("the state is whole");
+        machine
+            .on_version(info.machine_version)
+            .expect("the state machine should support the backup's version");
+        machine.restore(reader.by_ref()).expect("the state in the backup should be intact");
         read_state(&machine.read(&[]))
     }
 
-    /// Takes the last snapshots of a stopped host as backups, whatever state its members are in.
-    /// The backup of the group `damaged` must fail.
+    /// Backs up each group's last snapshot from the data folder of a stopped host, whatever state
+    /// the host's members are in. `damaged` is the group whose snapshot is damaged, if any; its
+    /// backup must fail.
     pub(super) fn back_up_last_snapshots(&mut self, host: usize, damaged: Option<usize>) {
         let folder = self.open_folder(host);
         for group in 0..GROUPS {
             let mut bytes = Vec::new();
             if let Ok((index, _)) = backup_stored_snapshot(&folder, group as u64 + 1, &mut bytes) {
-                check!(damaged != Some(group), "backup", "it is made of a damaged snapshot");
+                check!(
+                    damaged != Some(group),
+                    "backup",
+                    "a backup was made from a damaged snapshot"
+                );
                 let call =
                     BackupCall { group, floor: 0, sessions: Vec::new(), stage: Stage::Snapshot };
                 self.keep_backup(call, bytes, index);
@@ -129,7 +140,8 @@ impl Simulator {
         }
     }
 
-    /// Returns a random backup of a group. If there is none and no fault is active, it takes one.
+    /// Returns a random backup of a group. If there is none, takes a new backup first, which
+    /// requires that no fault is active.
     pub(super) fn pick_backup(&mut self, group: usize) -> GroupBackup {
         if self.operator.group_backups[group].is_empty() {
             let host = self.random.index(HOSTS);
@@ -137,7 +149,12 @@ impl Simulator {
             self.run_for(self.plan.progress_bound());
         }
         let backups = &mut self.operator.group_backups[group];
-        check!(!backups.is_empty(), "backup", "group {} makes none at rest", group + 1);
+        check!(
+            !backups.is_empty(),
+            "backup",
+            "the backup of group {} did not complete, although no fault is active",
+            group + 1
+        );
         backups.swap_remove(self.random.index(backups.len()))
     }
 }

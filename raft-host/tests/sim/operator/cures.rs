@@ -1,5 +1,5 @@
-//! The operator's observations of the hosts, the documented remedies, and the check that the
-//! cluster converges at the end of a run.
+//! How the simulated operator observes the hosts and applies the documented remedies. Also checks
+//! that the cluster converges at the end of a simulation run.
 
 use raftcore_host::testing::parts::Harness;
 use raftcore_log::PowerLoss;
@@ -8,11 +8,13 @@ use crate::failure::check;
 use crate::roster::{list, place};
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 
-/// One remedy may depend on another, such as a restart after a host has learned of its removal.
+/// How many times the simulated operator tries its repairs at the end of a simulation run. One
+/// round is not enough, because a repair may depend on an earlier one. For example, restarting a
+/// host helps only after the host has learned of its removal.
 const CURE_ROUNDS: usize = 6;
 
 impl Simulator {
-    /// Why a running host has stopped in a group, if it has.
+    /// Returns the reason if the host is running but `group` has stopped on it.
     pub(crate) fn stop_reason(&self, host: usize, group: usize) -> Option<&str> {
         let state = &self.hosts[host];
         let of_host = self.world.hosts[host].engine()?.stopped();
@@ -22,7 +24,7 @@ impl Simulator {
             .or_else(|| state.status(group)?.stopped.as_deref().filter(|_| !state.is_closed[group]))
     }
 
-    /// Records the events and results of a host's last turn.
+    /// Records the events and call results from the last iteration of a host's engine.
     pub(crate) fn observe(&mut self, host: usize) {
         for group in 0..GROUPS {
             self.check_own_history(host, group);
@@ -64,8 +66,9 @@ impl Simulator {
         }
     }
 
-    /// Checks that a refused folder stays refused, and that no folder reuses a member number that
-    /// it has left or lost.
+    /// Checks two rules. Once a data folder has been refused as an old copy, it must stay refused.
+    /// Once a member has been removed or has lost its data, its host must not use that member id
+    /// again.
     fn check_own_history(&mut self, host: usize, group: usize) {
         let is_refused = self.engine_stop(host).is_some_and(|reason| reason.contains("older copy"));
         let state = &mut self.hosts[host];
@@ -79,12 +82,15 @@ impl Simulator {
             None if member == 0 => state.folder.left[group].1 = left != 0,
             None => {
                 check!(member != left || !is_outside, "membership", "{state} is {left} again");
-                // An old copy cannot know that it has lost data until it is refused.
+                // A host that has lost a member's data must not act as that member again. The
+                // exception is a host that runs on an old copy of its data folder. Such a host
+                // cannot know that data is missing until its peers refuse it.
                 let has_forgotten = state.folder.forgotten[group].contains(&member);
                 check!(
                     !has_forgotten || state.folder.copy.is_some(),
                     "forgotten",
-                    "{state} is member {member} of group {} again, without its votes and entries",
+                    "{state} is member {member} of group {} again, although it has lost that \
+                     member's votes and entries",
                     group + 1
                 );
             }
@@ -92,11 +98,17 @@ impl Simulator {
         }
     }
 
-    /// Checks that a host that serves calls is a member with a state that the group accepts.
+    /// Called when a call succeeds on a host. If the host runs on an old copy of its data folder,
+    /// the success is acceptable only if no peer knows that the copy is outdated. A peer with that
+    /// knowledge should have refused the host.
     fn on_success(&mut self, host: usize, group: usize) {
         let state = &mut self.hosts[host];
         if let Some(copy) = &state.folder.copy {
-            check!(copy.witnesses.is_empty(), "old-copy", "{state} serves from an old copy");
+            check!(
+                copy.witnesses.is_empty(),
+                "old-copy",
+                "{state} served a call from an old copy of its data folder"
+            );
         } else if host < HOSTS && self.operator.racing != Some(host) {
             state.folder.may_refuse[group] = state.list.is_some();
             self.rosters[group].lost.remove(&state.folder.numbers[group]);
@@ -117,15 +129,23 @@ impl Simulator {
         let is_whole_host = self.engine_stop(host).is_some();
         let may_refuse = &state.folder.may_refuse;
         let is_mistake = may_refuse[group] || is_whole_host && may_refuse.contains(&true);
-        // The state machine database of a removed member is not valid for the host's next member.
+        // A removed host is expected to stop. Its error may mention the removal. It may also
+        // mention the state machine's database, because a host that is added again cannot reuse the
+        // database from before its removal.
         let is_removal = host < HOSTS
             && self.rosters[group].may_have_left(host)
             && (reason.contains("remov") || state.databases.is_some() && is_about_database(reason));
         let is_expected = (is_mistake || is_removal) && !reason.contains("panicked");
-        check!(is_expected, "stopped", "{state} has stopped in group {}: {reason}", group + 1);
+        check!(
+            is_expected,
+            "stopped",
+            "{state} has stopped unexpectedly in group {}: {reason}",
+            group + 1
+        );
     }
 
-    /// Applies some of the remedies that are due. The other problems remain for a while.
+    /// Applies remedies to a random subset of the current problems. The other problems remain for a
+    /// while.
     pub(super) fn inspect(&mut self) {
         for host in 0..HOSTS {
             if self.random.percent(35) {
@@ -147,7 +167,7 @@ impl Simulator {
         self.later(10, Self::inspect);
     }
 
-    /// Wipes a folder that cannot be used, and restarts a host that has stopped.
+    /// Wipes the host's data folder if it is unusable, and restarts the host if it has stopped.
     fn cure_host(&mut self, host: usize) {
         if self.cure_program(host) {
             return;
@@ -157,7 +177,8 @@ impl Simulator {
         let folder = &self.hosts[host].folder;
         let is_unusable = folder.copy.is_some()
             || folder.has_lost_databases && stopped.iter().any(|&group| folder.may_refuse[group]);
-        // A supervisor restarts a refused host many times before a person looks at it.
+        // While faults are active, wipe the data folder only occasionally. This imitates a
+        // supervisor that restarts a refused host many times before a person intervenes.
         if is_unusable && (!self.has_faults || self.random.percent(25)) {
             self.wipe(host);
             return;
@@ -174,7 +195,8 @@ impl Simulator {
         }
     }
 
-    /// Ends all faults, and applies all remedies. All five hosts must then vote and serve calls.
+    /// Ends all faults, and applies all remedies. All five hosts must then be voters and serve
+    /// calls.
     pub(super) fn converge(&mut self) {
         trace!(self, "faults end");
         self.has_faults = false;
@@ -208,12 +230,14 @@ impl Simulator {
                 }
             }
         }
-        let problem = self.disagreement().unwrap_or_else(|| "a voter does not serve".to_owned());
+        let problem =
+            self.disagreement().unwrap_or_else(|| "a voter does not serve calls".to_owned());
         let rosters = self.rosters.each_ref().map(|roster| roster.describe());
         check!(false, "convergence", "{problem}; {rosters:?}");
     }
 
-    /// The first host that does not run as one of five voters with current folders.
+    /// Describes one host that has not converged, if there is any. A converged host is running, and
+    /// its status shows five voters, none of which has lost its data.
     fn disagreement(&self) -> Option<String> {
         let all = (0..GROUPS).flat_map(|group| (0..HOSTS).map(move |host| (group, host)));
         let problem = |(group, host): (usize, usize)| {
@@ -231,7 +255,8 @@ impl Simulator {
     }
 }
 
-/// Whether a host has stopped because its state machine has a state that is not its own.
+/// Whether a host's stop message mentions its state machine or database. A host stops with such a
+/// message if its database holds the state of another member.
 fn is_about_database(reason: &str) -> bool {
     reason.contains("state machine") || reason.contains("database")
 }

@@ -1,5 +1,6 @@
-//! The disasters that lead to a recovery: groups with different members, survivors in every state,
-//! corrupt files, and the loss of the other hosts. `recovery` has the operator's response.
+//! Simulated disasters that require a quorum recovery: some hosts are lost, and the survivors may
+//! be in any state or have corrupt files. The groups may have different members. The operator's
+//! response is in the module `recovery`.
 
 use std::sync::Arc;
 
@@ -14,32 +15,34 @@ use crate::progress::hosts_in;
 use crate::roster::place;
 use crate::simulator::{Event, GROUPS, HOSTS, Simulator, trace};
 
-/// The group that may be founded after the other.
+/// The index of the group that is bootstrapped late in some simulation runs. Until then, the hosts
+/// run only the other group.
 const LATE_GROUP: usize = 1;
 
-/// How far a joiner has come when the disaster strikes.
+/// How far a joining host has progressed when a disaster (the loss of several hosts) happens.
 #[derive(Clone, Copy, Debug)]
 enum Stage {
-    /// The joiner has its member number, and may have no log.
+    /// The joining host has received its member id, but may have no log entries yet.
     Admitted,
-    /// The joiner has a part of the log, which may not include its own addition.
+    /// The joining host has part of the log, which may not yet include the entry that adds this
+    /// host.
     HasEntries,
-    /// The joiner knows that it is a member. Its promotion may be in progress.
+    /// The joining host knows that it is a member. Its promotion to voter may be in progress.
     Learner,
-    /// Some host knows the joiner as a voter.
+    /// At least one host reports the joining host as a voter.
     Promoted,
 }
 
-/// The hosts whose folders are left, one bit for each.
+/// The hosts whose data folders survived a simulated disaster. `hosts` is a bit set.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Survivors {
     pub(super) hosts: usize,
-    /// A host and a group whose snapshot is damaged.
+    /// The host and the group of the damaged snapshot, if there is one.
     pub(super) damaged: Option<(usize, usize)>,
 }
 
 impl Survivors {
-    /// The survivors whose files for this group are intact.
+    /// Returns, as a bit set, the surviving hosts whose files for `group` are intact.
     pub(super) fn intact_in(self, group: usize) -> usize {
         let damaged = self.damaged.filter(|it| it.1 == group).map_or(0, |(host, _)| 1 << host);
         self.hosts & !damaged
@@ -47,12 +50,14 @@ impl Survivors {
 }
 
 impl Simulator {
-    /// Whether no program opens this group yet.
+    /// Whether no host may open this group yet. The simulator uses this to bootstrap the second
+    /// group later than the first.
     pub(crate) const fn is_withheld(&self, group: usize) -> bool {
         self.operator.withholds_group && group == LATE_GROUP
     }
 
-    /// The hosts run with one group. Folders are copied before and while they found the other.
+    /// Runs the hosts for a while with only the first group, and then bootstraps the second group.
+    /// Before and during that bootstrap, takes copies of the initial members' data folders.
     pub(super) fn found_late_group(&mut self) {
         self.run_for(8 * self.plan.timeout);
         self.operator.withholds_group = false;
@@ -64,7 +69,9 @@ impl Simulator {
             }
         }
         for host in 0..self.plan.founders {
-            // Rule 2 in `limits.rs` forbids copying the folder of a group's only voter.
+            // Do not copy the data folder of a group's only voter. A host started on that copy
+            // could run without any other host, so no host could refuse it as outdated (rule 2 in
+            // `limits.rs`).
             if self.world.is_up(host) && self.plan.founders > 1 {
                 self.copy_folder(host);
             }
@@ -73,14 +80,16 @@ impl Simulator {
         }
     }
 
-    /// Takes a step towards a disaster, or lets it strike.
+    /// Takes one random step towards a disaster (the loss of several hosts). The step either
+    /// prepares the disaster or triggers it.
     pub(super) fn approach_disaster(&mut self) {
         if self.operator.used.contains(&Feature::Recover) {
             return;
         }
         self.later(10, Self::approach_disaster);
         let (group, host) = (self.random.index(GROUPS), self.random.index(HOSTS));
-        // Take a backup first, because a group that no survivor can continue is restored from one.
+        // Take a backup before the disaster. A group that cannot be recovered from any surviving
+        // host is restored from a backup.
         if let Some(group) = self.operator.group_backups.iter().position(Vec::is_empty) {
             self.begin_backup(group, self.rosters[group].leader.unwrap_or(host));
         }
@@ -94,7 +103,8 @@ impl Simulator {
         }
     }
 
-    /// Adds a non-member, so that the copy of its folder predates its membership.
+    /// Picks a host that is not in the group, copies its data folder, and then adds the host to the
+    /// group. The copy therefore predates the host's membership.
     fn add_outsider(&mut self, group: usize) {
         if let Some(new) = self.outsider(group) {
             self.back_up(new);
@@ -129,23 +139,29 @@ impl Simulator {
             Stage::Promoted => self.rosters[group].voters().any(|it| place(it) == host),
         });
         if has_arrived {
-            trace!(self, "host {} has come this far in group {}: {stage:?}", host + 1, group + 1);
+            trace!(
+                self,
+                "joining host {} has reached this stage in group {}: {stage:?}",
+                host + 1,
+                group + 1
+            );
             self.strike(host);
         } else if self.world.now < until {
             self.after(MILLIS / 2, move |this| this.watch_joiner(group, host, stage, until));
         }
     }
 
-    /// All hosts lose power, and some lose their folders. The folder of `spared` survives if it is
-    /// usable.
+    /// Simulates a disaster: all hosts lose power, and some lose their data folders. The data
+    /// folder of the host `spared` survives if it is usable.
     fn strike(&mut self, spared: usize) {
         let has_backups = !self.operator.group_backups.iter().any(Vec::is_empty);
         if !has_backups || !self.once(Feature::Recover) {
             return;
         }
-        trace!(self, "fault: a disaster strikes");
+        trace!(self, "fault: disaster, all hosts lose power and some lose their data folders");
         self.end_clone();
-        // Extend the run, so that faults and actions continue while the groups grow again.
+        // Extend the simulation run, so that faults and operator actions continue while the
+        // recovered groups add members again.
         self.operator.end = self.operator.end.max(self.world.now + 40 * self.plan.timeout);
         for host in 0..HOSTS {
             self.crash(host, Some(PowerLoss::WholeSectors));
@@ -170,28 +186,32 @@ impl Simulator {
         self.recover(survivors);
     }
 
-    /// Changes one bit in a snapshot of a stopped host, and returns its group.
+    /// Flips one bit in a snapshot file of a stopped host, and returns the group of that snapshot.
     fn damage_snapshot(&mut self, host: usize) -> Option<usize> {
         let disk = &self.world.hosts[host].disk;
-        let mut names = disk.list().expect("it has power");
+        let mut names =
+            disk.list().expect("no simulated power failure should be in effect on this disk");
         names.retain(|name| name.ends_with(".snapshot"));
         let name = names.get(self.random.index(names.len().max(1)))?;
         let bytes = disk.open(name).and_then(|file| file.bytes()).expect("it is listed");
         disk.flip_bit(name, self.random.next().checked_rem(bytes)?, self.random.next() as u32);
-        // The damaged file may be one that the log does not refer to.
+        // The corrupted file may be a snapshot that the log does not refer to. The inspection then
+        // finds no damage, and this function returns `None`.
         let group = inspect_disk(disk, true).err()?.group?;
         trace!(self, "fault: a bit flips in the snapshot of group {group} on host {}", host + 1);
         Some(group as usize - 1)
     }
 
-    /// Whether the operator uses this folder as a survivor. Rule 2 in `limits.rs` excludes an old
-    /// copy that no host has refused.
+    /// Whether the operator may use this host's data folder in a quorum recovery. An outdated copy
+    /// looks like a current folder until a peer refuses it. The folder then stores the refusal, so
+    /// the recovery can see that it is outdated. The operator therefore uses an outdated copy only
+    /// after such a refusal (rule 2 in `limits.rs`).
     fn is_usable(&self, host: usize) -> bool {
         let state = &self.hosts[host].folder;
         let copy = Arc::new(self.world.hosts[host].disk.copy());
         match Folder::open_on(copy, &self.options(host).log) {
             Ok(folder) => {
-                let (owner, refusal) = repair::owner(&folder).expect("the log is whole");
+                let (owner, refusal) = repair::owner(&folder).expect("the log should be intact");
                 let is_known = state.copy.is_none() || refusal.is_some();
                 owner.is_some() && is_known && !state.has_lost_databases
             }
@@ -202,7 +222,8 @@ impl Simulator {
         }
     }
 
-    /// Mostly one group keeps its quorum and the other does not, if their members allow that.
+    /// Chooses the hosts that survive a disaster. In most cases one group keeps its quorum and the
+    /// other group loses it, if their memberships allow that.
     fn choose_survivors(
         &mut self,
         usable: usize,

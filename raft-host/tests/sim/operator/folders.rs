@@ -1,4 +1,5 @@
-//! What the operator does to folders and databases: wiping, copying, cloning and swapping.
+//! What the simulated operator does to data folders and databases: wiping, copying, cloning and
+//! swapping.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,45 +14,57 @@ use crate::plan::Feature;
 use crate::roster::place;
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, seconds, trace};
 
-/// The operator's knowledge of a host's current folder.
+/// What the simulated operator knows about a host's current data folder.
 #[derive(Debug, Default)]
 pub(crate) struct FolderState {
-    /// Incremented each time the host gets a different folder.
+    /// A counter that is incremented each time the host gets a different data folder.
     pub(crate) generation: u64,
     pub(crate) was_opened: bool,
-    /// By group: the last member number that the host reported with this folder, or zero.
+    /// For each group, the member id that the host last reported while using this data folder. Zero
+    /// if the host has reported none.
     pub(crate) numbers: [u64; GROUPS],
-    /// By group: the last applied index that was compared with other hosts.
+    /// For each group: this host's applied index when its status was last checked against the
+    /// statuses of the other hosts.
     pub(crate) compared: [u64; GROUPS],
-    /// By group: whether an operator error allows the host to stop in the group, until it next
-    /// serves a call.
+    /// For each group: whether the group is allowed to stop on this host, because the simulated
+    /// operator has made a mistake. The flag is cleared when the host next serves a call for the
+    /// group. It stays set while the host has a changed `members` option.
     pub(crate) may_refuse: [bool; GROUPS],
-    /// Whether the databases were emptied and the folder was not.
+    /// Whether the host's state machine databases were emptied while its data folder was kept.
     pub(crate) has_lost_databases: bool,
-    /// By group: the last member number whose removal the host has learned of, and whether it has
-    /// been a non-member since.
+    /// For each group: (member id, flag) for this host's last removal. A removed host first reports
+    /// that it has stopped, which records its member id here. Later it may run with member id 0, as
+    /// a host outside the group. That sets the flag. From then on, the host must never use the
+    /// recorded id again.
     pub(crate) left: [(u64, bool); GROUPS],
-    /// By group: the member numbers whose votes and entries this folder has lost.
+    /// For each group: the member ids under which this host has run, but whose votes and entries
+    /// are missing from its current data folder. The host must not act as one of these members
+    /// again.
     pub(crate) forgotten: [BTreeSet<u64>; GROUPS],
-    /// By group: whether the program must delete the group before it opens it.
+    /// For each group: whether this data folder holds a damaged copy of the group that a quorum
+    /// recovery did not delete. The host's application must delete that copy before it opens the
+    /// group again.
     pub(crate) must_delete: [bool; GROUPS],
-    /// Whether the host was refused as an old copy while its disk worked.
+    /// Whether the host was refused because its data folder is an old copy. A refusal counts only
+    /// if the host's disk was working at the time.
     pub(crate) was_refused: bool,
     pub(crate) copy: Option<OldCopy>,
 }
 
-/// A folder that is not the newest of its host.
+/// An outdated copy of a host's data folder, on which the host has been started.
 #[derive(Debug)]
 pub(crate) struct OldCopy {
-    /// The witnesses: the hosts that saw a later state of the folder, each with its folder's
-    /// generation.
+    /// The hosts that can detect that the copy is outdated, because they have seen a later state of
+    /// the original data folder. Each host is paired with the `FolderState::generation` of its own
+    /// data folder.
     pub(super) witnesses: Vec<(usize, u64)>,
-    /// Whether the old copy may connect only to hosts that saw a later state of the folder (its
-    /// witnesses).
+    /// While this is set, the host can connect only to the hosts in `witnesses`. Other hosts could
+    /// not tell that its data folder is outdated, and would accept it.
     pub(super) is_confined: bool,
     since: u64,
-    /// For how long the old copy has run unrefused while a host that saw a later state of the
-    /// folder was dialing it.
+    /// How long the host on this old copy of its data folder has been connected to a healthy peer
+    /// that should have refused it. That is a peer that saw a later state of the folder. Reset to
+    /// zero whenever no such peer is connected.
     unrefused_for: u64,
 }
 
@@ -59,21 +72,22 @@ pub(super) struct Backup {
     host: usize,
     generation: u64,
     made: u64,
-    /// By group: how often the reported members had changed when the copy was made.
+    /// By group: `Roster::version`, which counts membership changes, at the time when this copy of
+    /// the data folder was made.
     versions: [u64; GROUPS],
     disk: SimDisk,
     databases: Option<Databases>,
-    /// By host: for how long that host has been in continuous contact with the host on the original
-    /// folder.
+    /// For each other host: how long it has been in continuous contact with the host that runs on
+    /// the original data folder.
     heard_for: [u64; HOSTS],
     witnesses: Vec<(usize, u64)>,
-    /// By group: the member numbers that the original folder has had since this copy of it was
-    /// made.
+    /// For each group: the member ids that the host has used since this backup copy was made, while
+    /// the host kept running on its original data folder.
     later_numbers: [BTreeSet<u64>; GROUPS],
 }
 
 impl Simulator {
-    /// Notes that the members on this host may have lost their state.
+    /// Records, for every group, that the member on `host` may have lost its state.
     fn mark_lost(&mut self, host: usize) {
         (0..GROUPS).for_each(|group| self.mark_lost_in(host, group));
         self.note_wrong_clocks();
@@ -88,7 +102,7 @@ impl Simulator {
         (roster.has_left[host], folder.may_refuse[group]) = (true, true);
     }
 
-    /// Gives a stopped process another disk.
+    /// Replaces the disk of a stopped host.
     pub(super) fn mount(&mut self, host: usize, disk: SimDisk, copy: Option<OldCopy>) {
         let state = &mut self.hosts[host];
         let generation = state.folder.generation + 1;
@@ -100,7 +114,7 @@ impl Simulator {
     }
 
     pub(crate) fn give_empty_folder(&mut self, host: usize) {
-        trace!(self, "operator: host {} gets an empty folder", host + 1);
+        trace!(self, "operator: host {} gets an empty data folder", host + 1);
         self.mark_lost(host);
         let disk = SimDisk::new(self.random.next());
         self.mount(host, disk, None);
@@ -112,8 +126,8 @@ impl Simulator {
         }
         self.crash(host, None);
         self.give_empty_folder(host);
-        // Usually empty the state machine databases too: one that is kept would be ahead of the
-        // log.
+        // In most cases, also empty the state machines' databases. In the remaining cases the host
+        // restarts with databases that are ahead of its empty log.
         if !self.has_faults || self.random.percent(80) {
             self.hosts[host].empty_databases();
         }
@@ -140,7 +154,7 @@ impl Simulator {
 
     pub(super) fn copy_folder(&mut self, host: usize) {
         let state = &self.hosts[host];
-        trace!(self, "operator: copies the folder of {state}");
+        trace!(self, "operator: copies the data folder of {state}");
         self.operator.backups.push(Backup {
             host,
             generation: state.folder.generation,
@@ -154,7 +168,9 @@ impl Simulator {
         });
     }
 
-    /// Chooses one of a host's folder copies that `limits` allows.
+    /// Chooses a random old copy of the host's data folder for a rollback, within the rules in
+    /// `limits.rs`. A witness is a host that can recognise a copy as outdated. `with_witness`
+    /// allows copies that have a witness. `without` allows copies that have none.
     fn choose_backup(&mut self, host: usize, with_witness: bool, without: bool) -> Option<usize> {
         let versions = self.rosters.each_ref().map(|roster| roster.version);
         let is_usable = |backup: &Backup| {
@@ -170,13 +186,18 @@ impl Simulator {
         self.random.choose(&usable)
     }
 
-    /// Gives a stopped process a folder copy, usually with the databases from the same time.
+    /// Puts a copy of a data folder on a stopped host, usually together with the databases that
+    /// were copied at the same time.
     fn mount_backup(&mut self, host: usize, backup: usize) {
         let backup = &self.operator.backups[backup];
         let (disk, witnesses) = (backup.disk.copy(), backup.witnesses.clone());
         let ids: Vec<usize> = witnesses.iter().map(|(witness, _)| witness + 1).collect();
         let (state, made) = (&mut self.hosts[host], seconds(backup.made));
-        trace!(self, "operator: {state} gets the copy made at {made}, witnesses {ids:?}");
+        trace!(
+            self,
+            "operator: {state} gets the data folder copy made at {made}; hosts {ids:?} have seen \
+             a newer state of that folder"
+        );
         if host == CLONE || self.random.percent(70) {
             state.databases = backup.databases.as_ref().map(copy_databases);
         }
@@ -206,8 +227,8 @@ impl Simulator {
         self.replace_by_backup(host, backup);
     }
 
-    /// Rolls a host back to an old copy of its folder that other hosts will refuse. Returns whether
-    /// there was such a copy.
+    /// Rolls a host back to an old copy of its data folder that other hosts will refuse. Returns
+    /// whether there was such a copy.
     pub(super) fn put_back_with_witness(&mut self, host: usize) -> bool {
         let backup = self.choose_backup(host, true, false);
         self.replace_by_backup(host, backup)
@@ -256,8 +277,9 @@ impl Simulator {
         self.after(self.plan.progress_bound(), Self::end_clone);
     }
 
-    /// Switches off the clone of a host. If the peers accepted the clone instead, the original's
-    /// folder is now an old copy, and is wiped.
+    /// Switches off the clone (a second process on a copy of a host's data folder). If the peers
+    /// have accepted the clone and refused the original host, the original host's data folder is
+    /// outdated, and this method wipes that folder.
     pub(super) fn end_clone(&mut self) {
         if let Some(host) = self.operator.racing.take() {
             let has_stopped = |host: usize| {
@@ -276,7 +298,8 @@ impl Simulator {
         self.switch_off(CLONE);
     }
 
-    /// Each host must refuse the other's folder and write nothing. Then the mistake is corrected.
+    /// Starts two hosts on each other's data folders. Each host must refuse the wrong folder, and
+    /// write nothing to it. Afterwards each host has its own folder again.
     pub(super) fn swap_folders(&mut self, host: usize) {
         let other = (host + 1 + self.random.index(HOSTS - 1)) % HOSTS;
         trace!(self, "operator: swaps the folders of hosts {} and {}", host + 1, other + 1);
@@ -285,21 +308,29 @@ impl Simulator {
             if !self.hosts[owner].folder.was_opened {
                 continue;
             }
-            // Compare with a reference disk, because merely opening a log may write to it.
+            // The host must not write to a data folder that it refuses. But opening the log may
+            // itself write to the disk. To measure that baseline, open just the log on a second
+            // copy of the disk, `reference`. The host must make no more operations on `disk` than
+            // were made on `reference`.
             let (disk, reference) =
                 (self.world.hosts[owner].disk.copy(), self.world.hosts[owner].disk.copy());
             let options = self.options(host);
             drop(Folder::open_on(Arc::new(reference.clone()), &options.log));
             let is_refused = self.world.open(host, disk.clone(), &options).is_err();
             let (host, owner) = (host + 1, owner + 1);
-            check!(is_refused, "wrong-id", "host {host} accepts the folder of host {owner}");
+            check!(is_refused, "wrong-id", "host {host} accepted the data folder of host {owner}");
             let is_untouched = disk.operations() <= reference.operations();
-            check!(is_untouched, "wrong-id", "host {host} writes to the folder of host {owner}");
+            check!(
+                is_untouched,
+                "wrong-id",
+                "host {host} wrote to the data folder of host {owner}"
+            );
         }
     }
 
-    /// Records which hosts have seen a later state of a copied folder, and checks that they refuse
-    /// the old copy.
+    /// For each copy of a data folder, records the witnesses: hosts that have seen the original
+    /// folder change since the copy was made. Checks that the witnesses refuse a host that runs on
+    /// the outdated copy.
     pub(crate) fn watch_copies(&mut self) {
         let mut backups = std::mem::take(&mut self.operator.backups);
         backups.iter_mut().for_each(|backup| self.find_witnesses(backup));
@@ -326,8 +357,8 @@ impl Simulator {
         }
     }
 
-    /// Whether two healthy hosts serve in one group, and the first has had recent contact with the
-    /// second.
+    /// Whether `host` and `other` are both healthy and serve calls in the same group, and `host`
+    /// has recently heard from `other`.
     fn hears(&self, host: usize, other: usize) -> bool {
         let is_heard = |group: usize| {
             let serves = |host: usize| {
@@ -365,9 +396,18 @@ impl Simulator {
         let waits = runs && self.is_healthy(host) && (0..HOSTS).any(meets);
         let unrefused_for = if waits { copy.unrefused_for + self.sample_interval() } else { 0 };
         let is_in_time = unrefused_for <= self.plan.progress_bound();
-        check!(is_in_time, "old-copy", "{state} runs on an old copy beside a witness");
+        check!(
+            is_in_time,
+            "old-copy",
+            "{state} still runs on an old copy of its data folder, although it is connected to a \
+             host that knows the copy is outdated"
+        );
         if is_free {
-            trace!(self, "the old copy of {state} may meet all hosts now");
+            trace!(
+                self,
+                "{state}, on an old copy of its data folder, may connect to all hosts from here \
+                 on"
+            );
         }
         if let Some(copy) = &mut self.hosts[host].folder.copy {
             (copy.is_confined, copy.unrefused_for) = (!is_free, unrefused_for);

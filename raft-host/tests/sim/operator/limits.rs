@@ -1,22 +1,31 @@
-//! The limits of the host's guarantees. The simulated operator respects these limits and no others.
+//! The conditions under which the host's guarantees hold. The simulated operator always respects
+//! these conditions, and is otherwise unrestricted.
 //!
-//! 1. **A majority of the voters keeps its current folders.** That includes the voters after the
-//!    changes that are under way. A removal may break this rule if the leader has had time to
-//!    notice the lost folders, because the leader must then refuse it. A disaster breaks it too,
-//!    and is followed by a recovery before any host starts.
-//! 2. **An old copy, a clone or a wiped founder reaches a host that knew its later state**, before
-//!    it acts with hosts that did not. Such a host is a *witness*.
-//!    * An old copy connects only to witnesses until it is refused. A copy of a group's only voter
-//!      needs no other host, so no such copy is made.
-//!    * A copy without a witness connects to no host until all other members have the entries that
-//!      it lost.
-//!    * A clone of a running host starts while all members are connected. If the original leads, it
-//!      is paused until the clone has reached them: it sends entries before it stores them, so no
-//!      witness could distinguish the clone from a restart.
-//!    * A wiped lone founder starts while a member dials it. Founders that are all wiped cannot
-//!      know of their group, so the last of them is started as a joiner.
-//! 3. **Wrong clocks are a minority of the voters.** Otherwise `at.time` only never decreases.
-//!    It may stay behind until a majority with right clocks is connected.
+//! 1. **A majority of the voters keeps its current data folders.** This must also hold for the
+//!    voters after any pending membership change. The operator may request a removal that breaks
+//!    this rule once the leader has had time to notice the lost folders, because the leader must
+//!    then refuse the removal. A simulated disaster also breaks this rule, but a quorum recovery
+//!    follows before any host starts.
+//! 2. **A host with outdated data first reaches a *witness*: a host that knew its later state.**
+//!    Only then may it work with other hosts. This applies to a host on an old copy of its data
+//!    folder, to a clone, and to a wiped founder (initial member).
+//!    * A host on an old copy of its data folder at first connects only to witnesses. This lasts
+//!      until a witness refuses the copy as outdated. A group's only voter could run without
+//!      meeting any witness, so its folder is never copied.
+//!    * If no host knew a later state of a copied data folder, the host on that copy stays
+//!      disconnected until all other members have the entries that it lost.
+//!    * A clone is a second process on a copy of a running host's data folder. It starts only while
+//!      all members are connected. If the original host leads, it is paused until the clone has
+//!      reached the members. A leader sends entries before it stores them. So even a restarted
+//!      leader can lack entries that it has sent. Without the pause, the members could mistake the
+//!      clone for such a restart.
+//!    * A wiped founder does not know that its group exists, and could create it again. If it is
+//!      the only founder, it starts only while another member dials it. If all founders are wiped,
+//!      they cannot tell each other either. The simulator then starts one as a joining host, which
+//!      never creates a group.
+//! 3. **Only a minority of the voters has a wrong clock.** Otherwise the only guarantee for a
+//!    command's timestamp, `at.time`, is that it never decreases. The timestamp may lag until a
+//!    majority with correct clocks is connected.
 
 use raftcore_host::testing::parts::{SECONDS, address_text};
 
@@ -25,12 +34,16 @@ use crate::conditions::MAX_LATENESS;
 use crate::roster::{Roster, place};
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 
-/// A host becomes a witness once it has been in contact with the original for this many election
-/// timeouts after the copy was made.
+/// The time, in election timeouts, that a peer needs to become a witness: a host that can recognise
+/// a copy of a data folder as outdated. The peer must be in contact with the folder's host for this
+/// long after the copy was made. See rule 2 in the module documentation.
 pub(super) const WITNESS_TIMEOUTS: u64 = 4;
 
-/// The voters with and without their folders, if every change under way ends in the worst way.
-/// `losing` has a bit for each host that is about to lose its folder.
+/// Returns (intact, lost), to decide whether a majority of the voters keeps its data folders. The
+/// counts are pessimistic, because pending membership changes may or may not take effect. `intact`
+/// counts the voters that keep their folders and are not being removed. `lost` counts every member
+/// without its folder, even a learner, which could become a voter. The hosts in the bit set
+/// `losing` count as lost. The host `leaving` counts as being removed.
 fn worst_case(roster: &Roster, losing: usize, leaving: Option<usize>) -> (usize, usize) {
     let (mut intact, mut lost) = (0, 0);
     for member in roster.members() {
@@ -44,15 +57,16 @@ fn worst_case(roster: &Roster, losing: usize, leaving: Option<usize>) -> (usize,
     (intact, lost)
 }
 
-/// Whether a majority of the voters keeps its folders (limit 1) if only these hosts do, one bit for
-/// each.
+/// Whether a majority of the voters still have their data folders if every host outside the bit set
+/// `hosts` loses its folder. See rule 1 in the module documentation.
 pub(super) fn keeps_majority(roster: &Roster, hosts: usize) -> bool {
     let (intact, lost) = worst_case(roster, !hosts, None);
     intact > lost
 }
 
 impl Simulator {
-    /// Whether a majority of the voters keeps its folders (limit 1) if this host loses its folder.
+    /// Whether the simulator may destroy the data folder of `host`. A majority of the voters must
+    /// still have their data folders afterwards (rule 1 in the module documentation).
     pub(crate) fn may_lose_folder(&self, host: usize) -> bool {
         let keeps_majority = |roster: &Roster| {
             let (intact, lost) = worst_case(roster, 1 << host, None);
@@ -62,7 +76,10 @@ impl Simulator {
         self.operator.is_active && self.rosters.iter().all(keeps_majority)
     }
 
-    /// Whether a majority of the voters keeps its folders (limit 1) if this host is removed.
+    /// Whether the simulated operator may try to remove `host` (rule 1 in the module
+    /// documentation). A removal is safe if a majority of the remaining voters still have their
+    /// data folders. The operator also tries unsafe removals, to test that the leader refuses them.
+    /// But it first gives the leader time to notice the lost folders.
     pub(super) fn may_remove(&self, group: usize, host: usize) -> bool {
         let roster = &self.rosters[group];
         let (intact, lost) = worst_case(roster, 0, Some(host));
@@ -77,7 +94,9 @@ impl Simulator {
             })
     }
 
-    /// Whether this folder may be copied (limit 2): the copy must need other hosts to act.
+    /// Whether the data folder of `host` may be copied (rule 2 in this module's documentation). A
+    /// host started on the copy must not form a quorum alone in any group. Otherwise it could
+    /// commit entries before any peer notices that its data is outdated.
     pub(super) fn may_copy(&self, host: usize) -> bool {
         let state = &self.hosts[host];
         let needs_others = |group: usize| {
@@ -89,8 +108,10 @@ impl Simulator {
         self.world.is_up(host) && state.folder.copy.is_none() && (0..GROUPS).all(needs_others)
     }
 
-    /// Whether two processes may connect. An old copy may reach only hosts that will refuse it
-    /// (limit 2).
+    /// Whether the simulator lets two processes connect. A host on an old copy of its data folder
+    /// must be detected before it does harm. Only a witness, which has seen a later state of that
+    /// folder, can detect it. So the simulator keeps that host away from all others at first (rule
+    /// 2 in the module documentation).
     pub(crate) fn may_meet(&self, one: usize, other: usize) -> bool {
         let admits = |host: usize, other: usize| {
             let copy = self.hosts[host].folder.copy.as_ref();
@@ -103,7 +124,8 @@ impl Simulator {
         witnesses.contains(&(host, self.hosts[host].folder.generation))
     }
 
-    /// Limit 2: whether all other members have applied a write that began after this moment.
+    /// Whether all members other than `host` have applied a write that began after the time
+    /// `since`. Needed for rule 2 in the module documentation.
     pub(super) fn have_others_moved_on(&self, host: usize, since: u64) -> bool {
         let after = since + self.plan.call_timeout() + MAX_LATENESS;
         self.rosters.iter().zip(&self.progress).all(|(roster, progress)| {
@@ -113,7 +135,8 @@ impl Simulator {
         })
     }
 
-    /// Limit 2: whether all members are healthy and connected.
+    /// Whether all members are healthy and connected. A running host may be cloned only then: see
+    /// rule 2 in the module documentation.
     pub(super) fn is_calm(&self) -> bool {
         let members = || self.rosters.iter().flat_map(Roster::members).map(place);
         self.world.network.firewalled.is_none()
@@ -121,8 +144,10 @@ impl Simulator {
             && members().all(|host| self.is_healthy(host))
     }
 
-    /// Pauses a leader whose running host is being cloned, until the clone has reached the other
-    /// members (limit 2).
+    /// Pauses `host` for one election timeout if it leads a group. Called when `host` is cloned. A
+    /// running leader would keep sending entries that the clone lacks. A restarted leader can lack
+    /// sent entries too, so the members could mistake the clone for a restart. The pause lets the
+    /// clone reach them first (rule 2 in the module documentation).
     pub(super) fn hold_leader_for_clone(&mut self, host: usize) {
         let state = &self.hosts[host];
         let leads = |group| state.status(group).is_some_and(|it| it.leader == Some(state.id));
@@ -131,8 +156,10 @@ impl Simulator {
         }
     }
 
-    /// Whether the host may start now. A wiped founder must reach a host that knows its group
-    /// (limit 2).
+    /// Whether `host` may start now. If all founders (initial members) have lost their data
+    /// folders, starting one of them could create the group a second time. This method then applies
+    /// rule 2 of the module documentation: it may delay the start, or make `host` start as a
+    /// joining host.
     pub(crate) fn prepare_start(&mut self, host: usize) -> bool {
         let founders = self.plan.founders;
         let is_blank = |host: usize| {
@@ -166,13 +193,14 @@ impl Simulator {
         if self.random.percent(80) {
             return false;
         }
-        trace!(self, "operator: starts host {} as a joiner", host + 1);
+        trace!(self, "operator: starts host {} as a joining host", host + 1);
         self.hosts[host].list = Some(self.list_of((0..HOSTS).filter(|&other| other != host)));
         true
     }
 
-    /// Records whether wrong clocks are still a minority of the voters (limit 3). Call it whenever
-    /// a clock or the members may have changed.
+    /// Records in each group's history whether the group's time can still be trusted. It can if
+    /// only a minority of the voters has a wrong clock (condition 3 in this module's
+    /// documentation). Call this whenever a clock or the membership may have changed.
     pub(super) fn note_wrong_clocks(&mut self) {
         let Some(wrong) = (0..CLONE).find(|&host| self.hosts[host].clock_error != 0) else {
             return;

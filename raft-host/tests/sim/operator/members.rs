@@ -15,7 +15,8 @@ use crate::simulator::{CLONE, Event, HOSTS, Simulator, trace};
 /// An address at which no host listens.
 const NOWHERE: u64 = 99;
 
-/// A call of the operator about a host.
+/// A call by the simulated operator that concerns one host: adding it, removing it, closing it, or
+/// making it the leader.
 #[derive(Clone, Debug)]
 pub(crate) struct Order {
     pub(crate) group: usize,
@@ -28,7 +29,8 @@ enum What {
     Add {
         address: u64,
     },
-    /// `numbers` are the host's member numbers when the call started.
+    /// Removes a host. A host gets a new member id, or number, each time it joins. `numbers` holds
+    /// the ids listed for this host when the `remove_member` call started.
     Remove {
         numbers: Vec<u64>,
         then: Then,
@@ -37,7 +39,7 @@ enum What {
     Close,
 }
 
-/// What the operator does as soon as a removal has returned.
+/// What the simulated operator does as soon as a `remove_member` call has returned.
 #[derive(Clone, Copy, Debug)]
 enum Then {
     Nothing,
@@ -45,14 +47,17 @@ enum Then {
     Restart,
     AddAgain,
     RemoveNext,
-    /// This is the first of two removals that were requested together at this time.
+    /// The operator requested two removals together, and this is the first. The value is the time
+    /// of the requests.
     First(u64),
-    /// This is the second of two such removals. It must not succeed while the first is pending.
+    /// This removal is the second of two that were requested together. It must not succeed while
+    /// the first is pending.
     Second(u64),
 }
 
 impl Simulator {
-    /// Chooses a member to make a call on, usually one that has just served another call.
+    /// Chooses the host on which the operator makes its next call. Usually prefers members on which
+    /// a call has recently succeeded.
     fn caller(&mut self, group: usize) -> Option<usize> {
         let members = self.rosters[group].members().map(place);
         let mut hosts: Vec<usize> = members.filter(|&h| self.world.is_up(h)).collect();
@@ -67,13 +72,19 @@ impl Simulator {
 
     fn call(&mut self, at: usize, order: Order) {
         let Order { group, host, what } = &order;
-        trace!(self, "operator: host {} in group {}: {what:?}, at {}", host + 1, group + 1, at + 1);
+        trace!(
+            self,
+            "operator: for host {} in group {}: {what:?}, called on {}",
+            host + 1,
+            group + 1,
+            at + 1
+        );
         let usual = self.random.pick(&[1, 3]) * self.plan.call_timeout();
         let (ask, timeout) = match what {
             What::Add { address } => (add_request(*host, *address), usual),
             What::Remove { .. } => (remove_request(*host), usual),
-            // Use a long timeout, so that a leadership transfer that blocks writes until its
-            // deadline fails the progress check.
+            // A faulty leadership transfer could block writes until it times out. Use a long
+            // timeout, so that such a fault makes the progress check fail.
             What::Transfer => (Ask::Transfer(*host as u64 + 1), 2 * usual),
             What::Close => (Ask::Close, 2 * self.plan.timeout),
         };
@@ -99,7 +110,7 @@ impl Simulator {
         self.random.choose(&outside)
     }
 
-    /// Adds a learner, which stays one until `add_member` is called for it.
+    /// Adds a host as a learner. It stays a learner until `add_member` is called for it.
     pub(super) fn add_learner(&mut self, group: usize) {
         let (Some(at), Some(new)) = (self.caller(group), self.outsider(group)) else { return };
         trace!(self, "operator: adds host {} to group {} as a learner", new + 1, group + 1);
@@ -107,8 +118,9 @@ impl Simulator {
         self.begin(at, group, Call::Other, OperationKind::AddLearner { host, address });
     }
 
-    /// While a member is off, a new one joins and becomes the leader. The member returns to a group
-    /// that rests, and opens it late.
+    /// While `host` is switched off, a new member joins and becomes the leader. Then `host`
+    /// restarts while the group is resting (idle, not ticked). After the restart, `host` waits for
+    /// a random time before it opens the group.
     pub(super) fn return_to_unknown_leader(&mut self, group: usize, host: usize) {
         let Some(new) = self.outsider(group) else { return };
         if !self.rosters[group].has(host) || !self.once(Feature::LateOpen) {
@@ -127,7 +139,9 @@ impl Simulator {
             this.hosts[host].late_group = Some((group, delay));
             this.switch_on(host);
             this.leave_alone(time);
-            // The second-cluster check counts successful calls, so the clients must keep calling.
+            // Pause the clients, unless a host of an unrelated cluster has taken over the address
+            // of a host in this cluster. The check for that fault counts successful calls, so the
+            // clients must keep calling.
             if !this.operator.has_displaced_host() {
                 this.clients.pause_ends = this.clients.pause_ends.max(this.world.now + time);
             }
@@ -139,7 +153,9 @@ impl Simulator {
             let address =
                 self.random.pick(&[NOWHERE, self.world.hosts[(host + 1) % HOSTS].address]);
             self.add_at_address(None, group, host, address);
-            // A host that runs may dial the leader, and correct its address itself.
+            // The host was added with a wrong address. If the host is running, it may dial the
+            // leader and so correct the address. Switch the host off in half of the cases, so that
+            // the address stays wrong.
             if self.random.percent(50) {
                 self.switch_off_for_long(host);
             }
@@ -147,7 +163,8 @@ impl Simulator {
         }
     }
 
-    /// Returns the host on which the call was made.
+    /// Requests the removal of `host` through a call on a random member. Returns the host on which
+    /// the call was made.
     fn remove(&mut self, group: usize, host: usize, then: Then) -> Option<usize> {
         let at = self.caller(group).filter(|_| self.may_remove(group, host))?;
         self.remove_at(at, group, host, then);
@@ -155,8 +172,9 @@ impl Simulator {
     }
 
     fn remove_at(&mut self, at: usize, group: usize, host: usize, then: Then) {
-        // A third removal call may overtake a pair of removals and complete the second, so stop
-        // checking their order.
+        // The simulator checks that each pair of removals from `remove_two` completes in order. If
+        // a removal of this host is already pending, it may be the second of such a pair.
+        // Requesting it again could make it complete before the first, so cancel all order checks.
         if self.rosters[group].leaving[host] > 0 {
             self.operator.first_removals.clear();
         }
@@ -166,7 +184,7 @@ impl Simulator {
         self.call(at, Order { group, host, what: What::Remove { numbers, then } });
     }
 
-    /// Removes two voters at once, through calls on a third.
+    /// Removes two voters at once, through calls on a third member.
     fn remove_two(&mut self, group: usize, first: usize) {
         let Some(at) = self.caller(group) else { return };
         let second = self.random.index(HOSTS);
@@ -183,8 +201,9 @@ impl Simulator {
         }
     }
 
-    /// Pauses the leader while a member is removed and restarted. Afterwards the leader reaches
-    /// only that host.
+    /// Pauses the leader, and cuts it off from every host except `host`. The other members then
+    /// remove `host` from the group, and `host` is restarted. So when the old leader resumes, it
+    /// can reach only a removed member.
     pub(super) fn remove_behind_leader(&mut self, group: usize, host: usize) {
         let roster = &self.rosters[group];
         let Some(leader) = roster.leader.filter(|&leader| leader != host) else { return };
@@ -197,14 +216,18 @@ impl Simulator {
             self.pause(leader, 12 * self.plan.timeout);
             others.clone().for_each(|other| self.world.network.cut(leader, other));
             self.leave_alone(16 * self.plan.timeout);
-            let at = others.next().expect("there are five hosts");
+            let at = others.next().expect("with five hosts, a third host should exist");
             self.remove_at(at, group, host, Then::Restart);
         }
     }
 
-    /// Called when the voters in the status have changed from the set `before`.
+    /// Called when the reported voters of a group have changed. `before` is the bit set of the
+    /// previous voters' hosts.
     pub(super) fn on_voters_changed(&mut self, group: usize, before: usize) {
-        // The leader has noticed a host that was off before the last successful write began.
+        // The check below fails if a membership change costs the group its quorum. The leader can
+        // prevent that only if it knows which hosts are off. A successful write shows that a leader
+        // was working at that time. So count a host as off only if it went off well before the last
+        // successful write.
         let last_write = self.progress[group].last_success.iter().map(|times| times[0]).max();
         let notice = self.plan.call_timeout() + self.plan.timeout + MAX_LATENESS;
         let is_off = |&host: &usize| {
@@ -215,7 +238,12 @@ impl Simulator {
         let roster = &self.rosters[group];
         let after = roster.voting_hosts();
         let is_kept = has_majority(after) || !has_majority(before);
-        check!(is_kept, "membership", "a change has cost the quorum: {}", roster.describe());
+        check!(
+            is_kept,
+            "membership",
+            "a membership change made the group lose its quorum: {}",
+            roster.describe()
+        );
         let is_free =
             self.operator.is_active && self.has_faults && self.world.now >= self.quiet_until;
         if before != after && is_free && self.plan.has(Feature::Outage) && self.random.percent(25) {
@@ -223,7 +251,9 @@ impl Simulator {
         }
     }
 
-    /// All hosts lose power. The leader stays off, and so do the voters that have just left.
+    /// Cuts the power of all hosts right after a membership change. The leader and the voters that
+    /// the change removed stay off for a long time, so the other hosts must recover without them.
+    /// `before` is the bit set of the voting hosts before the change.
     pub(super) fn outage(&mut self, group: usize, before: usize) {
         if !self.once(Feature::Outage) {
             return;
@@ -249,8 +279,8 @@ impl Simulator {
         self.remove(group, host, then);
     }
 
-    /// Removes a host and adds it again. The second call waits for the first, or follows it
-    /// immediately.
+    /// Removes a host and adds it again. The addition is requested either after the removal has
+    /// returned, or immediately after the removal was requested.
     pub(super) fn readd(&mut self, group: usize, host: usize) {
         if self.random.percent(60) {
             self.remove(group, host, Then::AddAgain);
@@ -280,7 +310,7 @@ impl Simulator {
         outside.into_iter().take(missing).for_each(|host| self.add_member(group, host));
     }
 
-    /// Removes one member after the other, those that are down first.
+    /// Removes members one at a time, starting with the members that are down.
     fn shrink(&mut self, group: usize) {
         let members: Vec<usize> = self.rosters[group].members().map(place).collect();
         if members.len() > 1 {
@@ -298,7 +328,7 @@ impl Simulator {
 
     pub(super) fn close(&mut self, host: usize) {
         if self.world.is_up(host) {
-            // A host that closes may refuse calls, so it does not count as healthy.
+            // A host that is closing may refuse calls, so do not count it as healthy.
             let state = &mut self.hosts[host];
             state.disturbed_at = state.disturbed_at.max(self.world.now + 2 * self.plan.timeout);
             self.call(host, Order { group: 0, host, what: What::Close });
@@ -331,8 +361,9 @@ impl Simulator {
         }
     }
 
-    /// Checks that the caller's status shows the address after `add_member`, unless another call
-    /// has raced with it.
+    /// Checks that the status on host `at` shows `address` for the added host `host`. Called after
+    /// `add_member` has returned on `at`. Skips the check if another call may have changed the
+    /// address.
     fn check_address(&self, at: usize, group: usize, host: usize, address: u64) {
         let is_alone = self.operator.last_wrong_address + 3 * self.plan.call_timeout()
             < self.world.now
@@ -352,10 +383,15 @@ impl Simulator {
             Then::Nothing | Then::First(_) => {}
             Then::Second(moment) => {
                 let is_in_order = !self.operator.first_removals.contains(&moment);
-                check!(is_in_order, "membership", "the later of two removals has returned first");
+                check!(
+                    is_in_order,
+                    "membership",
+                    "the second of two removals returned before the first"
+                );
             }
             Then::Restart => {
-                // Restart the host once it has learned of its removal.
+                // Restart the host after one election timeout. By then it has learned of its
+                // removal.
                 self.world.add(self.plan.timeout, Event::Restart { host });
             }
             Then::SwitchOff => self.switch_off_for_long(host),

@@ -1,7 +1,8 @@
-//! The simulated operator, who acts at any time, several times in a row, and makes mistakes.
+//! The simulated operator: a human administrator who may act at any time, may take several actions
+//! in a row, and makes mistakes.
 //!
-//! `limits` lists what the operator never does. `cures` has the remedies from the guide, and the
-//! other files have the actions.
+//! The module `limits` lists what the simulated operator never does. `cures` has the remedies from
+//! the user guide, and the other submodules have the operator's actions.
 
 mod backups;
 mod cures;
@@ -30,7 +31,8 @@ use crate::simulator::{CLONE, Event, GROUPS, HOSTS, Simulator, trace};
 
 /// How long the operator acts, in election timeouts.
 const RUN_TIMEOUTS: u64 = 120;
-/// A group keeps fewer sessions than this.
+/// A number of sessions that exceeds a group's limit, so that opening this many makes older
+/// sessions expire.
 const TOO_MANY_SESSIONS: usize = 10_010;
 
 /// One scheduled action of the operator.
@@ -38,45 +40,53 @@ pub(crate) type Step = Box<dyn FnOnce(&mut Simulator)>;
 
 #[derive(Default)]
 pub(crate) struct Operator {
-    /// Whether the groups are founded and the operator has begun.
+    /// Whether the groups have been bootstrapped and the operator has started to act.
     is_active: bool,
-    /// When the faults end.
+    /// The virtual time at which fault injection ends.
     end: u64,
     backups: Vec<folders::Backup>,
     group_backups: [Vec<backups::GroupBackup>; GROUPS],
-    /// In a cluster that was restored: a term of the old one.
+    /// If this cluster was restored from backups, the highest Raft term that the original cluster
+    /// had reached. Otherwise `None`.
     restored_from_term: Option<u64>,
-    /// Whether the programs still hold back from opening the late group.
+    /// Whether the hosts still put off opening `LATE_GROUP`, the group that is bootstrapped late.
     withholds_group: bool,
-    /// The once-per-run features that have already been used.
+    /// The features (kinds of fault or action) that may occur only once per simulation run, and
+    /// have already occurred.
     used: Vec<Feature>,
-    /// The host whose address the second cluster has taken.
+    /// The host whose address is currently used by a host of a second, unrelated cluster.
     displaced: Option<usize>,
-    /// The host that runs at the same time as its clone, until the peers refuse one of them.
+    /// The host whose clone is currently running alongside it. The clone is a second process on a
+    /// copy of the host's data folder. Both run until the peers refuse one of them.
     racing: Option<usize>,
-    /// The host that the last action was about.
+    /// The host that the operator's last action targeted.
     last_host: usize,
     /// When `add_member` was last called with a wrong address.
     last_wrong_address: u64,
     last_clock_change: u64,
-    /// The start times of the pairs of removals whose first call is still pending.
+    /// The operator sometimes requests two removals at once, and checks that they complete in
+    /// order. This set holds the request time of each such pair until the pair's first removal
+    /// completes.
     first_removals: BTreeSet<u64>,
 }
 
 impl Operator {
-    /// Whether the second cluster has the address of a host.
+    /// Whether a host of a second, unrelated cluster currently uses the address of one of this
+    /// cluster's hosts.
     pub(crate) const fn has_displaced_host(&self) -> bool {
         self.displaced.is_some()
     }
 
-    /// Whether this process is a live clone or its original.
+    /// Whether `host` is one of two processes that currently run at the same time: a cloned host or
+    /// its clone.
     pub(crate) fn is_racing(&self, host: usize) -> bool {
         self.racing.is_some_and(|original| host == original || host == CLONE)
     }
 }
 
 impl Simulator {
-    /// Runs under faults and mistakes, ends them, and checks that the groups recover.
+    /// Runs the simulation: injects faults and operator mistakes for a while, then stops them, and
+    /// checks that the groups recover.
     pub(crate) fn run(&mut self) {
         trace!(self, "{}", self.plan);
         self.world.add(0, Event::Sample);
@@ -90,7 +100,8 @@ impl Simulator {
         }
         let usual_gap = self.clients.gap;
         while self.world.now < self.operator.end {
-            // Callers are slow during a pause of minutes, which keeps the run short.
+            // Some faults, such as pausing a host for minutes, make the simulation run much longer.
+            // To save real time, the clients call less often while the end of the run is far away.
             let is_long = self.operator.end - self.world.now > RUN_TIMEOUTS * self.plan.timeout;
             self.clients.gap = if is_long { 4 * usual_gap } else { usual_gap };
             self.run_for(self.plan.timeout);
@@ -106,7 +117,8 @@ impl Simulator {
         }
     }
 
-    /// Waits until the groups are founded and have moved to the newest format.
+    /// Waits until the groups have been bootstrapped and have switched to the newest format
+    /// version.
     fn found(&mut self) {
         self.quiet_until = if self.random.percent(50) { u64::MAX } else { 0 };
         let has_copies = self.plan.has(Feature::OldCopy) || self.plan.has(Feature::Recover);
@@ -122,12 +134,17 @@ impl Simulator {
         self.quiet_until = u64::MAX;
         self.repair();
         let (since, founders) = (self.world.now, 0..self.plan.founders);
-        // No call can succeed while the clients pause.
+        // Count the deadline from the end of the clients' pause, because no call can succeed during
+        // that pause.
         let deadline = since.max(self.clients.pause_ends) + 2 * self.plan.progress_bound();
         while !self.all_serve(founders.clone(), since) && self.world.now < deadline {
             self.run_for(self.plan.timeout);
         }
-        check!(self.all_serve(founders, since), "founding", "the founders do not serve");
+        check!(
+            self.all_serve(founders, since),
+            "founding",
+            "the initial members do not serve calls after the bootstrap"
+        );
         self.check_restored();
         if self.plan.founders < 3 && self.random.percent(70) {
             (0..GROUPS).for_each(|group| self.grow(group, 3));
@@ -136,15 +153,24 @@ impl Simulator {
         self.quiet_until = 0;
     }
 
-    /// Checks that with correct clocks again, `at.time` is not behind, and advances even if it is
-    /// ahead.
+    /// Checks the commands' timestamps (`at.time`) after all clocks have been corrected. The
+    /// timestamps must not lag behind the true time. They must also keep advancing, even while they
+    /// are ahead of the true time.
     fn check_time_advances(&mut self) {
         let (before, span) = (self.last_times(), self.plan.progress_bound());
         self.run_for(span);
         for (before, after) in before.into_iter().zip(self.last_times()) {
             let (advance, behind) = (after - before, self.world.now as i64 - after);
-            check!(advance > span as i64 / 2, "time", "at.time advances by {advance} us only");
-            check!(behind < span as i64, "time", "at.time stays {behind} us behind");
+            check!(
+                advance > span as i64 / 2,
+                "time",
+                "at.time advanced by only {advance} microseconds"
+            );
+            check!(
+                behind < span as i64,
+                "time",
+                "at.time is still {behind} microseconds behind the true time"
+            );
         }
     }
 
@@ -158,7 +184,7 @@ impl Simulator {
         times.flatten().all(|&time| time > since)
     }
 
-    /// Schedules a step within this many election timeouts.
+    /// Schedules `step` at a random time within the next `timeouts` election timeouts.
     pub(crate) fn later(&mut self, timeouts: u64, step: impl FnOnce(&mut Self) + 'static) {
         let time = self.random.between(0, timeouts * self.plan.timeout + 1);
         self.after(time, step);
@@ -168,7 +194,8 @@ impl Simulator {
         self.world.add(time, Event::Operator(Box::new(step)));
     }
 
-    /// Runs a step, unless the faults have ended. During a quiet period the step is postponed.
+    /// Runs a scheduled operator action, unless fault injection has ended. Before `quiet_until`,
+    /// postpones the action.
     pub(crate) fn operate(&mut self, step: Step) {
         match self.quiet_until.saturating_sub(self.world.now) {
             _ if !self.has_faults => {}
@@ -189,7 +216,8 @@ impl Simulator {
             self.act_on(feature, group, host);
         }
         match self.random.next() % 40 {
-            // Change nothing for long enough to expose a lack of progress.
+            // Inject no fault and take no action for a while, long enough to reveal a group that
+            // makes no progress.
             0 | 1 => {
                 trace!(self, "operator: waits");
                 self.leave_alone(self.plan.progress_bound() + 6 * self.plan.timeout);
@@ -240,7 +268,8 @@ impl Simulator {
             Feature::OldJoiner => self.add_old_program(group, host),
             Feature::LateOpen => self.return_to_unknown_leader(group, host),
             Feature::Learners => self.add_learner(group),
-            // These features are settings of the whole run, not actions.
+            // These features configure the whole simulation run, so the operator has no action to
+            // take for them.
             Feature::FounderList
             | Feature::Recover
             | Feature::Outage
@@ -255,13 +284,13 @@ impl Simulator {
         }
     }
 
-    /// Starts no fault and no action for this time.
+    /// Suspends new faults and operator actions for the duration `time`.
     pub(crate) fn leave_alone(&mut self, time: u64) {
         self.quiet_until = self.quiet_until.max(self.world.now + time);
         self.operator.end = self.operator.end.max(self.quiet_until);
     }
 
-    /// Returns true the first time that it is called for a feature.
+    /// Returns true only on the first call for `feature` in this simulation run.
     fn once(&mut self, feature: Feature) -> bool {
         let is_first = !self.operator.used.contains(&feature);
         if is_first {
@@ -280,7 +309,8 @@ impl Simulator {
     }
 
     fn toggle_firewall(&mut self, host: usize) {
-        // The host falls so far behind that it needs a snapshot.
+        // Sometimes also pause the firewalled host, so that it falls far enough behind to need a
+        // snapshot.
         if self.random.percent(30) && self.world.is_up(host) && self.once(Feature::Firewall) {
             self.repair();
             self.pause(host, 30 * self.plan.timeout);
@@ -302,16 +332,24 @@ impl Simulator {
         }
     }
 
-    /// Restarts a host immediately, and delays its earlier bytes until after its new calls.
+    /// Delays the bytes that a host sends, and restarts the host during the delay. The bytes sent
+    /// before the restart then reach the peers late, when the restarted host has already made new
+    /// calls.
     fn delay_bytes_past_restart(&mut self, group: usize, host: usize) {
         if !self.world.is_up(host) {
             return;
         }
         let time = self.random.between(100 * MILLIS, MAX_LATENESS / 2);
-        trace!(self, "fault: what host {} sends is delayed by {} ms", host + 1, time / MILLIS);
+        trace!(
+            self,
+            "fault: the bytes that host {} sends are delayed by {} ms",
+            host + 1,
+            time / MILLIS
+        );
         self.world.network.hold(host, self.world.now + time);
         self.after(time / 3, move |this| this.restart(host));
-        // A leader refuses forwarded commands during a transfer.
+        // Also start a leadership transfer. A leader refuses forwarded commands during a transfer,
+        // so this tests refusals together with the delay and restart.
         if self.plan.has(Feature::Transfer) {
             let other = self.random.index(HOSTS);
             self.transfer(group, other);
@@ -321,7 +359,7 @@ impl Simulator {
     fn expire_sessions(&mut self, group: usize) {
         let Some(host) = self.rosters[group].leader else { return };
         if self.is_healthy(host) && self.once(Feature::ExpireSessions) {
-            trace!(self, "callers open {TOO_MANY_SESSIONS} sessions in group {}", group + 1);
+            trace!(self, "clients open {TOO_MANY_SESSIONS} sessions in group {}", group + 1);
             self.clients.may_sessions_expire = true;
             for _ in 0..TOO_MANY_SESSIONS {
                 let ask = Ask::Propose(CommandKind::OpenSession, Vec::new());

@@ -1,4 +1,5 @@
-//! The operator changes the hosts' programs, and deals with a command that fails on all of them.
+//! Actions of the simulated operator: changing the application's version on the hosts, and handling
+//! a command that fails on every member.
 
 use raftcore_host::engine::{Ask, CommandKind, OperationKind};
 
@@ -7,11 +8,12 @@ use crate::machine::FAILING_COMMAND;
 use crate::plan::Feature;
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
-/// The version of the newest program.
+/// The state machine version that the newest release of the simulated application supports.
 const NEWEST: u32 = 3;
 
 impl Simulator {
-    /// Starts hosts with another program, also with one that is too old, or asks for an upgrade.
+    /// Restarts hosts with another version of the application, possibly one that is too old for the
+    /// group, or requests an upgrade of the group's version.
     pub(super) fn upgrade(&mut self, group: usize, host: usize) {
         let version = self.random.between(1, u64::from(NEWEST) + 1) as u32;
         match self.random.next() % 6 {
@@ -25,7 +27,9 @@ impl Simulator {
         }
     }
 
-    /// Raises the group's version, or adds a host whose program is older than that.
+    /// Tries to add a host that supports only state machine version 1 to a group at version 2. The
+    /// group must be upgraded before such a host is too old for it. So if the group is still at
+    /// version 1, this only requests the upgrade.
     pub(super) fn add_old_program(&mut self, group: usize, host: usize) {
         if self.rosters[group].machine_version < 2 {
             self.ask_for_upgrade(group, host);
@@ -56,27 +60,36 @@ impl Simulator {
         }
     }
 
-    /// After a recovery, a command that was never committed may have the number of a skipped one.
+    /// Proposes a command that fails on every member. The operator later tells the members to skip
+    /// that command, and identifies it by its number. A quorum recovery can reuse command numbers,
+    /// so the number could then mean a different command. This function therefore does nothing in
+    /// runs with quorum recoveries.
     pub(super) fn propose_failing_command(&mut self, group: usize, host: usize) {
         if self.world.is_up(host)
             && !self.plan.has(Feature::Recover)
             && self.once(Feature::FailingCommand)
         {
-            trace!(self, "a caller of {} proposes a command that fails", self.hosts[host]);
+            trace!(
+                self,
+                "a client of {} proposes a command that fails on every member", self.hosts[host]
+            );
             let ask = Ask::Propose(CommandKind::Plain, FAILING_COMMAND.to_le_bytes().to_vec());
             self.ask(host, group, Call::Other, ask);
         }
     }
 
-    /// Whether a host has stopped because of its program, and rightly so.
+    /// Whether a host's stop message, `reason`, is an expected result of the simulated application.
+    /// There are two such cases: the application's version is too old, or a command was made to
+    /// fail on purpose.
     pub(super) fn is_stopped_by_program(&self, host: usize, reason: &str) -> bool {
         reason.contains("too old") && self.hosts[host].program < NEWEST
             || self.plan.has(Feature::FailingCommand)
                 && (reason.contains("on purpose") || reason.contains("is skipped now"))
     }
 
-    /// Replaces a program that is too old, and skips a command that has failed. Returns whether
-    /// the host must keep running for that.
+    /// Repairs a host whose state machine has stopped. If the host's application is too old,
+    /// restarts the host with the newest version. Otherwise calls `skip_command` for each failed
+    /// command. Returns whether a repair was started; if so, the host must keep running.
     pub(super) fn cure_program(&mut self, host: usize) -> bool {
         let mut is_skipping = false;
         for group in 0..GROUPS {
@@ -87,7 +100,8 @@ impl Simulator {
             let status = self.hosts[host].status(group);
             let failed = status
                 .and_then(|it| it.failed_command.filter(|n| !it.skipped_commands.contains(n)));
-            // A host on a refused old copy of its folder takes no calls. It needs another remedy.
+            // If a host runs on an old copy of its data folder, its engine stops once the other
+            // hosts refuse it. It then accepts no calls, not even `skip_command`.
             let takes_calls = self.world.is_up(host) && self.engine_stop(host).is_none();
             if let Some(command) = failed.filter(|_| takes_calls) {
                 trace!(self, "operator: skips command {command} on {}", self.hosts[host]);

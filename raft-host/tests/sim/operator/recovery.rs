@@ -1,7 +1,9 @@
-//! The recovery after a disaster, and the checks of what must survive in each group.
+//! The quorum recovery after a simulated disaster (the loss of several hosts), and the checks of
+//! which data must survive in each group.
 //!
-//! A group whose majority has survived loses no acknowledged write. Any other keeps what an intact
-//! survivor has applied. If no survivor can continue it, the operator restores a backup.
+//! If a majority of a group has survived, the group must lose no acknowledged write. A group that
+//! has lost its majority must keep the commands that an undamaged survivor has applied. If a group
+//! cannot be recovered from any survivor, the simulated operator restores a backup.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,13 +26,15 @@ use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 /// The state of a group before the recovery.
 struct Before {
     has_majority: bool,
-    /// The most commands that an intact survivor has applied.
+    /// The highest number of commands that any undamaged surviving host has applied.
     commands: u64,
-    /// Whether an intact survivor knows that it is a member.
+    /// Whether at least one undamaged surviving host is a voter of the group and has applied an
+    /// entry.
     has_member: bool,
 }
 
-/// A group id, the host on which the group continues, and the last entry that is kept.
+/// The result of a quorum recovery for one group: the group's id, the host whose log is kept, and
+/// the index of the last entry in that log.
 #[derive(Debug)]
 struct Continued {
     group: u64,
@@ -38,7 +42,8 @@ struct Continued {
     last: u64,
 }
 
-/// Unwraps the result of a recovery, which must succeed for every state of the survivors.
+/// Unwraps the result of a quorum recovery. The recovery must succeed, whatever the state of the
+/// surviving hosts.
 fn done<T: Default>(result: Result<T, Error>) -> T {
     result.inspect_err(|error| report("recovery", error.to_string())).unwrap_or_default()
 }
@@ -48,7 +53,8 @@ fn path_of(host: usize) -> PathBuf {
 }
 
 impl Simulator {
-    /// The other hosts get empty folders, and the survivors are recovered. All hosts are down.
+    /// Runs a quorum recovery on the surviving hosts, and gives all other hosts empty data folders.
+    /// All hosts are down when this is called.
     pub(super) fn recover(&mut self, survivors: Survivors) {
         let ids: Vec<usize> = hosts_in(survivors.hosts).map(|host| host + 1).collect();
         trace!(self, "operator: recovers the hosts {ids:?}");
@@ -96,10 +102,10 @@ impl Simulator {
 
     pub(super) fn open_folder(&self, host: usize) -> Folder {
         let disk = Arc::new(self.world.hosts[host].disk.clone());
-        Folder::open_on(disk, &self.options(host).log).expect("its log is whole")
+        Folder::open_on(disk, &self.options(host).log).expect("the host's log should be intact")
     }
 
-    /// Recovers all folders in one call.
+    /// Recovers the data folders of all `hosts` (a bit set) in one call.
     fn recover_together(&mut self, hosts: usize) -> Vec<Continued> {
         let folders: Vec<Folder> = hosts_in(hosts).map(|host| self.open_folder(host)).collect();
         let paths: Vec<PathBuf> = hosts_in(hosts).map(path_of).collect();
@@ -108,12 +114,17 @@ impl Simulator {
         let recovered = done(recover_lost_quorum_on(&folders, &paths, &mut random_and_time));
         let continued = |Recovered { group, folder, last, .. }| {
             let host = hosts_in(hosts).find(|&host| path_of(host) == folder);
-            Continued { group, host: host.expect("it is one of the paths"), last }
+            Continued {
+                group,
+                host: host.expect("the recovered data folder should be one of the given paths"),
+                last,
+            }
         };
         recovered.into_iter().map(continued).collect()
     }
 
-    /// Recovers each folder by itself, with the reports of all.
+    /// Runs the quorum recovery separately on each surviving host's data folder. Each recovery call
+    /// gets the inspection reports of all surviving hosts.
     fn recover_apart(&mut self, hosts: usize) -> Vec<Continued> {
         let inspect = |host| done(inspect_survivor_on(&self.open_folder(host)));
         let reports: Vec<String> = hosts_in(hosts).map(inspect).collect();
@@ -129,18 +140,20 @@ impl Simulator {
         continued
     }
 
-    /// Whether a stopped host's folder has a member of the group.
+    /// Whether a stopped host is a member of the group, according to its own data folder.
     fn stores_member(&self, host: usize, group: usize) -> bool {
         repair::member(&self.open_folder(host), group as u64 + 1).is_ok_and(|it| it.is_some())
     }
 
-    /// The last entry that a stopped host has of a group.
+    /// The index of the last entry in a stopped host's log for `group`.
     fn last_entry(&self, host: usize, group: usize) -> u64 {
-        let report = inspect_disk(&self.world.hosts[host].disk, false).expect("its log is whole");
+        let report = inspect_disk(&self.world.hosts[host].disk, false)
+            .expect("the host's log should be intact");
         report.groups.iter().find(|it| it.id == group as u64 + 1).map_or(0, |it| it.last.index.0)
     }
 
-    /// Checks the outcome for a group, and updates the roster and the history.
+    /// Checks the outcome of the quorum recovery for a group, and updates the simulator's record of
+    /// the group's members and history.
     fn take_stock(
         &mut self,
         group: usize,
@@ -152,7 +165,8 @@ impl Simulator {
         let mut members = members.fold(0, |set, host| set | 1 << host);
         let damaged = survivors.hosts & !survivors.intact_in(group);
         if members == damaged && recovered.is_none() {
-            // The recovery never deletes the last copy of a group, however damaged it is.
+            // The group's data is damaged on every surviving member. A quorum recovery never
+            // deletes the last copy of a group, so the application must delete the group.
             hosts_in(damaged).for_each(|host| self.hosts[host].folder.must_delete[group] = true);
             members = 0;
         }
@@ -164,18 +178,31 @@ impl Simulator {
         match (recovered, last) {
             (Some(recovered), _) => {
                 let is_alone = members == 1 << recovered.host;
-                check!(is_alone, "recovery", "{recovered:?}, but the members are {members:#b}");
+                check!(
+                    is_alone,
+                    "recovery",
+                    "recovery returned {recovered:?}, so only that host should be a member, but \
+                     the members are {members:#b}"
+                );
                 self.begin_anew(group, members, recovered.last);
             }
             (None, Some(_)) if before.has_majority => {}
             (None, Some(last)) => {
-                // The survivors are a quorum of the members that they know of.
+                // The recovery left the group unchanged, because the survivors' logs show them as a
+                // quorum. But those logs end at index `last`. The lost hosts may have committed
+                // later membership changes that no survivor received. So roll the simulator's
+                // expected membership back to `last`.
                 self.rosters[group].go_back(last, !members, self.world.now);
                 self.forget_statuses(group);
             }
             (None, None) => {
                 let is_excused = !before.has_majority && !before.has_member;
-                check!(is_excused, "recovery", "group {} is left out", group + 1);
+                check!(
+                    is_excused,
+                    "recovery",
+                    "group {} was not recovered, although a survivor could have continued it",
+                    group + 1
+                );
                 let hosts: Vec<usize> = hosts_in(!damaged).collect();
                 let host = self.random.pick(&hosts);
                 let commands = self.restore_lost_group(group, host);
@@ -185,13 +212,14 @@ impl Simulator {
         }
     }
 
-    /// The commands after this one may be lost, and with them sessions.
+    /// Makes the simulator's checks accept data loss in `group`. Only its first `commands` commands
+    /// must survive. Later commands and all sessions may be lost.
     fn allow_loss(&mut self, group: usize, commands: u64) {
         self.histories.of(0, group).on_recovery(commands);
         self.clients.forget_sessions(group);
     }
 
-    /// The member of a stopped host has lost its member identity and its data.
+    /// Records that a stopped host has lost its membership and its data in `group`.
     fn note_leaving(&mut self, host: usize, group: usize) {
         self.mark_lost_in(host, group);
         let state = &mut self.hosts[host];
@@ -203,7 +231,9 @@ impl Simulator {
         }
     }
 
-    /// Records that the group has a new identity, and one member whose log ended at `last`.
+    /// Resets the simulator's records after a recovery or restore has restarted the group with one
+    /// member. `only` is `1 << host` for that member's host. `last` is the last index of that
+    /// member's log.
     fn begin_anew(&mut self, group: usize, only: usize, last: u64) {
         self.rosters[group] = Roster::default();
         self.rosters[group].go_back(last, 0, self.world.now);
@@ -211,7 +241,8 @@ impl Simulator {
         self.forget_statuses(group);
     }
 
-    /// Indexes and member numbers may be used again.
+    /// Discards what the simulator has recorded about a group's statuses, because after a recovery
+    /// the group may reuse log indexes and member ids.
     fn forget_statuses(&mut self, group: usize) {
         self.health[group] = Health::default();
         for state in &mut self.hosts[..HOSTS] {
@@ -222,22 +253,32 @@ impl Simulator {
         }
     }
 
-    /// Deletes the set-aside copy, which the disk space checks do not account for.
+    /// Deletes the safety copy of the data folder that the recovery made, because the disk space
+    /// checks do not account for it.
     fn delete_set_aside(&self, host: usize) {
         let disk = &self.world.hosts[host].disk;
-        for name in disk.list().expect("it has power").iter().filter(|name| name.contains('/')) {
-            disk.remove(name).and_then(|()| disk.sync()).expect("it has power");
+        for name in disk
+            .list()
+            .expect("the disk should have power")
+            .iter()
+            .filter(|name| name.contains('/'))
+        {
+            disk.remove(name).and_then(|()| disk.sync()).expect("the disk should have power");
         }
     }
 
-    /// Treats an old copy as the host's current folder, once a recovery has lifted its refusal.
+    /// Makes the simulator treat the host's data folder as current, if the recovery has accepted
+    /// it. An outdated copy enters a recovery only with a stored refusal from a peer (see
+    /// `is_usable`). So if the folder has no refusal now, it was either never outdated or has been
+    /// accepted.
     fn accept_old_copy(&mut self, host: usize) {
-        let (_, refusal) = repair::owner(&self.open_folder(host)).expect("its log is whole");
+        let (_, refusal) =
+            repair::owner(&self.open_folder(host)).expect("the host's log should be intact");
         let state = &mut self.hosts[host];
         if refusal.is_none() {
             state.folder.was_refused = false;
-            // Empty the host's state machine databases: they may be newer than the old copy of its
-            // folder.
+            // If the data folder is an old copy, the databases of the host's state machines may be
+            // newer than the folder. So empty them.
             if state.folder.copy.take().is_some() {
                 state.empty_databases();
             }

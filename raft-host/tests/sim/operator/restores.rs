@@ -1,6 +1,7 @@
-//! The operator restores backups: for a group that has no member left after a disaster, and at the
-//! end of the run for all groups, into a new cluster. The new cluster continues the history of the
-//! backups, and has its own run.
+//! The simulated operator restores backups in two cases. After a disaster, it restores a group that
+//! has no member left. At the end of a simulation run, it restores all groups into a new cluster. A
+//! second simulation run then tests that cluster, starting from the commands that the backups
+//! contain.
 
 use std::io::Read;
 use std::ops::Range;
@@ -16,7 +17,8 @@ use crate::plan::Feature;
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
 impl Simulator {
-    /// Restores backups for a cluster of these hosts, on a disk of the first.
+    /// Restores `backups` onto `disk`, as the first host in `hosts`. The new cluster's members are
+    /// `hosts`.
     pub(super) fn restore_on(
         &self,
         disk: &SimDisk,
@@ -33,8 +35,8 @@ impl Simulator {
         restore_backups_on(&mut readers, &folder, (members[0].0, &members), random_and_time)
     }
 
-    /// Restores on the first of these hosts, possibly after attempts with a corrupt file or a power
-    /// failure.
+    /// Restores the backups on the first host in `hosts`. Sometimes first makes failing attempts,
+    /// with a corrupt backup file or a power failure.
     fn restore(&mut self, backups: &[&[u8]], hosts: Range<usize>) {
         let (host, random) = (hosts.start, self.random.next());
         if self.random.percent(40) {
@@ -43,7 +45,7 @@ impl Simulator {
             all[place] = &damaged;
             let restored =
                 self.restore_on(&self.world.hosts[host].disk, &all, hosts.clone(), random);
-            check!(restored.is_err(), "restore", "a damaged backup is accepted");
+            check!(restored.is_err(), "restore", "a damaged backup was restored without an error");
         }
         while self.random.percent(40) {
             trace!(self, "fault: the power fails in a restore");
@@ -57,7 +59,7 @@ impl Simulator {
         self.world.stop(host, Some(PowerLoss::WholeSectors));
     }
 
-    /// These bytes, truncated or with one bit flipped.
+    /// Returns a copy of `bytes` that is truncated or has one bit flipped.
     fn damaged(&mut self, bytes: &[u8]) -> Vec<u8> {
         let (mut bytes, offset) = (bytes.to_vec(), self.random.index(bytes.len()));
         if self.random.percent(50) {
@@ -68,9 +70,10 @@ impl Simulator {
         bytes
     }
 
-    /// Restores a group that no survivor could continue, into the folder of a stopped host. The
-    /// folder may have the other group, or have left this one. Returns the last command of the
-    /// backup.
+    /// Restores a group from a backup into the data folder of `host`, which must be stopped. Used
+    /// when the group cannot be recovered from any surviving data folder. The target folder need
+    /// not be new: it may contain the simulation's other group, and may have contained this group
+    /// earlier. Returns the index of the backup's last command.
     pub(super) fn restore_lost_group(&mut self, group: usize, host: usize) -> u64 {
         let backups = &self.operator.group_backups[group];
         let backup = &backups[self.random.index(backups.len())];
@@ -85,7 +88,7 @@ impl Simulator {
         index
     }
 
-    /// Replaces this world by a new cluster from one backup of each group.
+    /// Replaces the simulated cluster with a new cluster, restored from one backup of each group.
     pub(super) fn restore_new_cluster(&mut self) {
         let backups: [GroupBackup; GROUPS] = std::array::from_fn(|group| self.pick_backup(group));
         let statuses = self.hosts[..HOSTS].iter().flat_map(|host| &host.statuses);
@@ -102,8 +105,11 @@ impl Simulator {
         if self.random.percent(50) {
             new.restore(&files, 0..founders);
         } else {
-            // The second group gets a member that `Options::members` lacks. That member may report
-            // an existing group to an empty founder, until the founder's invitation arrives.
+            // Restore the second group with an extra member that is not listed in
+            // `Options::members`. Some initial members start with empty data folders. The extra
+            // member may contact one of them before it is invited to join. That host learns that
+            // the group already exists, but has no data for it. It may then stop its own replica,
+            // and the simulation allows this.
             let empty_founders = &mut new.hosts[1..founders];
             empty_founders.iter_mut().for_each(|host| host.folder.may_refuse[1] = true);
             for (more, file) in files.into_iter().enumerate() {
@@ -118,8 +124,9 @@ impl Simulator {
         *self = new;
     }
 
-    /// Checks that the listed hosts of a restored cluster become voters automatically, in a term
-    /// above the old cluster's.
+    /// Checks that, after a restore from a backup, every host in the restore's member list becomes
+    /// a voter automatically. Also checks that the restored cluster's term is above the old
+    /// cluster's term.
     pub(super) fn check_restored(&mut self) {
         let Some(old_term) = self.operator.restored_from_term else { return };
         let listed = (1 << self.plan.founders) - 1;

@@ -1,4 +1,5 @@
-//! What the operator does to processes and their settings: power, addresses, `members` and clocks.
+//! What the simulated operator does to the hosts' processes and settings: power, addresses, the
+//! `members` option and clocks.
 
 use raftcore_host::testing::parts::{Harness, SECONDS, address_text};
 use raftcore_log::SimDisk;
@@ -40,8 +41,8 @@ impl Simulator {
         }
     }
 
-    /// Moves a host to a new address. Hosts that move at the same time cannot find each other, so a
-    /// move waits for the previous one.
+    /// Moves a host to a new address, unless an earlier move is still incomplete. Two hosts that
+    /// moved at the same time could not find each other.
     pub(super) fn move_host(&mut self, host: usize) {
         let statuses = self.hosts[..HOSTS].iter().flat_map(|host| &host.statuses);
         let mut members = statuses.flat_map(|status| &status.members);
@@ -54,12 +55,13 @@ impl Simulator {
 
     fn set_list(&mut self, host: usize, hosts: impl Iterator<Item = usize>) {
         let list = self.list_of(hosts);
-        trace!(self, "operator: host {} gets the members {list:?}", host + 1);
+        trace!(self, "operator: sets the members option of host {} to {list:?}", host + 1);
         self.hosts[host].list = Some(list);
         self.hosts[host].folder.may_refuse = [true; GROUPS];
     }
 
-    /// Only one host at a time has a wrong list, so that no hosts agree on a second group.
+    /// Restarts a host with a wrong `members` option, unless some host already has a wrong one.
+    /// Several hosts with wrong lists could agree with each other and bootstrap a second group.
     pub(super) fn give_wrong_list(&mut self, host: usize) {
         if self.hosts[..HOSTS].iter().all(|host| host.list.is_none()) {
             let (founders, extra) = (self.plan.founders, self.random.index(HOSTS));
@@ -69,7 +71,9 @@ impl Simulator {
         }
     }
 
-    /// The last founder names one host too many, or omits the first. Then that is corrected.
+    /// Gives the last founder (initial member) a wrong `members` option: the list either has an
+    /// extra host or omits the first host. Checks that no group starts, and then corrects the
+    /// option.
     pub(super) fn give_founder_wrong_list(&mut self) {
         let founders = self.plan.founders;
         let omits = founders == HOSTS || founders > 2 && self.random.percent(50);
@@ -77,7 +81,11 @@ impl Simulator {
         self.hosts[..founders].iter_mut().for_each(|host| host.folder.may_refuse = [true; GROUPS]);
         self.run_for(2 * SECONDS + 6 * self.plan.timeout);
         let has_started = self.hosts.iter().any(|host| host.folder.numbers != [0; GROUPS]);
-        check!(!has_started, "founding", "founders with different lists have started");
+        check!(
+            !has_started,
+            "founding",
+            "a group was bootstrapped although its initial members have different member lists"
+        );
         self.correct_list(founders - 1);
         self.run_for(2 * self.plan.timeout);
         for host in 0..founders {
@@ -90,13 +98,15 @@ impl Simulator {
     pub(super) fn correct_list(&mut self, host: usize) {
         let id = self.hosts[host].id;
         if self.hosts[host].list.take_if(|list| list.iter().any(|entry| entry.0 == id)).is_some() {
-            trace!(self, "operator: corrects the members of host {id}");
+            trace!(self, "operator: corrects the members option of host {id}");
             self.restart(host);
         }
     }
 
     pub(super) fn set_clock_wrong(&mut self, host: usize) {
-        // Until the next pings, the hosts still count a clock that was corrected as wrong.
+        // At most one clock may appear wrong at a time. After a clock is corrected, the other hosts
+        // still consider it wrong until the next pings. So make a clock wrong only if no clock has
+        // changed for an election timeout.
         let is_known = self.operator.last_clock_change + self.plan.timeout < self.world.now;
         if is_known && self.hosts.iter().all(|host| host.clock_error == 0) {
             let error = self.random.pick(&[HOUR, -HOUR, 9000 * HOUR, -9000 * HOUR]);
@@ -115,7 +125,8 @@ impl Simulator {
         self.note_wrong_clocks();
     }
 
-    /// A host is stopped, and a founder of a new cluster gets its id and its address.
+    /// Stops a host, and starts a second, unrelated cluster in which one initial member has the
+    /// stopped host's id and address.
     pub(super) fn run_second_cluster(&mut self, host: usize) {
         let has_callers = self.clients.pause_ends <= self.world.now;
         if !has_callers || !self.random.percent(40) || !self.once(Feature::SecondCluster) {
@@ -138,24 +149,30 @@ impl Simulator {
                 .fill(foreign_host == FOREIGN_HOSTS.start && !self.plan.has(Feature::ClusterNames));
             self.switch_on(foreign_host);
         }
-        // The first cluster may invite the foreign host while that host is still a founder.
+        // Make the first cluster add `host`, whose address now belongs to a host of the second
+        // cluster. That other host may then receive the invitation to join while it is still
+        // bootstrapping its own groups.
         if self.plan.has(Feature::Add) {
             self.later(2, move |this| this.add_member(0, host));
         }
         self.after(self.plan.progress_bound(), move |this| this.return_address(host));
     }
 
-    /// The host comes back, and the rest of the second cluster keeps dialing its address.
+    /// Gives `host` back the address that a host of the second cluster has borrowed. This function
+    /// switches the borrower off, and starts `host` again. The second cluster's other hosts keep
+    /// dialing the address.
     pub(super) fn return_address(&mut self, host: usize) {
         for group in 0..GROUPS {
             let answers = self.histories.of(FOREIGN_HOSTS.start, group).answers;
-            // Without cluster names, a founder of the second cluster may be refused: the first
-            // cluster dials it as a member that has lost its disk.
+            // The second cluster must have answered calls, unless the host that borrowed the
+            // address has stopped. Such a stop is correct if the clusters have no names to tell
+            // them apart. The first cluster keeps dialing the address. The borrower must then
+            // assume that it may be a member there, with a lost disk.
             let is_refused = self.stop_reason(FOREIGN_HOSTS.start, group).is_some();
             check!(
                 answers > 20 || is_refused,
                 "second-cluster",
-                "its group {} has {answers} answers",
+                "group {} of the second cluster has answered only {answers} calls",
                 group + 1
             );
         }
