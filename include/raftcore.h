@@ -5,11 +5,14 @@
  *
  * OVERVIEW
  *
- * A node decides what must be done. It does no I/O, reads no clock and starts no thread. The
- * application owns the network and the clock, and drives the node: it passes in messages and
- * ticks, takes a Ready, persists, sends and applies its contents, and advances it. The storage is
- * a folder on disk, memory, or the application's own log. The first chapter lists the ten functions
- * that most programs need, and the later chapters are reference.
+ * A node holds the Raft logic of one member. It does no I/O, reads no clock and starts no thread.
+ * The application owns the network and the clock, and passes messages and ticks to the node. The
+ * node returns its work in a batch called a Ready. The application stores the Ready's snapshot, new
+ * entries and hard state (term, vote and commit index). It also sends the Ready's messages and
+ * applies its committed entries. It then advances the Ready, which tells the node that the work is
+ * done. The storage can be a data folder on disk, memory, or the application's own log. The first
+ * chapter of this header lists the ten functions that most programs need. The later chapters are
+ * reference.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
  *     const uint64_t ids[] = {1, 2, 3};
@@ -54,21 +57,22 @@
  *
  * THREADING. Every object may be used from any thread, and has its own lock. The exception is
  * destroying an object: no other call on it may run at the same time or later. Two kinds of calls
- * block: raftcore_node_poll_ready, and calls that need the disk of a folder, such as
+ * block: raftcore_node_poll_ready, and calls that access a data folder on disk, such as
  * raftcore_node_persist and taking a Ready. Other calls on the same node can run meanwhile. A
  * storage callback must not call the node that invoked it (RAFTCORE_ERR_REENTRY), but may use other
- * nodes and any storage. A log function may also call its own node.
+ * nodes and any storage. A logging callback may also call the node that invoked it.
  *
- * PROCESS. The library installs no signal handler and no atexit function, and prints nothing except
- * where raftcore_host.h says so, as for a host's warnings. It starts threads only for a host
- * (raftcore_host.h), and for a folder, which may use a short-lived thread to fill its next log file
- * with zeros. If the process runs out of memory, the failing allocation prints a message to
+ * PROCESS. The library installs no signal handler and no atexit function. It prints only what
+ * raftcore_host.h documents, such as a host's warnings. It starts threads only for a host
+ * (raftcore_host.h) and for a data folder, which may use a short-lived thread to fill its next log
+ * file with zeros. If the process runs out of memory, the failing allocation prints a message to
  * standard error and calls abort(). A single length that is too large to allocate gives
  * RAFTCORE_ERR_TOO_LARGE instead. The calls are not async-signal-safe: let a signal handler write
- * to a descriptor of your own. After a fork, only one process may keep using a node; with a folder,
- * it must be the process that opened the folder. The other process may destroy or ignore the node,
- * and must not watch its descriptor, which both share. Fork only while no other thread is inside a
- * call, because its lock would stay locked in the child.
+ * to a file descriptor of your own. After a fork, only one process may keep using a node. If the
+ * node uses a data folder, that must be the process that opened the folder. The other process may
+ * destroy or ignore the node, and must not poll the node's file descriptor, which both processes
+ * share. Fork only while no other thread is inside a call, because that call's lock would stay
+ * locked in the child.
  *
  * OWNERSHIP. A function copies its arguments, unless its comment says otherwise. Results are of two
  * kinds. A Ready and everything it points to belongs to the node. It is valid until it is given
@@ -79,10 +83,10 @@
  * A debug build of the library returns RAFTCORE_ERR_MISUSE for such a call, and aborts on a second
  * destroy; a release build cannot detect either.
  *
- * ERRORS. A call returns RAFTCORE_OK or a negative status. Except for the -5xx group, a failed call
- * leaves the node unchanged; "Status codes" lists the two exceptions that Raft requires. A failed
- * call writes no output other than its error argument, unless its comment says so. A message from a
- * peer can never stop a node.
+ * ERRORS. A call returns RAFTCORE_OK or a negative status. A failed call leaves the node unchanged,
+ * unless its status is in the -5xx range; the chapter "Status codes" lists two further exceptions
+ * that Raft requires. A failed call writes no output other than its error argument, unless its
+ * comment says so. A message from a peer can never stop a node.
  *
  * ARGUMENTS. A pointer may be NULL only where its comment says so; otherwise the call returns
  * RAFTCORE_ERR_NULL. Two exceptions hold everywhere: error may be NULL, and (NULL, 0) is an empty
@@ -92,19 +96,21 @@
  * ABI. Programs need not be recompiled within a major version, which the soname contains. A minor
  * version may add functions, constants, and fields at the end of a struct, but never changes the
  * meaning of an existing one. A struct that may grow carries its size. If the caller provides the
- * struct, it sets the first field, struct_size, to the struct's sizeof. Fields that an older
- * program lacks take their defaults, and fields that only a newer program has must be zero. Arrays
- * carry their stride, the distance between elements in bytes: iterate over them with the _at and
- * _next functions. A struct whose comment says "never grows" has a fixed size. For bindings,
- * raftcore_layouts.txt beside this header lists the offsets of all fields.
+ * struct, it sets the first field, struct_size, to the struct's sizeof. If a program was built with
+ * an older header, the missing fields take their defaults. If it was built with a newer header, the
+ * fields unknown to the library must be zero. Arrays carry their stride, the distance between
+ * elements in bytes: iterate over them with the _at and _next functions. A struct whose comment
+ * says "never grows" has a fixed size. For bindings, raftcore_layouts.txt beside this header lists
+ * the offsets of all fields.
  *
  * CHAPTERS. The ten functions that most programs need; Version; Status codes; Errors; Bytes; Log
  * entries and hard state; Membership; Snapshots; Messages; Configuration; Storage; Custom storage;
- * Log lines; Durable storage; Application records and membership in a folder; Snapshots as streams;
- * Node; Proposals, reads and membership changes; Ready: what to persist, send and apply; Persisting
- * a Ready; Stepping received messages; Payloads that the program keeps; Asynchronous storage
- * writes; Waiting for a Ready; Status and metrics of a node; Logging; Names and descriptions;
- * Initialisers; Iterating over arrays.
+ * Log lines; Durable storage; Storing a group's application records and membership in a data
+ * folder; Writing and reading snapshots as streams of bytes; Node; Proposals, reads and membership
+ * changes; Ready: what to persist, send and apply; Persisting a Ready; Stepping received messages;
+ * Kept payloads: entry payloads that stay in the application's memory and are never copied into;
+ * Asynchronous storage writes; Waiting for a Ready; Status and metrics of a node; Logging; Names
+ * and descriptions for logs and debugging; Initialisers; Iterating over arrays.
  */
 
 #ifndef RAFTCORE_H
@@ -127,11 +133,13 @@ extern "C" {
 /* ------------------------------------------------------------------------------------------------
  * The ten functions that most programs need.
  *
- * Call the first three at startup, and the others in a loop like the one in the overview. The later
- * chapters declare them; raftcore_ready gives the order of the work in a Ready.
+ * Call the first three functions of the list below at startup, and the other seven in a loop like
+ * the example at the top of this header. Later chapters declare the functions. The comment on
+ * raftcore_ready gives the order in which to handle a Ready's contents.
  *
- * 1. raftcore_storage_open opens or creates the durable log in a folder. Give every founder the
- *    same list of voters; it is stored when the log is created, and ignored afterwards.
+ * 1. raftcore_storage_open opens or creates the durable log in a data folder. Give every initial
+ *    member the same list of voters. The list is stored when the log is created, and ignored
+ *    afterwards.
  * 2. raftcore_config_init fills a configuration with the defaults. Set its id afterwards.
  * 3. raftcore_node_create starts or restarts a node on the storage.
  * 4. raftcore_node_tick advances the node's clock. Call it at a regular interval.
@@ -140,26 +148,27 @@ extern "C" {
  * 7. raftcore_node_poll_ready waits for the next Ready: the work to persist, send and apply.
  * 8. raftcore_node_persist stores the Ready's snapshot, entries and hard state.
  * 9. raftcore_node_apply_conf_change_entry applies a committed membership change.
- * 10. raftcore_node_advance reports that the Ready is done.
+ * 10. raftcore_node_advance tells the node that the application has finished handling the Ready.
  *
  * At shutdown, call raftcore_node_destroy and raftcore_storage_destroy. A long-running program also
  * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact. At a
  * restart it must then restore its state from the stored snapshot and set raftcore_config.applied
  * before it creates the node: see raftcore_storage_open.
  *
- * The other forms of step and propose are for batches, for members in one process and for bindings.
- * A C program can skip every function whose comment begins with "For bindings only".
+ * The variants of raftcore_node_step and raftcore_node_propose are for batches, for members that
+ * share one process, and for language bindings. A C program can skip every function whose comment
+ * begins with "For bindings only".
  * --------------------------------------------------------------------------------------------- */
 
 /* ------------------------------------------------------------------------------------------------
  * Version.
  * --------------------------------------------------------------------------------------------- */
 
-/// Major version; raised for incompatible changes.
+/// The major version of this header; raised for incompatible changes.
 #define RAFTCORE_VERSION_MAJOR 0
-/// Minor version; raised for compatible additions.
+/// The minor version of this header; raised for compatible additions.
 #define RAFTCORE_VERSION_MINOR 1
-/// Patch version; raised for other compatible releases.
+/// The patch version of this header; raised for compatible releases that keep the minor version.
 #define RAFTCORE_VERSION_PATCH 3
 
 /// Returns the version of the linked library as a static string, "major.minor.patch".
@@ -183,10 +192,11 @@ uint32_t raftcore_version_number(void);
  *   -7xx  unknown outcome: a host's command may have been applied, or may still be
  *   -8xx  the state machine: it rejected a command
  *
- * Except for -5xx, a failed call leaves the node unchanged. Two exceptions come from Raft: a
- * message with a higher term still ends the current term, and a heartbeat still counts as contact
- * with its leader. The codes are stable. Later releases may add codes: handle an unknown code by
- * its hundreds digit.
+ * A failed call leaves the node unchanged, with three exceptions. First, a call that fails with
+ * -5xx may have changed the node. Second, a message with a higher term ends the node's current
+ * term even if the call fails. Third, a heartbeat counts as contact with the leader even if the
+ * call fails. Raft requires the second and third. The status codes are stable. Later releases may
+ * add codes: handle an unknown code by its hundreds digit.
  * --------------------------------------------------------------------------------------------- */
 
 /// The result of a call: RAFTCORE_OK or one of the RAFTCORE_ERR_ numbers.
@@ -199,19 +209,21 @@ typedef int32_t raftcore_status;
 /// one of the RAFTCORE_REFUSAL_ numbers.
 #define RAFTCORE_ERR_REFUSED (-100)
 
-/// A proposal, a read or a transfer was not accepted; nothing was appended or sent. Try again later
-/// or elsewhere. The error's detail is one of the RAFTCORE_DROP_ numbers.
+/// A proposal, a read or a leadership transfer was not accepted; nothing was appended or sent. Try
+/// again later or on another node. The error's detail is one of the RAFTCORE_DROP_ numbers.
 #define RAFTCORE_ERR_DROPPED (-200)
-/// A host did not accept a call: nothing happened and nothing will. It can be repeated.
+/// A host did not accept the call. The call had no effect and will have none later, so it can be
+/// repeated.
 #define RAFTCORE_ERR_NOT_ACCEPTED (-201)
 
 /// A misuse of the API that has no specific status code.
 #define RAFTCORE_ERR_MISUSE (-300)
 /// A required pointer is NULL.
 #define RAFTCORE_ERR_NULL (-301)
-/// A struct_size or stride is smaller than in the first release, or is not a multiple of the
-/// struct's alignment. Or a struct_size is above 4096, which means that it was not set. Or the
-/// struct is larger than this library's and its extra bytes are not zero.
+/// A struct_size or stride is invalid. There are four causes. (1) The value is smaller than the
+/// struct was in the library's first release. (2) The value is not a multiple of the struct's
+/// alignment. (3) A struct_size is above 4096, which means that it was not set. (4) The caller's
+/// struct is larger than this library's, and the extra bytes are not all zero.
 #define RAFTCORE_ERR_STRUCT_SIZE (-302)
 /// A kind, flag or option has an invalid value, or a field that must be zero is not zero.
 #define RAFTCORE_ERR_ENUM (-303)
@@ -220,7 +232,8 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_ERR_CONFIG (-304)
 /// A Ready was requested before the previous one was advanced.
 #define RAFTCORE_ERR_READY_OUTSTANDING (-305)
-/// The Ready is not the one that is outstanding.
+/// The Ready passed to the call is not the outstanding one (taken from the node and not yet
+/// advanced).
 #define RAFTCORE_ERR_STALE_READY (-306)
 /// The Ready cannot be advanced, because its entries or snapshot are not in the storage. It stays
 /// outstanding: store them and advance again.
@@ -235,27 +248,27 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_ERR_BOOTSTRAPPED (-311)
 /// The list of members for bootstrapping is empty or contains a duplicate.
 #define RAFTCORE_ERR_PEERS (-312)
-/// The node id is not that of a voter: only a voter can become leader.
+/// The given node id does not belong to a voter, and only a voter can become leader.
 #define RAFTCORE_ERR_UNKNOWN_PEER (-313)
 /// The member id is reserved: it is zero or one of the two highest values.
 #define RAFTCORE_ERR_ID (-314)
 /// A membership change that cannot be decoded or applied.
 #define RAFTCORE_ERR_CONF_CHANGE (-315)
-/// A proposal, a read's context or an array is larger than a message or the memory can hold, or a
-/// write or an index is larger than the durable log can store.
+/// A size limit was exceeded. Either a proposal, a read's context or an array does not fit in a
+/// message or in memory, or a write or an index is too large for the durable log.
 #define RAFTCORE_ERR_TOO_LARGE (-316)
 /// The call does not match this node's async_storage_writes setting.
 #define RAFTCORE_ERR_ASYNC_STORAGE_WRITES (-317)
 /// The node does not expect this storage response.
 #define RAFTCORE_ERR_STORAGE_RESPONSE (-318)
-/// The call must be the first one on a new node.
+/// The node was already used, but this function may only be the first call on a newly created node.
 #define RAFTCORE_ERR_NOT_NEW (-319)
 /// The storage contains no membership.
 #define RAFTCORE_ERR_NO_GROUP (-320)
-/// The call requires a storage in a folder.
+/// The call requires a durable storage, which keeps its log in a data folder on disk.
 #define RAFTCORE_ERR_NOT_DURABLE (-321)
 
-/// The storage itself failed. A storage callback that cannot read returns this.
+/// The storage itself failed. A storage callback returns this status when it cannot read its data.
 #define RAFTCORE_ERR_STORAGE (-400)
 /// The requested entries were compacted into a snapshot.
 #define RAFTCORE_ERR_COMPACTED (-401)
@@ -271,52 +284,55 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_ERR_INCONSISTENT (-406)
 /// The requested entries are being read from disk: try again later.
 #define RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE (-407)
-/// A write or a sync of the folder failed, so what the disk holds is unknown. The folder accepts
-/// nothing more: fix the cause, for example free some space, destroy its nodes and storages, and
-/// open it again. Nothing that was durable is lost.
+/// A write or a sync in the data folder failed, so the contents of the disk are unknown. The folder
+/// accepts no further writes. Fix the cause, for example by freeing some space. Then destroy the
+/// folder's nodes and storages, and open the folder again. Nothing that was durable is lost.
 #define RAFTCORE_ERR_STOPPED (-408)
 /// The disk is full and nothing was written. The pending data stays in memory: free some space, for
 /// example by compaction, and repeat the call.
 #define RAFTCORE_ERR_DISK_FULL (-409)
-/// Stored data is corrupt. Restore the folder from a copy or, if the group has other members,
+/// Stored data is corrupt. Restore the data folder from a copy or, if the group has other members,
 /// replace this member.
 #define RAFTCORE_ERR_DAMAGED (-410)
-/// A file of the folder is missing.
+/// A file is missing from the data folder.
 #define RAFTCORE_ERR_MISSING_FILE (-411)
-/// The folder is open already, in this process or in another.
+/// The data folder is already open, in this process or in another.
 #define RAFTCORE_ERR_LOCKED (-412)
-/// The folder belongs to another program.
+/// The data folder contains files that another program wrote, so it is not a raftcore log.
 #define RAFTCORE_ERR_FOREIGN_FOLDER (-413)
-/// A newer release wrote the folder in a format that this one does not know.
+/// A newer release of the library wrote the data folder in a format that this release does not
+/// know.
 #define RAFTCORE_ERR_NEWER_FORMAT (-414)
-/// The folder or a file in it cannot be written.
+/// The data folder or a file in it cannot be written.
 #define RAFTCORE_ERR_READ_ONLY (-415)
-/// The folder has no such group.
+/// The data folder contains no group with the given id.
 #define RAFTCORE_ERR_UNKNOWN_GROUP (-416)
-/// The group already exists in the folder.
+/// The group already exists in the data folder.
 #define RAFTCORE_ERR_GROUP_EXISTS (-417)
-/// The snapshot is not stored here: a newer one replaced it, or it never existed.
+/// The requested snapshot is not in the storage: a newer one replaced it, or it never existed.
 #define RAFTCORE_ERR_UNKNOWN_SNAPSHOT (-418)
-/// The folder was opened before this process was forked: only the parent may use it.
+/// The data folder was opened before this process was forked: only the parent process may use it.
 #define RAFTCORE_ERR_FORKED (-419)
 
 /// The node has stopped: its storage returned contradictory data or failed in the middle of a step,
 /// or the library detected an internal error. The stored state is intact: destroy the node and
-/// create one from it.
+/// create a new one from the same storage.
 #define RAFTCORE_ERR_FAULTED (-500)
-/// The call hit a bug in the library. Its node is faulted: every later call returns
-/// RAFTCORE_ERR_FAULTED. Please report the error message.
+/// The call hit a bug in the library. The call's node is faulted (permanently stopped): every later
+/// call on it returns RAFTCORE_ERR_FAULTED. Please report the error message.
 #define RAFTCORE_ERR_PANIC (-501)
-/// A host cannot continue, in this group or in all of them: restart the process when the cause is
-/// removed.
+/// A host cannot continue in one of its groups, or in all of them. Remove the cause, and then
+/// restart the process.
 #define RAFTCORE_ERR_CANNOT_CONTINUE (-502)
 
-/// A system call failed. The error's detail is its errno. With EMFILE, ENFILE or ENOMEM from a
-/// folder nothing is lost: repeat the call later, as after RAFTCORE_ERR_DISK_FULL.
+/// A system call failed. The error's detail is its errno. If an operation on a data folder fails
+/// with EMFILE, ENFILE or ENOMEM, no data is lost: repeat the call later, as after
+/// RAFTCORE_ERR_DISK_FULL.
 #define RAFTCORE_ERR_OS (-600)
 
-/// A host's command may have been applied, or may still be applied. Repeat it only if it was sent
-/// with a request id or in a session, and then with the same id or with raftcore_session_repeat.
+/// A command proposed to a host may have been applied, or may still be applied. Repeat the command
+/// only if it was sent with a request id (use the same id again) or in a session (call
+/// raftcore_session_repeat).
 #define RAFTCORE_ERR_OUTCOME_UNKNOWN (-700)
 
 /// A host's state machine rejected the command without changing its state.
@@ -348,7 +364,8 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_REFUSAL_TERM_REGRESSION 11
 /// Detail of RAFTCORE_ERR_REFUSED: an entry's term is above the message's term.
 #define RAFTCORE_REFUSAL_TERM_ABOVE_MESSAGE 12
-/// Detail of RAFTCORE_ERR_REFUSED: an entry contradicts one that is committed here.
+/// Detail of RAFTCORE_ERR_REFUSED: an entry in the message conflicts with an entry that this node
+/// has committed.
 #define RAFTCORE_REFUSAL_CONFLICT_WITH_COMMITTED 13
 /// Detail of RAFTCORE_ERR_REFUSED: a heartbeat's commit index is beyond this node's log. The usual
 /// cause is that this member lost its disk: it must rejoin under a new id.
@@ -384,8 +401,9 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_DROP_TOO_MUCH_UNCOMMITTED 3
 /// Detail of RAFTCORE_ERR_DROPPED: this node is the leader but was removed from the group.
 #define RAFTCORE_DROP_NOT_A_MEMBER 4
-/// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and may not forward the proposal:
-/// forwarding is disabled, or the program keeps the payloads in its own memory.
+/// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and cannot forward the proposal.
+/// Either forwarding is disabled, or the proposal came from raftcore_node_propose_kept. That
+/// function gives the node only the length of each payload, so there are no bytes to forward.
 #define RAFTCORE_DROP_FORWARDING_DISABLED 5
 /// Detail of RAFTCORE_ERR_DROPPED: too many reads are pending.
 #define RAFTCORE_DROP_TOO_MANY_READS 6
@@ -421,9 +439,10 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_CONFIG_STORED_LOG 11
 /// Detail of RAFTCORE_ERR_CONFIG: membership_index is outside the stored log.
 #define RAFTCORE_CONFIG_MEMBERSHIP_INDEX 12
-/// Detail of RAFTCORE_ERR_CONFIG: the stored membership lacks a change up to applied, because it is
-/// outdated or the application vetoed the change. Store the membership after that entry, and its
-/// index.
+/// Detail of RAFTCORE_ERR_CONFIG: the log has a membership change at or below the applied index,
+/// but the stored membership does not include it. Either the stored membership is outdated, or the
+/// application vetoed the change. Store the membership as of the applied entry, and pass that
+/// entry's index as membership_index.
 #define RAFTCORE_CONFIG_MEMBERSHIP_OUTDATED 13
 
 /* ------------------------------------------------------------------------------------------------
@@ -449,8 +468,9 @@ typedef struct raftcore_error {
     size_t struct_size;
     /// The status that the call returned.
     raftcore_status status;
-    /// Depending on the status: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or
-    /// RAFTCORE_CONFIG_ constant, or an errno. Otherwise zero.
+    /// A more specific code, which depends on the status: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_,
+    /// RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_ constant, or an errno. Zero for a status that has no
+    /// such code.
     int32_t detail;
     /// The error message, in UTF-8 and NUL-terminated. Its wording may change. A message that does
     /// not fit is truncated at a character boundary and ends with "[...]"; raftcore_last_error
@@ -519,19 +539,20 @@ typedef int32_t raftcore_entry_kind;
 #define RAFTCORE_ENTRY_NORMAL 0
 /// A membership change of one member. Pass it to raftcore_node_apply_conf_change_entry.
 #define RAFTCORE_ENTRY_CONF_CHANGE 1
-/// A membership change in its general form; without data it leaves a joint configuration. Pass it
-/// to raftcore_node_apply_conf_change_entry.
+/// A membership change in its general form (etcd's ConfChangeV2). An entry with empty data means:
+/// leave the joint configuration. Pass the entry to raftcore_node_apply_conf_change_entry.
 #define RAFTCORE_ENTRY_CONF_CHANGE_V2 2
 
-/// One entry of the log. Later releases may append fields, so iterate with the array's stride. The
-/// library reads appended fields only from arrays, not where a call takes a single entry.
+/// One entry of the log. Later releases may add fields at the end of this struct. So step through
+/// an array of entries by the array's stride field, not by sizeof. The library reads such added
+/// fields only from entries in an array; a function that takes a single entry ignores them.
 typedef struct raftcore_entry {
-    /// The term of the leader that created it.
+    /// The term of the leader that created the entry.
     uint64_t term;
     /// The entry's log index, counted from 1.
     uint64_t index;
-    /// The payload. A NULL pointer with a nonzero length marks a payload that the program keeps:
-    /// see raftcore_node_propose_kept and raftcore_node_step_kept.
+    /// The payload. A NULL pointer with a nonzero length means that the payload stays in the
+    /// application's memory: see raftcore_node_propose_kept and raftcore_node_step_kept.
     raftcore_slice data;
     /// The kind of the entry: a RAFTCORE_ENTRY_ constant.
     raftcore_entry_kind kind;
@@ -555,7 +576,7 @@ typedef struct raftcore_entries {
 typedef struct raftcore_hard_state {
     /// The latest term this node has seen.
     uint64_t term;
-    /// The id of the member that this node voted for in that term, or zero.
+    /// The id of the member that this node voted for in its latest term, or zero.
     uint64_t vote;
     /// The highest index known to be committed.
     uint64_t commit;
@@ -567,9 +588,9 @@ raftcore_status raftcore_entry_encode(const raftcore_entry *entry,
                                       raftcore_buffer *out,
                                       raftcore_error *error);
 
-/// Decodes count encoded entries, for a program that reads its log at start and gives it to
-/// raftcore_storage_append. The caller owns them and frees them with raftcore_entries_destroy.
-/// Fails with RAFTCORE_ERR_REFUSED when one of them cannot be decoded.
+/// Decodes count encoded entries, for an application that reads its own log at startup and passes
+/// the entries to raftcore_storage_append. The caller owns the entries and frees them with
+/// raftcore_entries_destroy. Fails with RAFTCORE_ERR_REFUSED when any entry cannot be decoded.
 raftcore_status raftcore_entries_decode(const raftcore_slice *encoded,
                                         size_t count,
                                         raftcore_entries **out,
@@ -618,15 +639,16 @@ typedef int32_t raftcore_conf_change_kind;
 #define RAFTCORE_CONF_CHANGE_ADD_VOTER 0
 /// Removes the member from the group.
 #define RAFTCORE_CONF_CHANGE_REMOVE 1
-/// Changes no role. The step carries a context for the application, for example a new address.
+/// Changes no role. Use it to pass the change's context, such as a new address, to the application.
 #define RAFTCORE_CONF_CHANGE_UPDATE 2
 /// Adds the member as a learner, or demotes a voter.
 #define RAFTCORE_CONF_CHANGE_ADD_LEARNER 3
 
 /// How a change of several members is carried out.
 typedef int32_t raftcore_transition;
-/// A single step is applied directly. Several steps use a joint configuration, which the leader
-/// leaves automatically.
+/// A change consists of steps, and each step affects one member. A change with one step is applied
+/// directly. A change with several steps uses a joint configuration, which the leader leaves
+/// automatically.
 #define RAFTCORE_TRANSITION_AUTO 0
 /// Always uses a joint configuration, which the leader leaves automatically.
 #define RAFTCORE_TRANSITION_JOINT_IMPLICIT 1
@@ -636,12 +658,14 @@ typedef int32_t raftcore_transition;
 
 /// The form in which a membership change is stored in the log.
 typedef int32_t raftcore_conf_change_form;
-/// The one-member form if there is one step and the transition is AUTO; otherwise the general form.
+/// Chooses the form automatically. V1 is used if the change has just one step, such as adding one
+/// member, and its transition is AUTO. V2 is used for every other change.
 #define RAFTCORE_CONF_CHANGE_FORM_AUTO 0
 /// The one-member form: exactly one step, transition AUTO. Its entry is a
 /// RAFTCORE_ENTRY_CONF_CHANGE.
 #define RAFTCORE_CONF_CHANGE_FORM_V1 1
-/// The general form. Its entry is a RAFTCORE_ENTRY_CONF_CHANGE_V2.
+/// The general form, with any number of steps (etcd's ConfChangeV2). It is stored as a
+/// RAFTCORE_ENTRY_CONF_CHANGE_V2 entry.
 #define RAFTCORE_CONF_CHANGE_FORM_V2 2
 
 /// One step of a membership change.
@@ -655,7 +679,8 @@ typedef struct raftcore_conf_change_step {
     uint32_t reserved;
 } raftcore_conf_change_step;
 
-/// A membership change. Without steps and with transition AUTO it leaves a joint configuration.
+/// A membership change. A change with no steps and the transition AUTO makes the group leave its
+/// joint configuration.
 ///
 ///     raftcore_conf_change_step add = {.node = 4, .kind = RAFTCORE_CONF_CHANGE_ADD_VOTER};
 ///     raftcore_conf_change change = {
@@ -665,15 +690,16 @@ typedef struct raftcore_conf_change {
     size_t struct_size;
     /// The stored form: a RAFTCORE_CONF_CHANGE_FORM_ constant.
     raftcore_conf_change_form form;
-    /// The use of a joint configuration: a RAFTCORE_TRANSITION_ constant.
+    /// Whether and how the change uses a joint configuration: a RAFTCORE_TRANSITION_ constant.
     raftcore_transition transition;
     /// The steps, in order; may be NULL when step_count is 0.
     const raftcore_conf_change_step *steps;
-    /// The number of elements.
+    /// The number of elements in steps.
     size_t step_count;
     /// For the application's own use, for example the new member's address.
     raftcore_slice context;
-    /// For the application's own use; stored only in the one-member form.
+    /// An id for the application's own use. It is stored only in the one-member form,
+    /// RAFTCORE_CONF_CHANGE_FORM_V1.
     uint64_t id;
 } raftcore_conf_change;
 
@@ -720,11 +746,11 @@ void raftcore_conf_state_destroy(raftcore_conf_state *conf_state);
 typedef struct raftcore_snapshot {
     /// sizeof(raftcore_snapshot), set by the code that fills the struct.
     size_t struct_size;
-    /// The index of the last entry that it contains.
+    /// The index of the last entry that the snapshot covers.
     uint64_t index;
-    /// The term of that entry.
+    /// The term of the last entry that the snapshot covers.
     uint64_t term;
-    /// The membership after that entry. Not NULL.
+    /// The membership as of the last entry that the snapshot covers. Never NULL.
     const raftcore_conf_state *conf_state;
     /// The application's state, in the application's own format.
     raftcore_slice data;
@@ -760,8 +786,8 @@ void raftcore_snapshot_destroy(raftcore_snapshot *snapshot);
  * fields to and kind give the receiver and the kind of the message.
  * --------------------------------------------------------------------------------------------- */
 
-/// The kind of a message. The numbers are those on the wire. The last two never leave a node: they
-/// are the responses of storage threads.
+/// The kind of a message. The values are the same as in the wire format. The two STORAGE_ kinds are
+/// responses from a node's own storage threads, and are never sent to another node.
 typedef int32_t raftcore_message_kind;
 /// A proposal that a follower forwards to the leader.
 #define RAFTCORE_MESSAGE_PROPOSE 2
@@ -792,20 +818,23 @@ typedef int32_t raftcore_message_kind;
 #define RAFTCORE_MESSAGE_PRE_VOTE 17
 /// The response to a pre-vote request.
 #define RAFTCORE_MESSAGE_PRE_VOTE_RESPONSE 18
-/// Reports to the same node that entries or a snapshot are durable. Only with asynchronous storage
-/// writes.
+/// Reports from the append thread to its own node that entries or a snapshot are durable. Used only
+/// with asynchronous storage writes.
 #define RAFTCORE_MESSAGE_STORAGE_APPEND_RESPONSE 20
-/// Reports to the same node that entries are applied. Only with asynchronous storage writes.
+/// Reports from the apply thread to its own node that entries are applied. Used only with
+/// asynchronous storage writes.
 #define RAFTCORE_MESSAGE_STORAGE_APPLY_RESPONSE 22
 
-/// A message from one member to another. Fields that its kind does not use are zero or empty. Later
-/// releases may append fields, so iterate with the array's stride. The library reads appended
-/// fields only from arrays, not where a call takes a single message.
+/// A message from one member to another. Fields that the message's kind does not use are zero or
+/// empty. Later releases may append fields to this struct. So step through an array by
+/// raftcore_messages.stride, not by sizeof. The stride also tells the library which fields the
+/// caller's messages have. A single message carries no size, so functions that take one will ignore
+/// the new fields.
 typedef struct raftcore_message {
     /// The receiver.
     uint64_t to;
-    /// The sender. In a leadership transfer it is the target, and in a forwarded proposal or read
-    /// it is the member where the request started.
+    /// The sender's id. In a leadership transfer request, this field holds the transfer's target.
+    /// In a forwarded proposal or read, it holds the member where the request started.
     uint64_t from;
     /// The sender's term. In a pre-vote it is the term that the election would have. Zero in
     /// proposals and reads.
@@ -826,17 +855,20 @@ typedef struct raftcore_message {
     raftcore_message_kind kind;
     /// 1 in a rejection; otherwise 0.
     uint32_t reject;
-    /// The whole message, ready to send. Empty without RAFTCORE_FORM_ENCODED.
+    /// The whole encoded message, ready to send. Empty unless the configuration's message_forms
+    /// includes RAFTCORE_FORM_ENCODED.
     raftcore_slice encoded;
     /// In a heartbeat or a read: bytes that the response returns unchanged. In a vote request:
-    /// marks an election that a leadership transfer started. Empty without RAFTCORE_FORM_FIELDS.
+    /// marks an election that a leadership transfer started. Empty unless the configuration's
+    /// message_forms includes RAFTCORE_FORM_FIELDS.
     raftcore_slice context;
     /// The entries that a proposal or an append carries. Empty without RAFTCORE_FORM_FIELDS.
     raftcore_entries entries;
-    /// The snapshot that it carries, or NULL. NULL without RAFTCORE_FORM_FIELDS.
+    /// The snapshot that the message carries, or NULL. Always NULL without RAFTCORE_FORM_FIELDS.
     const raftcore_snapshot *snapshot;
-    /// Nonzero only with asynchronous storage writes. Do not send such a message: pass this number
-    /// to raftcore_node_storage_response on the same node.
+    /// Nonzero if the message is a storage response, which occurs only with asynchronous storage
+    /// writes. Do not send a storage response: pass this number to raftcore_node_storage_response
+    /// on the node that produced the message.
     uint64_t response_number;
 } raftcore_message;
 
@@ -867,9 +899,10 @@ raftcore_status raftcore_message_decode(const void *data,
                                         raftcore_message **out,
                                         raftcore_error *error);
 
-/// Encodes a message from its fields, for a program that changed or created one. The field encoded
-/// is ignored. The caller owns the buffer and frees it with raftcore_buffer_free. Fails with
-/// RAFTCORE_ERR_REFUSED when the fields do not form a valid message.
+/// Encodes a message from its fields, for a program that changed or created one. The function
+/// ignores any bytes already in message->encoded. The caller owns the buffer and frees it with
+/// raftcore_buffer_free. Fails with RAFTCORE_ERR_REFUSED when the fields do not form a valid
+/// message.
 raftcore_status raftcore_message_encode(const raftcore_message *message,
                                         raftcore_buffer *out,
                                         raftcore_error *error);
@@ -893,20 +926,22 @@ raftcore_status raftcore_message_describe(const void *data,
 typedef int32_t raftcore_read_only;
 /// The leader sends a round of heartbeats to confirm that it still leads. Safe with any clocks.
 #define RAFTCORE_READ_ONLY_SAFE 0
-/// No heartbeats are needed while the leader holds a lease: a quorum has answered heartbeats that
-/// it sent less than an election timeout ago, and members that answered do not vote for that long.
-/// Linearizable if the tick durations of any two members differ by less than 10%; a process that is
-/// paused counts as a slow clock. Without a lease, reads use heartbeats. Leases need an election
-/// timeout of at least four ticks.
+/// The leader serves reads without heartbeats while it holds a lease. It holds a lease when a
+/// quorum has answered heartbeats that it sent less than an election timeout ago. A member that
+/// answered does not vote for that long. Reads are linearizable if the tick durations of any two
+/// members differ by less than 10%; a paused process counts as a slow clock. Without a lease, reads
+/// use heartbeats. Leases need an election timeout of at least four ticks.
 #define RAFTCORE_READ_ONLY_LEASE_BASED 1
-/// As in etcd's raft: a leader serves reads without heartbeats and without checking a lease. Reads
-/// can be stale with any clocks. For groups with nodes of etcd's raft that use this mode.
+/// As in etcd's raft, a leader serves reads without heartbeats and without checking a lease. Reads
+/// can be stale even with accurate clocks. This mode is for groups that include etcd raft nodes
+/// using the same mode.
 #define RAFTCORE_READ_ONLY_LEASE_UNVERIFIED 2
 
-/// Bit of message_forms: messages in a Ready come as encoded bytes, ready to send.
+/// Flag for raftcore_config.message_forms: each message in a Ready includes its encoded bytes,
+/// ready to send.
 #define RAFTCORE_FORM_ENCODED 1
-/// Bit of message_forms: messages in a Ready come with their context, entries and snapshot. Their
-/// numeric fields are always set.
+/// Flag for raftcore_config.message_forms: each message in a Ready includes its context, entries
+/// and snapshot. The numeric fields are set even without this flag.
 #define RAFTCORE_FORM_FIELDS 2
 
 /// The configuration of a node. Fill it with raftcore_config_init, then set id and any other
@@ -920,21 +955,21 @@ typedef struct raftcore_config {
     /// Seeds the randomized election timeouts. Default: from the operating system's randomness. A
     /// fixed seed makes a simulation repeatable.
     uint64_t seed;
-    /// The index of the last entry that the application's state contains at a restart, from its own
-    /// durable state or from the snapshot that it restored. Entries up to this index are not
-    /// returned again, and count as committed even if the stored commit index is lower. Default 0:
-    /// the application gets every entry that is still in the log, including entries that the stored
-    /// snapshot contains. See also membership_index.
+    /// At a restart: the index of the last entry that the application has already applied, either
+    /// in its own durable state or through the snapshot that it restored. Entries up to this index
+    /// are not returned again, and count as committed even if the stored commit index is lower.
+    /// Default 0: the application gets every entry that is still in the log, including entries that
+    /// the stored snapshot contains. See also membership_index.
     uint64_t applied;
     /// The maximum size in bytes of the entries in one append message; at least one entry is always
     /// sent. Zero: one entry per message. Default 1 MiB.
     uint64_t max_message_bytes;
-    /// The maximum size in bytes of all committed entries that were handed out and are not yet
-    /// acknowledged as applied; at least one entry is always handed out. Default 0: as
-    /// max_message_bytes.
+    /// The maximum total size, in bytes, of committed entries that Readies have handed out and the
+    /// application has not yet reported as applied. At least one entry is always handed out.
+    /// Default 0, which means the value of max_message_bytes.
     uint64_t max_committed_bytes_per_ready;
-    /// The maximum size in bytes of the payloads that a leader holds proposed and not yet applied;
-    /// above it proposals are dropped. Default 0: no limit.
+    /// The maximum total size, in bytes, of a leader's proposed but not yet applied payloads. Above
+    /// this limit, proposals are dropped. Default 0: no limit.
     uint64_t max_uncommitted_bytes;
     /// The maximum number of append messages in flight to one member. Default 256.
     uint64_t max_inflight_messages;
@@ -943,13 +978,14 @@ typedef struct raftcore_config {
     uint64_t max_inflight_bytes;
     /// The maximum number of reads that a leader keeps waiting for confirmation. Default 65536.
     uint64_t max_pending_reads;
-    /// Ticks without a message from a leader after which a follower campaigns; the actual timeout
-    /// is drawn from n to 2n - 1. Ten heartbeat intervals are a good value. Default 10.
+    /// The number of ticks, n, without a message from a leader after which a follower campaigns.
+    /// The actual timeout is chosen at random from n to 2n - 1. Ten heartbeat intervals are a good
+    /// value. Default 10.
     uint32_t election_timeout_ticks;
     /// Ticks between a leader's heartbeats. Default 1.
     uint32_t heartbeat_interval_ticks;
-    /// How reads are confirmed: RAFTCORE_READ_ONLY_. Leases need check_quorum, and the same setting
-    /// on all members. Default safe.
+    /// How reads are confirmed: a RAFTCORE_READ_ONLY_ constant. Lease-based reads need
+    /// check_quorum, and the same setting on all members. Default RAFTCORE_READ_ONLY_SAFE.
     raftcore_read_only read_only;
     /// The forms of the messages in a Ready: RAFTCORE_FORM_ bits. With 0, messages have only their
     /// numeric fields, which is enough for raftcore_node_deliver between members in one process.
@@ -963,45 +999,51 @@ typedef struct raftcore_config {
     uint32_t pre_vote;
     /// Whether a follower passes proposals on to the leader. Default 1.
     uint32_t forward_proposals;
-    /// Whether a leader replaces a membership change that is not allowed in the current
-    /// configuration with an empty entry. Use 0 only if the application checks this itself. Default
-    /// 1.
+    /// Whether a leader replaces a membership change with an empty entry if the current
+    /// configuration does not allow that change. Use 0 only if the application checks this itself.
+    /// Default 1.
     uint32_t validate_conf_changes;
-    /// Whether a leader that is removed or demoted steps down when it applies the change. Keep it
-    /// running until the others have elected a leader: they may need its vote. 0: a removed leader
-    /// drops every proposal, and prevents an election until the program stops it. Default 1.
+    /// Whether a leader that is removed or demoted steps down when it applies the change. Keep that
+    /// node running until the other voters have elected a leader, because they may need its vote.
+    /// With 0, a removed leader drops every proposal, and prevents an election until the
+    /// application stops it. Default 1.
     uint32_t step_down_on_removal;
-    /// Whether requests for votes wait until the term, the vote and the log that they refer to are
-    /// durable. 0 is the behaviour of etcd's raft, where a candidate that crashes before its write
-    /// can restart and count a vote that was given to its longer log. Default 1.
+    /// Whether a candidate sends its vote requests only after its term, its vote and its log are
+    /// durable. 0 is the behaviour of etcd's raft, which has a risk. A candidate can send its
+    /// requests, crash before its log is durable, and restart with a shorter log. It may then count
+    /// a vote that was granted for the longer log. Default 1.
     uint32_t votes_wait_for_sync;
-    /// Whether the application persists and applies in threads of its own, and passes on the
-    /// responses that come with the work, instead of advancing each Ready: see "Asynchronous
+    /// Whether the application persists and applies entries in its own threads. If so, it reports
+    /// finished work with storage responses instead of advancing each Ready: see "Asynchronous
     /// storage writes". Default 0.
     uint32_t async_storage_writes;
-    /// Whether a leader builds its appends when the Ready is taken: one for each member, with
-    /// everything that was proposed, acknowledged and committed meanwhile. Likewise all reads that
-    /// were requested meanwhile share one round of heartbeats. 0 is the behaviour of etcd's raft:
-    /// each proposal, commit and read creates its own message. With 1, a follower also does not
-    /// respond to an append that only raises its commit index. Default 1.
+    /// Whether a leader delays building its append messages until the Ready is taken. Each member
+    /// then gets one append, which covers everything proposed, acknowledged and committed since the
+    /// last Ready. All reads requested since the last Ready share one round of heartbeats. A
+    /// follower also does not respond to an append that only raises its commit index. 0 is the
+    /// behaviour of etcd's raft: each proposal, commit and read creates its own message. Default 1.
     uint32_t coalesce_appends;
-    /// Whether each Ready is put into the memory storage as it is taken, so that
-    /// raftcore_node_persist need not be called. The memory storage is then ahead of the disk,
-    /// which is harmless: it is lost with the process, and nothing counts as durable before the
-    /// Ready is advanced. RAFTCORE_ERR_NOT_MEMORY with another storage. Default 0.
+    /// Whether each Ready is written to the memory storage when it is taken, so that
+    /// raftcore_node_persist need not be called. The memory storage is then ahead of the
+    /// application's disk. This is harmless, because the memory storage is lost with the process,
+    /// and nothing counts as durable before the Ready is advanced. With any other storage, this
+    /// option fails with RAFTCORE_ERR_NOT_MEMORY. Default 0.
     uint32_t auto_persist;
     /// Reserved; always zero.
     uint32_t reserved;
-    /// The index up to which the stored membership is valid: the last entry whose membership change
-    /// it contains, or that the application rejected. Store it together with the membership. Later
-    /// changes up to applied are read from the log. Default RAFTCORE_INDEX_UNKNOWN: if the
-    /// membership comes from the memory storage's snapshot, the node uses that snapshot's index.
-    /// Otherwise the node refuses to start unless the membership is the result of the changes up to
-    /// applied, or up to a later committed entry.
+    /// Tells the node how recent the stored membership is. Whenever you store the membership, also
+    /// store the index of the last change that you applied or rejected. Pass that index here. At
+    /// startup, the node replays the later changes from the log, up to raftcore_config.applied. The
+    /// default is RAFTCORE_INDEX_UNKNOWN. If the membership came from a memory storage's snapshot,
+    /// the node then uses that snapshot's index. If it did not, the node checks the membership
+    /// against the log. The membership must equal the result of all changes up to the applied
+    /// entry. The result at a later committed entry is also accepted. The node refuses to start if
+    /// this check fails.
     uint64_t membership_index;
-    /// Whether a request of an earlier term is always answered with the current term. 0 is the
-    /// behaviour of etcd's raft: without both check_quorum and pre_vote a leader or a candidate may
-    /// never learn of the later term, and the group can stall without a leader. Default 1.
+    /// Whether the node always responds to a request from an earlier term, so that the sender
+    /// learns the current term. 0 selects the behaviour of etcd's raft, which ignores some of these
+    /// requests. If check_quorum and pre_vote are both off as well, a leader or candidate may never
+    /// learn the current term, and the group can stall without a leader. Default 1.
     uint32_t answer_stale_requests;
     /// The number of ticks after which a leader assumes that a snapshot without a reported outcome
     /// is lost, and sends it again if the member still lacks it. The timeout doubles with each
@@ -1031,20 +1073,21 @@ raftcore_status raftcore_config_init(raftcore_config *config,
  *   storage at startup;
  * - a table of callbacks that read the application's own log.
  *
- * A storage is used by one node at a time. It is reference-counted: node and application may
- * destroy it in either order. Its functions may be called from any thread while a node uses it.
- * Functions that write fail with RAFTCORE_ERR_NOT_MEMORY when it is a table of callbacks. In a
- * folder, raftcore_storage_append, raftcore_storage_set_hard_state and
- * raftcore_storage_apply_snapshot sync before they return. Other writes are durable after the next
- * sync. A write to a folder can fail as raftcore_folder_sync does, and is retried in the same way.
+ * A storage is used by one node at a time. It is reference-counted, so the node and the
+ * application's storage handle may be destroyed in either order. Storage functions may be called
+ * from any thread while a node uses the storage. Functions that write fail with
+ * RAFTCORE_ERR_NOT_MEMORY on a storage that is implemented by callbacks. In a data folder,
+ * raftcore_storage_append, raftcore_storage_set_hard_state and raftcore_storage_apply_snapshot
+ * sync before they return. Other writes are durable after the next sync. A write to a data folder
+ * can fail with the errors of raftcore_folder_sync, and is retried as described for that function.
  * --------------------------------------------------------------------------------------------- */
 
 /// A stored log.
 typedef struct raftcore_storage raftcore_storage;
 
-/// Creates an empty memory storage and writes its address to out. conf_state is NULL for a new
-/// member and for a group that is bootstrapped; otherwise it is the group's initial membership. The
-/// caller owns the storage and frees it with raftcore_storage_destroy.
+/// Creates an empty memory storage and writes its address to out. conf_state is the group's initial
+/// membership. Pass NULL for a member that joins an existing group, or if the group is started with
+/// raftcore_node_bootstrap. The caller owns the storage and frees it with raftcore_storage_destroy.
 raftcore_status raftcore_storage_create_memory(const raftcore_conf_state *conf_state,
                                                raftcore_storage **out,
                                                raftcore_error *error);
@@ -1068,11 +1111,13 @@ raftcore_status raftcore_storage_append(raftcore_storage *storage,
                                         const raftcore_entries *entries,
                                         raftcore_error *error);
 
-/// Sets the membership that a new node starts with. It is for programs that store the membership
-/// beside their own state and set raftcore_config.applied. A running node does not read it again,
-/// but raftcore_storage_create_snapshot does: if it is the node's current membership, the snapshot
-/// omits the changes that were vetoed so far. A folder does not store it: call this at each start,
-/// or see raftcore_storage_write_membership.
+/// Sets the membership that a newly created node starts with. This function is for applications
+/// that store the membership with their own state and set raftcore_config.applied. The call does
+/// not affect a running node. However, raftcore_storage_create_snapshot uses the membership that
+/// was set. Membership changes stay in the log even if the application rejects them. To keep the
+/// changes rejected so far out of later snapshots, set the node's current membership. A data folder
+/// does not persist this membership: call this function at each start, or see
+/// raftcore_storage_write_membership.
 raftcore_status raftcore_storage_set_conf_state(raftcore_storage *storage,
                                                 const raftcore_conf_state *conf_state,
                                                 raftcore_error *error);
@@ -1082,21 +1127,22 @@ raftcore_status raftcore_storage_set_hard_state(raftcore_storage *storage,
                                                 const raftcore_hard_state *hard_state,
                                                 raftcore_error *error);
 
-/// Replaces the whole log by a snapshot. The data is copied. RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE
-/// when it is not newer than the stored one.
+/// Replaces the whole log with a snapshot. The data is copied. Fails with
+/// RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the snapshot is not newer than the stored snapshot.
 raftcore_status raftcore_storage_apply_snapshot(raftcore_storage *storage,
                                                 const raftcore_snapshot *snapshot,
                                                 raftcore_error *error);
 
-/// Creates a snapshot of the application's state after index, which must be applied. The log is
-/// unchanged until raftcore_storage_compact. conf_state is the membership after index, as
-/// raftcore_node_apply_conf_change_entry last returned it. NULL selects the stored membership plus
-/// the later changes in the log, and the node then logs a warning about those changes. If the
-/// application has vetoed a change, pass the membership, or call raftcore_storage_set_conf_state
-/// first. The data is copied. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored snapshot
-/// is at least as new, RAFTCORE_ERR_UNAVAILABLE when index is beyond the last entry. The snapshot
-/// is written to out, which may be NULL; the caller then owns it and frees it with
-/// raftcore_snapshot_destroy.
+/// Creates a snapshot of the application's state after the entry at index, which must be applied.
+/// The data is copied. The log is unchanged until raftcore_storage_compact. conf_state is the
+/// membership after the entry at index, as raftcore_node_apply_conf_change_entry last returned it.
+/// If conf_state is NULL, the library derives it: it starts from the stored membership, and applies
+/// the membership changes that follow in the log. The node logs a warning about those changes. If
+/// the application has vetoed a change, it must pass conf_state, or call
+/// raftcore_storage_set_conf_state first. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the
+/// stored snapshot is at least as new, and with RAFTCORE_ERR_UNAVAILABLE when index is beyond the
+/// last entry. Unless out is NULL, the snapshot is written to out; the caller then owns it and
+/// frees it with raftcore_snapshot_destroy.
 raftcore_status raftcore_storage_create_snapshot(raftcore_storage *storage,
                                                  uint64_t index,
                                                  const raftcore_conf_state *conf_state,
@@ -1106,11 +1152,12 @@ raftcore_status raftcore_storage_create_snapshot(raftcore_storage *storage,
                                                  raftcore_error *error);
 
 /// Drops the entries up to index, which must be applied and contained in the stored snapshot. Keep
-/// some entries that slow members may still need: a member that needs older entries gets the
-/// snapshot. RAFTCORE_ERR_COMPACTED when the entries are already dropped, RAFTCORE_ERR_UNAVAILABLE
-/// when index is beyond the last entry. In a folder RAFTCORE_ERR_MISUSE when neither the stored
-/// snapshot nor the membership of raftcore_storage_write_membership reaches up to index, because a
-/// restart would need the dropped entries.
+/// some entries for slow members, because a member that needs dropped entries is sent the snapshot.
+/// Fails with RAFTCORE_ERR_COMPACTED when the entries are already dropped, and with
+/// RAFTCORE_ERR_UNAVAILABLE when index is beyond the last entry. In a data folder, either the
+/// stored snapshot or the membership from raftcore_storage_write_membership must reach up to index.
+/// If neither does, the call fails with RAFTCORE_ERR_MISUSE, because a restart would need the
+/// dropped entries.
 raftcore_status raftcore_storage_compact(raftcore_storage *storage,
                                          uint64_t index,
                                          raftcore_error *error);
@@ -1205,18 +1252,18 @@ typedef void (*raftcore_finalizer_fn)(void *user_data);
 /// as RAFTCORE_ERR_STORAGE, and the call's error message then contains that status and the
 /// function's error->message. Use raftcore_error_set_message for a longer message.
 ///
-/// Output pointers are never NULL, and the outputs start empty: numbers are zero and arrays have no
-/// elements. Do not write beyond the struct_size of an output struct. The function sets an array's
-/// stride to the size of its element. The function keeps ownership of the data that an output
-/// points to. That data must stay valid until the next call of any function in the table; the
-/// library copies it before then.
+/// The output pointers passed to a storage callback are never NULL, and the outputs start empty:
+/// numbers are zero and arrays have no elements. A callback must not write beyond the struct_size
+/// of an output struct. It must set an array's stride to the size of one element. The application
+/// keeps ownership of the data that an output points to. That data must stay valid until any of the
+/// storage's callbacks is called again; the library copies the data before then.
 ///
 /// A callback must not call into the node that is calling it (RAFTCORE_ERR_REENTRY), nor wait for a
 /// thread that does. It must not longjmp; a C++ exception that escapes from it aborts the process.
 typedef struct raftcore_storage_callbacks {
     /// sizeof(raftcore_storage_callbacks), set by the caller.
     size_t struct_size;
-    /// Passed to every function.
+    /// Passed as the first argument to every callback.
     void *user_data;
     /// The stored hard state and membership.
     raftcore_initial_state_fn initial_state;
@@ -1274,18 +1321,19 @@ typedef void (*raftcore_log_fn)(void *user_data,
 /* ------------------------------------------------------------------------------------------------
  * Durable storage.
  *
- * A folder on disk keeps the logs of all groups of a process. What raftcore_node_persist stores
- * there survives a power loss. A program with one group opens it with raftcore_storage_open, and
- * uses that storage as it would use a memory storage:
+ * A data folder on disk holds the logs of all groups of a process. Data that raftcore_node_persist
+ * stores in the folder survives a power loss. An application with one group calls
+ * raftcore_storage_open, and uses the resulting storage as it would use a memory storage:
  *
  *     raftcore_storage_open("data", NULL, &members, &storage, &error);
  *
- * A program with many groups opens the folder, and a storage for each group. One
- * raftcore_folder_sync makes the Readies of many groups durable in a single write: see
+ * An application with many groups opens the data folder, and then opens a storage for each group.
+ * One raftcore_folder_sync makes the Readies of many groups durable in a single write: see
  * raftcore_node_write.
  *
- * Folder, storages and nodes may be destroyed in any order. The folder is synced and closed with
- * the last of them. One process at a time can have it open.
+ * A data folder's handle, its storages and their nodes may be destroyed in any order. The folder
+ * is synced and closed when the last of these is destroyed. Only one process at a time can have a
+ * data folder open.
  * --------------------------------------------------------------------------------------------- */
 
 /// A folder with the logs of many groups.
@@ -1298,9 +1346,9 @@ typedef struct raftcore_folder_options {
     size_t struct_size;
     /// The size of a log file in bytes. Compaction frees disk space in whole files. Default 16 MiB.
     uint64_t segment_bytes;
-    /// Disk space in bytes that is reserved for writes accepted before the disk became full. It
-    /// must cover the most that all groups together can have proposed and not yet written. Default
-    /// 16 MiB.
+    /// Disk space, in bytes, that is reserved so that writes already accepted can complete when the
+    /// disk becomes full. It must be at least the maximum amount of proposed but unwritten data of
+    /// all groups together. Default 16 MiB.
     uint64_t reserve_bytes;
     /// The memory limit for recent entries, in bytes. Older entries are read from disk when a node
     /// needs them. Default 64 MiB.
@@ -1310,12 +1358,12 @@ typedef struct raftcore_folder_options {
     raftcore_log_fn log;
     /// Passed to log.
     void *log_user_data;
-    /// Called once with log_user_data when the folder is closed; not when opening it fails. May be
-    /// NULL.
+    /// Called once with log_user_data when the folder is closed. It is not called if opening the
+    /// folder fails. May be NULL.
     raftcore_finalizer_fn log_finalizer;
 #if defined(__arm__)
-    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
-    /// size.
+    /// Takes the place of the trailing padding on 32-bit ARM. Otherwise a field added in a later
+    /// version could fit into that padding, and the struct's size would not change.
     uint32_t unused;
 #endif
 } raftcore_folder_options;
@@ -1328,7 +1376,7 @@ typedef struct raftcore_folder_state {
     uint64_t groups;
     /// Batches that were written and synced.
     uint64_t syncs;
-    /// The total size of those batches in bytes.
+    /// The total size of the batches that were written and synced, in bytes.
     uint64_t bytes_written;
     /// Torn writes that were truncated when the folder was opened.
     uint64_t unfinished_writes;
@@ -1336,24 +1384,27 @@ typedef struct raftcore_folder_state {
     uint64_t segments;
     /// The memory that recent entries occupy, in bytes.
     uint64_t bytes_in_memory;
-    /// 1: only the reserve is left of the disk. Accept no new proposals; take a snapshot and
-    /// compact the log, or free space elsewhere. Each sync updates this flag.
+    /// 1 if the disk is full except for the reserved space (reserve_bytes). In that case, accept no
+    /// new proposals; take a snapshot and compact the log, or free space elsewhere. Each sync
+    /// updates this flag.
     uint32_t is_space_short;
     /// Reserved; always zero.
     uint32_t reserved;
 } raftcore_folder_state;
 
-/// Opens a durable storage for a program with one group, and writes its address to out. It is group
-/// 1 of the folder at path. The folder and its parents are created if they do not exist. options
-/// may be NULL. conf_state is as for raftcore_storage_create_memory, and is used only when the
-/// group is created. The caller owns the storage and frees it with raftcore_storage_destroy.
+/// Opens a durable storage for an application that has a single group, and writes a pointer to the
+/// storage to out. The storage is group 1 of the data folder at path. The folder and its parents
+/// are created if they do not exist. options may be NULL. conf_state is as for
+/// raftcore_storage_create_memory, and is used only when the group is created. The caller owns the
+/// storage and frees it with raftcore_storage_destroy.
 ///
-/// After a restart, restore the application from raftcore_storage_snapshot, set
-/// raftcore_config.applied to its index, and create the node, which then returns the later entries.
-/// If the application's own state is durable, applied is the index of its last entry: see
+/// After a restart, restore the application's state from raftcore_storage_snapshot, set
+/// raftcore_config.applied to the snapshot's index, and create the node. The node's Readies then
+/// deliver the committed entries after that index. An application that persists its own state
+/// instead sets raftcore_config.applied to the last entry applied to that state: see
 /// raftcore_storage_write_membership.
 ///
-/// Fails as raftcore_folder_open does.
+/// raftcore_storage_open fails with the same errors as raftcore_folder_open.
 raftcore_status raftcore_storage_open(const char *path,
                                       const raftcore_folder_options *options,
                                       const raftcore_conf_state *conf_state,
@@ -1364,10 +1415,11 @@ raftcore_status raftcore_storage_open(const char *path,
 /// if they do not exist. options may be NULL. The caller owns the folder and frees it with
 /// raftcore_folder_destroy.
 ///
-/// Fails with RAFTCORE_ERR_LOCKED when it is open already, RAFTCORE_ERR_FOREIGN_FOLDER when another
-/// program's files are in it, RAFTCORE_ERR_NEWER_FORMAT, RAFTCORE_ERR_MISSING_FILE,
-/// RAFTCORE_ERR_DAMAGED, RAFTCORE_ERR_READ_ONLY, RAFTCORE_ERR_DISK_FULL, or RAFTCORE_ERR_OS, for
-/// example when path is a file.
+/// Opening fails with RAFTCORE_ERR_LOCKED when the data folder is already open, and with
+/// RAFTCORE_ERR_FOREIGN_FOLDER when it contains another program's files. Other possible errors are
+/// RAFTCORE_ERR_NEWER_FORMAT, RAFTCORE_ERR_MISSING_FILE, RAFTCORE_ERR_DAMAGED,
+/// RAFTCORE_ERR_READ_ONLY, RAFTCORE_ERR_DISK_FULL and RAFTCORE_ERR_OS (for example when path is a
+/// file).
 raftcore_status raftcore_folder_open(const char *path,
                                      const raftcore_folder_options *options,
                                      raftcore_folder **out,
@@ -1377,32 +1429,34 @@ raftcore_status raftcore_folder_open(const char *path,
 /// the pointer must not be used afterwards.
 void raftcore_folder_destroy(raftcore_folder *folder);
 
-/// Writes to out the folder of a storage. The caller owns this handle and frees it with
-/// raftcore_folder_destroy. RAFTCORE_ERR_NOT_DURABLE when the storage is not in a folder.
+/// Writes to out a handle to the folder that contains the storage. The caller owns this handle and
+/// frees it with raftcore_folder_destroy. Fails with RAFTCORE_ERR_NOT_DURABLE when the storage is
+/// not in a folder.
 raftcore_status raftcore_storage_folder(const raftcore_storage *storage,
                                         raftcore_folder **out,
                                         raftcore_error *error);
 
-/// Creates a group and writes the address of its storage to out. conf_state is as for
-/// raftcore_storage_create_memory. The group is durable after the next sync. The caller owns the
-/// storage and frees it with raftcore_storage_destroy. RAFTCORE_ERR_GROUP_EXISTS when there is one
-/// with this id.
+/// Creates a group and writes the address of its storage to out. conf_state has the same meaning as
+/// in raftcore_storage_create_memory. The group is durable after the next sync. The caller owns the
+/// storage and frees it with raftcore_storage_destroy. Fails with RAFTCORE_ERR_GROUP_EXISTS if a
+/// group with this id exists.
 raftcore_status raftcore_folder_create_group(raftcore_folder *folder,
                                              uint64_t group,
                                              const raftcore_conf_state *conf_state,
                                              raftcore_storage **out,
                                              raftcore_error *error);
 
-/// Writes to out the address of a storage of an existing group. The caller owns it and frees it
-/// with raftcore_storage_destroy. RAFTCORE_ERR_UNKNOWN_GROUP when there is none with this id.
+/// Opens the storage of an existing group, and writes its address to out. The caller owns it and
+/// frees it with raftcore_storage_destroy. Fails with RAFTCORE_ERR_UNKNOWN_GROUP when no group has
+/// this id.
 raftcore_status raftcore_folder_open_group(raftcore_folder *folder,
                                            uint64_t group,
                                            raftcore_storage **out,
                                            raftcore_error *error);
 
 /// Deletes a group and all its data. The deletion is durable after the next sync. Fails with
-/// RAFTCORE_ERR_STORAGE_IN_USE while a node uses it, RAFTCORE_ERR_UNKNOWN_GROUP when there is none
-/// with this id.
+/// RAFTCORE_ERR_STORAGE_IN_USE while a node uses the group, and with RAFTCORE_ERR_UNKNOWN_GROUP
+/// when no group has this id.
 raftcore_status raftcore_folder_delete_group(raftcore_folder *folder,
                                              uint64_t group,
                                              raftcore_error *error);
@@ -1413,15 +1467,16 @@ raftcore_status raftcore_folder_groups(const raftcore_folder *folder,
                                        raftcore_ids **out,
                                        raftcore_error *error);
 
-/// Frees ids that a call returned for the caller to own. NULL is allowed.
+/// Frees a list of ids that the caller owns, such as the result of raftcore_folder_groups. ids may
+/// be NULL.
 void raftcore_ids_destroy(raftcore_ids *ids);
 
-/// Makes everything that was written before durable, in one write for all groups. Nodes of the
-/// folder can be used meanwhile. Several threads may call it: threads that wait for a running sync
-/// share the next sync.
+/// Makes all earlier writes to the data folder durable, with one disk write for all groups. The
+/// folder's nodes can be used during the sync. Several threads may call this function at once: all
+/// calls that arrive during a running sync are served together by the next sync.
 ///
-/// Fails with RAFTCORE_ERR_DISK_FULL: nothing is lost; free some space and call it again. Or with
-/// RAFTCORE_ERR_STOPPED: the folder must be opened again.
+/// If the sync fails with RAFTCORE_ERR_DISK_FULL, nothing is lost: free some space and sync again.
+/// If it fails with RAFTCORE_ERR_STOPPED, the data folder must be reopened.
 raftcore_status raftcore_folder_sync(raftcore_folder *folder, raftcore_error *error);
 
 /// Fills out with the state of the folder: counters, sizes, and whether space is short. The call is
@@ -1431,12 +1486,12 @@ raftcore_status raftcore_folder_status(const raftcore_folder *folder,
                                        raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
- * Application records and membership in a folder.
+ * Storing a group's application records and membership in a data folder.
  *
- * Beside its log, a group in a folder can store small application records, and the membership for
- * a program whose own state is durable. These writes are durable after the next
- * raftcore_folder_sync, or the next raftcore_node_persist that syncs. The calls fail with
- * RAFTCORE_ERR_NOT_DURABLE when the storage is not in a folder.
+ * Besides its log, a group in a data folder can store small application records. It can also store
+ * the membership, for an application that persists its own state. These writes are durable after
+ * the next raftcore_folder_sync, or the next raftcore_node_persist that syncs. The functions in
+ * this section fail with RAFTCORE_ERR_NOT_DURABLE when the storage is not in a data folder.
  * --------------------------------------------------------------------------------------------- */
 
 /// A small key-value record of the application.
@@ -1462,21 +1517,22 @@ raftcore_status raftcore_storage_record(const raftcore_storage *storage,
                                         raftcore_buffer *out,
                                         raftcore_error *error);
 
-/// Stores the membership after the entry at index; a restarted node starts with it. It is for
-/// programs whose own state is durable and that set raftcore_config.applied. Call it when a
-/// membership change is applied or rejected, and before raftcore_storage_compact, which drops no
-/// entry after index unless a snapshot contains it.
+/// Stores the membership that is in effect after the entry at index. A restarted node starts with
+/// this membership. This function is for applications that persist their own state and set
+/// raftcore_config.applied. Call it when a membership change is applied or rejected, and before
+/// raftcore_storage_compact. Entries after index may hold further membership changes, which a
+/// restarted node needs. So compaction drops those entries only if a snapshot covers them.
 raftcore_status raftcore_storage_write_membership(raftcore_storage *storage,
                                                   uint64_t index,
                                                   const raftcore_conf_state *conf_state,
                                                   raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
- * Snapshots as streams.
+ * Writing and reading snapshots as streams of bytes.
  *
- * With a storage in a folder a snapshot need not fit into memory: its contents are written and
- * read in chunks, and data in raftcore_snapshot is a short reference to them. To store the
- * application's state as the latest snapshot:
+ * With a storage in a data folder, a snapshot need not fit into memory. Its contents are written
+ * and read in chunks, and the data field of raftcore_snapshot holds only a short reference to the
+ * contents. To store the application's state as the latest snapshot:
  *
  *     raftcore_snapshot about = RAFTCORE_SNAPSHOT_INIT;
  *     about.index = applied;
@@ -1485,14 +1541,16 @@ raftcore_status raftcore_storage_write_membership(raftcore_storage *storage,
  *     raftcore_snapshot_writer_finish(writer, &snapshot, &error);
  *     raftcore_storage_store_snapshot(storage, snapshot, &error);
  *
- * A message with such a snapshot contains only the reference, which the receiver cannot resolve.
- * So the transport also sends the contents, which it reads with raftcore_storage_open_snapshot.
- * The receiver writes them as above, and passes the message's snapshot as the argument about. It
- * then puts the result of raftcore_snapshot_writer_finish into the message, and steps that with
- * raftcore_node_step_message. When a Ready contains the snapshot, raftcore_node_persist adopts it,
- * and the application restores its state from raftcore_storage_open_snapshot.
+ * A message with a streamed snapshot contains only a reference to the contents, which the receiver
+ * cannot resolve. The transport must therefore also send the contents, which it reads with
+ * raftcore_storage_open_snapshot. The receiver writes the contents with
+ * raftcore_storage_write_snapshot, passing the message's snapshot as the about argument. The
+ * receiver then replaces the message's snapshot with the result of
+ * raftcore_snapshot_writer_finish, and steps the message with raftcore_node_step_message. When a
+ * Ready contains the snapshot, raftcore_node_persist makes it the stored snapshot, and the
+ * application restores its state from raftcore_storage_open_snapshot.
  *
- * Writers and readers may be used from any thread; they lock themselves.
+ * Snapshot writers and readers may be used from any thread, because each has its own lock.
  * --------------------------------------------------------------------------------------------- */
 
 /// A snapshot that is being written.
@@ -1501,17 +1559,19 @@ typedef struct raftcore_snapshot_writer raftcore_snapshot_writer;
 /// A stored snapshot that is being read.
 typedef struct raftcore_snapshot_reader raftcore_snapshot_reader;
 
-/// Returns 1 if a snapshot's data is a reference to its contents, 0 if it is not, or a negative
-/// status.
+/// Tells whether a snapshot's contents are stored separately. The data field of such a snapshot
+/// holds only a short reference. Read the contents with raftcore_storage_open_snapshot. Returns 1
+/// for such a snapshot, 0 for any other, or a negative status.
 int32_t raftcore_snapshot_is_reference(const raftcore_snapshot *snapshot);
 
 /// Starts writing a snapshot, and writes the address of its writer to out. The storage does not
-/// change until the snapshot is adopted. about gives the snapshot's index, term and membership; its
-/// data is ignored. A term of 0 selects the term of the entry at index. A conf_state of NULL
-/// selects the stored membership plus the later changes in the log, which is correct only if the
-/// application has rejected none of them. The caller owns the writer and frees it with
+/// change until the snapshot is adopted. The argument `about` gives the snapshot's index, term and
+/// membership, and about->data is ignored. If about->term is 0, the term of the entry at
+/// about->index is used. If about->conf_state is NULL, the stored membership is used, with the
+/// later membership changes in the log applied to it. That membership is correct only if the
+/// application has rejected none of those changes. The caller owns the writer and frees it with
 /// raftcore_snapshot_writer_destroy. Fails with RAFTCORE_ERR_NOT_DURABLE when the storage is not in
-/// a folder, or with RAFTCORE_ERR_DISK_FULL.
+/// a data folder, or with RAFTCORE_ERR_DISK_FULL.
 raftcore_status raftcore_storage_write_snapshot(raftcore_storage *storage,
                                                 const raftcore_snapshot *about,
                                                 raftcore_snapshot_writer **out,
@@ -1523,9 +1583,10 @@ raftcore_status raftcore_snapshot_writer_write(raftcore_snapshot_writer *writer,
                                                size_t len,
                                                raftcore_error *error);
 
-/// Makes the contents durable, and writes to out a snapshot whose data refers to them. The caller
-/// owns it and frees it with raftcore_snapshot_destroy. A restart removes the contents, unless the
-/// snapshot was adopted, by raftcore_storage_store_snapshot or by raftcore_node_persist.
+/// Makes the written contents durable, and writes to out a snapshot whose data is a reference to
+/// the contents. The caller owns the snapshot and frees it with raftcore_snapshot_destroy. A
+/// restart deletes the contents, unless raftcore_storage_store_snapshot or raftcore_node_persist
+/// has stored the snapshot.
 raftcore_status raftcore_snapshot_writer_finish(raftcore_snapshot_writer *writer,
                                                 raftcore_snapshot **out,
                                                 raftcore_error *error);
@@ -1534,10 +1595,11 @@ raftcore_status raftcore_snapshot_writer_finish(raftcore_snapshot_writer *writer
 void raftcore_snapshot_writer_destroy(raftcore_snapshot_writer *writer);
 
 /// Stores a snapshot of the application's state as the latest snapshot, which a leader sends to
-/// members that are far behind. It is durable after the next sync. The log is unchanged until
-/// raftcore_storage_compact. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored snapshot
-/// is at least as new, RAFTCORE_ERR_UNKNOWN_SNAPSHOT when its data refers to contents that are not
-/// in this folder, or that were written for another group.
+/// members that are far behind. The snapshot is durable after the next sync. The log is unchanged
+/// until raftcore_storage_compact. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE if the stored
+/// snapshot is at least as new. Fails with RAFTCORE_ERR_UNKNOWN_SNAPSHOT if the snapshot's data is
+/// a reference to contents that are not in this data folder, or that were written for another
+/// group.
 raftcore_status raftcore_storage_store_snapshot(raftcore_storage *storage,
                                                 const raftcore_snapshot *snapshot,
                                                 raftcore_error *error);
@@ -1545,8 +1607,8 @@ raftcore_status raftcore_storage_store_snapshot(raftcore_storage *storage,
 /// Opens the contents of a snapshot whose data is a reference, and writes the address of a reader
 /// to out. An open reader keeps working even if a newer snapshot replaces this one. The caller owns
 /// the reader and frees it with raftcore_snapshot_reader_destroy. Fails with
-/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when a newer snapshot has already replaced it: report to the node
-/// that sending has failed.
+/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when the snapshot has already been replaced by a newer one. In
+/// that case, report to the node that sending the snapshot failed.
 raftcore_status raftcore_storage_open_snapshot(const raftcore_storage *storage,
                                                const raftcore_snapshot *snapshot,
                                                raftcore_snapshot_reader **out,
@@ -1595,40 +1657,43 @@ typedef struct raftcore_peer {
 /// node creates its own empty memory storage. The caller owns the node and frees it with
 /// raftcore_node_destroy. The node keeps the storage alive.
 ///
-/// Fails with RAFTCORE_ERR_CONFIG when the configuration or the stored state is invalid,
-/// RAFTCORE_ERR_STORAGE_IN_USE when another node uses the storage, or an error of the storage.
+/// Creating a node fails with RAFTCORE_ERR_CONFIG when the configuration or the stored state is
+/// invalid, and with RAFTCORE_ERR_STORAGE_IN_USE when another node uses the storage. Storage errors
+/// are returned as well.
 raftcore_status raftcore_node_create(const raftcore_config *config,
                                      raftcore_storage *storage,
                                      raftcore_node **out,
                                      raftcore_error *error);
 
-/// Frees a node and everything that was borrowed from it: its Ready, its descriptor. No other call
-/// on the node may be running or come later. NULL is allowed.
+/// Frees a node and everything that was borrowed from it: its Ready and its pollable file
+/// descriptor. No other call on the node may run during or after this one. node may be NULL.
 void raftcore_node_destroy(raftcore_node *node);
 
-/// Starts a new group on an empty storage: appends one entry for each of the count members, as
-/// committed in term 1. Every member starts with the same list; one that joins later starts empty
-/// and is added by a membership change. Ids and contexts are copied. Fails with
-/// RAFTCORE_ERR_BOOTSTRAPPED when the storage is not empty, RAFTCORE_ERR_PEERS when there is no
-/// member or one is named twice.
+/// Starts a new group on an empty storage. For each of the count members in peers, it appends one
+/// entry that is already committed in term 1. Every initial member must bootstrap with the same
+/// list. A member that joins later starts with an empty storage and is added by a membership
+/// change. Ids and contexts are copied. Fails with RAFTCORE_ERR_BOOTSTRAPPED when the storage is
+/// not empty, and with RAFTCORE_ERR_PEERS when the list is empty or names a member twice.
 raftcore_status raftcore_node_bootstrap(raftcore_node *node,
                                         const raftcore_peer *peers,
                                         size_t count,
                                         raftcore_error *error);
 
 /// Makes this node the only member of its group, after the quorum was lost permanently. Call it on
-/// a node that was just created from its stored state, before any other call. It appends, in a new
-/// term, membership changes that make this node a voter and remove all others, and commits the
-/// whole log. These changes appear in the next Readies, to be persisted and applied as usual; then
-/// the node elects itself. The changes carry no context. After a crash before the Ready was
-/// persisted completely, call it again; on a node that is the only member already, it does nothing.
+/// a node that was just created from its stored state, before any other call. The node starts a new
+/// term, appends membership changes that make it a voter and remove all other members, and commits
+/// the whole log. The changes carry no context. They appear in the next Readies, and the
+/// application persists and applies them as usual. The node then elects itself. If the process
+/// crashes before the Ready is completely persisted, repeat this call after the restart. The call
+/// does nothing on a node that is already the only member.
 ///
-/// Raft's guarantees end here: acknowledged entries that this node does not have are lost, and the
-/// removed members must never run again. The page "Recovering a lost quorum" of the guide
-/// says how to choose the node.
+/// Recovering from a lost quorum gives up Raft's guarantees: acknowledged entries that this node
+/// does not have are lost, and the removed members must never run again. The guide's page
+/// "Recovering a lost quorum" explains how to choose the surviving node.
 ///
-/// Fails with RAFTCORE_ERR_NOT_NEW when the node was used already, RAFTCORE_ERR_NO_GROUP when the
-/// storage has no membership, or an error of the storage. A failed call changes nothing.
+/// Recovery fails with RAFTCORE_ERR_NOT_NEW when the node has been used since it was created, and
+/// with RAFTCORE_ERR_NO_GROUP when the storage has no membership. Storage errors are returned as
+/// well. A failed call changes nothing.
 raftcore_status raftcore_node_recover_lost_quorum(raftcore_node *node,
                                                   raftcore_error *error);
 
@@ -1645,19 +1710,20 @@ raftcore_status raftcore_node_tick_quiesced(raftcore_node *node,
 /// leader or may not campaign.
 raftcore_status raftcore_node_campaign(raftcore_node *node, raftcore_error *error);
 
-/// Asks the leader to transfer its leadership to the member with the id to. A follower forwards the
-/// request. The transfer may fail, so watch the soft state. Proposals are dropped during the
-/// transfer, which lasts one election timeout at most. RAFTCORE_ERR_DROPPED when no leader is
-/// known; on a leader RAFTCORE_ERR_UNKNOWN_PEER when to is not a voter.
+/// Asks the leader to transfer its leadership to the member whose id is given in the parameter to.
+/// A follower forwards the request. The transfer may fail, so check the soft state for the new
+/// leader. Proposals are dropped during the transfer, which lasts one election timeout at most.
+/// Fails with RAFTCORE_ERR_DROPPED when no leader is known. On a leader, fails with
+/// RAFTCORE_ERR_UNKNOWN_PEER when the target is not a voter.
 raftcore_status raftcore_node_transfer_leader(raftcore_node *node,
                                               uint64_t to,
                                               raftcore_error *error);
 
-/// Makes a follower forget its leader, so that it can vote for another node without waiting for the
-/// lease to expire. Use it when the application knows by other means that the leader is gone. Does
-/// nothing in other roles, or with lease-based reads.
-raftcore_status raftcore_node_forget_leader(raftcore_node *node,
-                                            raftcore_error *error);
+/// Makes a follower forget its leader. A follower that has recently heard from a leader may refuse
+/// to vote for another node. After this call, it can vote at once. Use it when the application
+/// knows by other means that the leader is gone. Does nothing in other roles. It also does nothing
+/// with lease-based reads, because those reads rely on that refusal.
+raftcore_status raftcore_node_forget_leader(raftcore_node *node, raftcore_error *error);
 
 /// Reports that the last message to a member could not be sent. A leader then sends that member one
 /// message at a time until it responds. An id that is not a member is ignored.
@@ -1674,18 +1740,19 @@ typedef int32_t raftcore_snapshot_status;
 /// The snapshot is still being sent.
 #define RAFTCORE_SNAPSHOT_SENDING 2
 
-/// Reports the result of sending a snapshot to a member: RAFTCORE_SNAPSHOT_FINISHED or _FAILED. A
-/// leader sends that member no entries until it gets this report or a response from the member. If
-/// a transfer takes long, RAFTCORE_SNAPSHOT_SENDING keeps the leader from repeating it: see
-/// snapshot_timeout_ticks. An id that is not a member is ignored.
+/// Reports the result of sending a snapshot to a member: RAFTCORE_SNAPSHOT_FINISHED or
+/// RAFTCORE_SNAPSHOT_FAILED. A leader sends that member no entries until it gets this report or a
+/// response from the member. During a long transfer, report RAFTCORE_SNAPSHOT_SENDING so that the
+/// leader does not send the snapshot again: see snapshot_timeout_ticks. An id that is not a member
+/// is ignored.
 raftcore_status raftcore_node_report_snapshot(raftcore_node *node,
                                               uint64_t peer,
                                               raftcore_snapshot_status status,
                                               raftcore_error *error);
 
-/// Sends followers the entries that they lack. Call it when entries have become available for which
-/// a storage callback returned RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE. Without this call, the entries
-/// are sent after the next heartbeat.
+/// Retries sending followers the entries that they are missing. Call it after a storage callback
+/// returned RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE, once the requested entries are available. Without
+/// this call, the entries are sent after the next heartbeat.
 raftcore_status raftcore_node_retry_appends(raftcore_node *node,
                                             raftcore_error *error);
 
@@ -1711,18 +1778,19 @@ typedef int32_t raftcore_outcome;
 
 /// Why a membership change was replaced by an empty entry.
 typedef int32_t raftcore_replace_reason;
-/// The change was not replaced.
+/// The membership change was not replaced by an empty entry.
 #define RAFTCORE_REPLACE_NONE 0
 /// The log may contain an earlier change that is not applied yet.
 #define RAFTCORE_REPLACE_PENDING 1
-/// The configuration is joint and must be left first.
+/// The group is in a joint configuration, which it must leave before another change is allowed.
 #define RAFTCORE_REPLACE_ALREADY_JOINT 2
-/// The change leaves a joint configuration, but the configuration is not joint.
+/// The change asks to leave a joint configuration, but the current configuration is not joint.
 #define RAFTCORE_REPLACE_NOT_JOINT 3
 /// A reason that has no specific code.
 #define RAFTCORE_REPLACE_OTHER 4
 
-/// The result of a proposal or a membership change. The caller provides it and sets struct_size.
+/// The result of a proposal or a membership change. The caller allocates this struct and sets
+/// struct_size.
 typedef struct raftcore_proposed {
     /// sizeof(raftcore_proposed), set by the caller.
     size_t struct_size;
@@ -1730,14 +1798,15 @@ typedef struct raftcore_proposed {
     raftcore_outcome outcome;
     /// For a membership change that was replaced: a RAFTCORE_REPLACE_ constant.
     raftcore_replace_reason replace_reason;
-    /// The term of the entries; zero when forwarded. A committed entry with the same index and term
-    /// is the proposed entry. If its term differs, the proposal was lost.
+    /// The term of the appended entries; zero if the proposal was forwarded to the leader. If the
+    /// entry that is committed at the proposal's index has this term, it is the proposed entry. If
+    /// it has another term, the proposal was lost.
     uint64_t term;
-    /// The index of the first entry; zero when forwarded.
+    /// The index of the first appended entry; zero if the proposal was forwarded to the leader.
     uint64_t first;
-    /// The index of the last entry; zero when forwarded.
+    /// The index of the last appended entry; zero if the proposal was forwarded to the leader.
     uint64_t last;
-    /// The leader to which the proposal was forwarded; otherwise zero.
+    /// The id of the leader to which the proposal was forwarded, or zero if it was not forwarded.
     uint64_t leader;
 } raftcore_proposed;
 
@@ -1769,19 +1838,21 @@ raftcore_status raftcore_node_propose_packed(raftcore_node *node,
                                              raftcore_proposed *out,
                                              raftcore_error *error);
 
-/// Proposes a membership change. Only one unapplied change is in the log at a time. If a change is
+/// Proposes a membership change. The log holds only one unapplied change at a time. If a change is
 /// not allowed in the current configuration, the leader appends an empty entry instead, and out
-/// reports RAFTCORE_OUTCOME_REPLACED and the reason. out may be NULL. RAFTCORE_ERR_CONF_CHANGE when
-/// no node could ever apply it. The result of a forwarded change is not reported: if it does not
-/// appear among the committed entries in time, check the membership and propose it again.
+/// reports RAFTCORE_OUTCOME_REPLACED and the reason. out may be NULL. Fails with
+/// RAFTCORE_ERR_CONF_CHANGE when no node could ever apply the change. The result of a change that
+/// is forwarded to the leader is not reported: if the change is not committed within your timeout,
+/// check the membership and propose it again.
 raftcore_status raftcore_node_propose_conf_change(raftcore_node *node,
                                                   const raftcore_conf_change *change,
                                                   raftcore_proposed *out,
                                                   raftcore_error *error);
 
-/// As raftcore_node_propose_conf_change, with a change that is encoded already: kind is the entry
-/// kind, and data is the output of raftcore_conf_change_encode. RAFTCORE_ERR_REFUSED when the bytes
-/// cannot be decoded. The entry has exactly these bytes.
+/// Proposes a membership change that is already encoded, and otherwise works like
+/// raftcore_node_propose_conf_change. Pass the entry kind and the bytes that
+/// raftcore_conf_change_encode produced. The log entry contains exactly these bytes. Fails with
+/// RAFTCORE_ERR_REFUSED when the bytes cannot be decoded.
 raftcore_status raftcore_node_propose_conf_change_entry(raftcore_node *node,
                                                         raftcore_entry_kind kind,
                                                         const void *data,
@@ -1790,23 +1861,24 @@ raftcore_status raftcore_node_propose_conf_change_entry(raftcore_node *node,
                                                         raftcore_error *error);
 
 /// Applies the membership change in a committed entry whose kind is not RAFTCORE_ENTRY_NORMAL. Call
-/// it for every such entry, in order, before its Ready is advanced. Omitting the call rejects the
-/// change, and all members must make the same decision. A change that no node can apply is skipped,
-/// and logged. The new membership is written to conf_state, which may be NULL; the caller then owns
-/// it and frees it with raftcore_conf_state_destroy. Store it with the application's state: the
-/// next snapshot needs it. NULL is written when a snapshot that contains the change was stepped
-/// meanwhile: in that case take no snapshot of your own before that one is restored.
+/// it for every such entry, in order, before the entry's Ready is advanced. To veto a change, omit
+/// the call; all members must then veto that change. A change that is invalid is logged, and every
+/// node skips it. Unless the argument conf_state is NULL, the new membership is written to
+/// *conf_state. The caller owns that membership and frees it with raftcore_conf_state_destroy.
+/// Store the membership with the application's state, because the next snapshot needs it. If the
+/// node has meanwhile received a snapshot that already contains the change, *conf_state is set to
+/// NULL. In that case, take no snapshot of your own until the received snapshot is restored.
 raftcore_status raftcore_node_apply_conf_change_entry(raftcore_node *node,
                                                       const raftcore_entry *entry,
                                                       raftcore_conf_state **conf_state,
                                                       raftcore_error *error);
 
-/// As raftcore_node_apply_conf_change_entry, with a change that the application decoded from the
-/// entry, and may have altered: a step whose node it sets to zero is rejected. Every member must
-/// alter it in the same way. With asynchronous storage writes apply the entry itself where you can:
-/// only the entry's index shows whether a newer snapshot contains the change already. The new
-/// membership is written to conf_state, which may be NULL; the caller then owns it and frees it
-/// with raftcore_conf_state_destroy.
+/// As raftcore_node_apply_conf_change_entry, but takes a change that the application has decoded
+/// from the entry and may have altered. To reject one step of the change, set that step's node id
+/// to zero. Every member must alter the change in the same way. With asynchronous storage writes,
+/// prefer raftcore_node_apply_conf_change_entry: only the entry's index shows whether a newer
+/// snapshot already contains the change. Unless conf_state is NULL, it receives the new membership.
+/// The caller owns that membership and frees it with raftcore_conf_state_destroy.
 raftcore_status raftcore_node_apply_conf_change(raftcore_node *node,
                                                 const raftcore_conf_change *change,
                                                 raftcore_conf_state **conf_state,
@@ -1828,13 +1900,14 @@ raftcore_status raftcore_node_read_index(raftcore_node *node,
 
 /// The role of a node.
 typedef int32_t raftcore_role;
-/// Follows the leader of its term, if there is one.
+/// A follower: follows the leader of the current term, if there is one.
 #define RAFTCORE_ROLE_FOLLOWER 0
-/// Asks for votes.
+/// A candidate: requests votes to become the leader.
 #define RAFTCORE_ROLE_CANDIDATE 1
-/// Replicates its log.
+/// The leader: replicates its log to the other members.
 #define RAFTCORE_ROLE_LEADER 2
-/// Asks whether it would win an election, before it raises its term.
+/// A pre-candidate: runs a pre-vote to learn whether it could win an election, before it increments
+/// its term.
 #define RAFTCORE_ROLE_PRE_CANDIDATE 3
 
 /// The leader and the role, which help an application to route requests. They are not persisted.
@@ -1871,21 +1944,24 @@ typedef struct raftcore_read_states {
 /// The work that the application must do for a node. Do these steps in order, and skip any that is
 /// empty:
 ///
-/// 1. send messages: these need not wait for the disk (a leader's appends);
-/// 2. persist snapshot, entries and hard_state with raftcore_node_persist. An application with a
-///    log of its own writes them there first, in this order, in one transaction if it can, and
-///    syncs if must_sync;
-/// 3. send messages_after_sync, which require step 2 to be durable;
-/// 4. restore the application from snapshot, then apply committed in order: pass normal entries to
-///    the application, and all others to raftcore_node_apply_conf_change_entry;
+/// 1. send the Ready's messages (for example a leader's appends), which need not wait for the disk
+///    write;
+/// 2. persist snapshot, entries and hard_state with raftcore_node_persist. An application that has
+///    its own log first writes these three to that log, in this order and if possible in one
+///    transaction, and syncs if must_sync is set;
+/// 3. send messages_after_sync, once the snapshot, entries and hard_state of step 2 are durable;
+/// 4. restore the application's state from snapshot, then apply the committed entries in order:
+///    pass normal entries to the application, and membership changes to
+///    raftcore_node_apply_conf_change_entry;
 /// 5. answer the reads in read_states whose index is applied;
 /// 6. raftcore_node_advance.
 ///
-/// The Ready and everything it points to belongs to the node and is valid until it is given back,
-/// or the node is destroyed. Other calls may be made meanwhile, from this thread or another. Later
-/// releases may append fields: struct_size shows which fields the library has.
+/// The node owns the Ready and everything that it points to. This memory is valid until the Ready
+/// is advanced or released, or the node is destroyed. While the Ready is outstanding, any thread
+/// may make other calls on the node. Later releases may append fields: struct_size shows which
+/// fields the library has.
 typedef struct raftcore_ready {
-    /// The size of this struct in the library.
+    /// The size of this struct as the library was compiled, in bytes.
     size_t struct_size;
     /// The sequence number of this Ready on its node, counted from 1.
     uint64_t number;
@@ -1907,25 +1983,27 @@ typedef struct raftcore_ready {
     raftcore_messages messages_after_sync;
     /// Reads that can be answered once their index is applied.
     raftcore_read_states read_states;
-    /// 1: step 2 must be synced to disk before step 3. 0: a write without a sync is enough, because
-    /// the node can learn the lost state again.
+    /// 1 if snapshot, entries and hard_state must be synced to disk before messages_after_sync are
+    /// sent. 0 if a write without a sync is enough, because the node can relearn any state that a
+    /// crash loses.
     uint32_t must_sync;
     /// Reserved; always zero.
     uint32_t reserved;
-    /// Only with asynchronous storage writes: the messages to pass on after committed is applied.
+    /// Messages to dispatch after the committed entries are applied. Used only with asynchronous
+    /// storage writes.
     raftcore_messages messages_after_apply;
 #if defined(__arm__)
-    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
-    /// size.
+    /// Explicit trailing padding on 32-bit ARM. Without it, a field added later could fit into the
+    /// implicit padding, and leave the struct's size unchanged.
     uint32_t unused;
 #endif
 } raftcore_ready;
 
-/// Returns 1 if there is a Ready to take or the node is faulted, otherwise 0; or a raftcore_status
-/// below zero, when node is NULL or the call comes from inside a callback. While a Ready is
-/// outstanding it returns 0, except with asynchronous storage writes. After a 1,
-/// raftcore_node_ready may still write NULL, when the entries to be sent cannot be read. The call
-/// is cheap.
+/// Returns 1 if there is a Ready to take or the node is faulted, and 0 otherwise. Returns a
+/// negative raftcore_status when node is NULL or the call comes from inside a callback. While a
+/// Ready is outstanding it returns 0, except with asynchronous storage writes. Even after this
+/// function returns 1, raftcore_node_ready may write NULL if the entries to send cannot be read.
+/// The call is cheap.
 int32_t raftcore_node_has_ready(const raftcore_node *node);
 
 /// Takes the next Ready: writes its address to ready, or NULL when there is nothing to do. Only one
@@ -1933,8 +2011,8 @@ int32_t raftcore_node_has_ready(const raftcore_node *node);
 /// last one is advanced. Fails with the storage's error when committed entries cannot be read: call
 /// again.
 ///
-/// The Ready and everything it points to belongs to the node and is valid until it is given back,
-/// or the node is destroyed.
+/// The node owns the Ready and everything that it points to. This memory is valid until the Ready
+/// is advanced or released, or the node is destroyed.
 raftcore_status raftcore_node_ready(raftcore_node *node,
                                     const raftcore_ready **ready,
                                     raftcore_error *error);
@@ -1948,28 +2026,29 @@ raftcore_status raftcore_node_advance(raftcore_node *node,
                                       const raftcore_ready *ready,
                                       raftcore_error *error);
 
-/// For bindings only. Gives back a Ready and takes the next one in a single call. ready is
-/// advanced, or released with asynchronous storage writes; it may be NULL if there is none to give
-/// back. Writes the address of the next Ready to next, or NULL when there is nothing to do. Fails
-/// as raftcore_node_advance or raftcore_node_release do, and then ready is still outstanding. If
-/// ready was given back but the next Ready cannot be built, the call writes NULL, and
-/// raftcore_node_ready returns the error.
+/// For bindings only. Finishes one Ready and takes the next in a single call. The Ready passed as
+/// ready is advanced, or released if the node uses asynchronous storage writes. Pass NULL if there
+/// is no Ready to finish. The call writes the address of the next Ready to next, or NULL when there
+/// is nothing to do. If finishing fails, the call returns the error of raftcore_node_advance or
+/// raftcore_node_release, and ready stays outstanding. If only building the next Ready fails, the
+/// call writes NULL to next, and a later call of raftcore_node_ready returns the error.
 ///
-/// The next Ready and everything it points to belongs to the node and is valid until it is given
-/// back in turn, or the node is destroyed.
+/// The node owns the Ready that this call returns in `next`, and everything that the Ready points
+/// to. This memory is valid until that Ready is advanced or released, or the node is destroyed.
 raftcore_status raftcore_node_next(raftcore_node *node,
                                    const raftcore_ready *ready,
                                    const raftcore_ready **next,
                                    raftcore_error *error);
 
-/// As raftcore_node_next, for members in one process: a message of the next Ready whose receiver is
-/// among nodes is delivered before this call returns, and is not in the Ready. nodes is an array of
-/// count members in any order; NULL elements are skipped. messages_after_sync are delivered like
-/// this only with auto_persist, because then the storage already has the state that they
-/// acknowledge. A message that a member refuses is lost, as on a network.
+/// As raftcore_node_next, for members that run in one process. The argument `nodes` is an array of
+/// `count` members in any order; NULL elements are skipped. If a message of the next Ready is
+/// addressed to one of these members, this call delivers the message and removes it from the Ready.
+/// The messages in messages_after_sync are delivered only if auto_persist is set. They acknowledge
+/// state that must be stored first, and without auto_persist that state is not stored yet. If a
+/// member refuses a message, the message is lost, as on a network.
 ///
-/// The next Ready and everything it points to belongs to the node and is valid until it is given
-/// back in turn, or the node is destroyed.
+/// The node owns the Ready that is returned in *next, and everything that it points to. This memory
+/// is valid until that Ready is advanced or released, or the node is destroyed.
 raftcore_status raftcore_node_next_among(raftcore_node *node,
                                          const raftcore_ready *ready,
                                          raftcore_node *const *nodes,
@@ -1988,32 +2067,36 @@ raftcore_status raftcore_node_describe_ready(const raftcore_node *node,
 /* ------------------------------------------------------------------------------------------------
  * Persisting a Ready.
  *
- * raftcore_node_persist is all that a program with one group needs. A program with many groups in
- * one folder writes the Readies of all of them, and then makes them durable with one sync:
+ * An application with one group needs only raftcore_node_persist. An application with many groups
+ * in one data folder writes the Ready of each group, and then makes all the writes durable with
+ * one sync:
  *
  *     for (i = 0; i < count; i++) raftcore_node_write(nodes[i], readies[i], NULL, 0, &error);
  *     raftcore_folder_sync(folder, &error);
  *
- * After that it sends the messages_after_sync of each.
+ * After raftcore_folder_sync returns, the application sends the messages_after_sync of each Ready.
  * --------------------------------------------------------------------------------------------- */
 
-/// Stores snapshot, entries and hard state of the outstanding Ready. With a storage in a folder,
-/// they are durable when it returns, if must_sync is set; other calls on the node can run
-/// meanwhile. With the memory storage no payload is copied. Calling it twice is harmless.
+/// Stores the snapshot, entries and hard state of the outstanding Ready. If the storage is in a
+/// data folder and must_sync is set, the data is durable when this call returns. Other calls on the
+/// node can run during the disk write. With the memory storage, no payload is copied. Persisting a
+/// Ready twice is harmless.
 ///
-/// Fails with RAFTCORE_ERR_STALE_READY when ready is not the outstanding Ready,
-/// RAFTCORE_ERR_NOT_MEMORY when the storage is a table of callbacks. In a folder also with
-/// RAFTCORE_ERR_DISK_FULL: free some space and call it again. Or with RAFTCORE_ERR_STOPPED: the
-/// Ready is not durable, so send no more of its messages, and open the folder again.
+/// Persisting fails with RAFTCORE_ERR_STALE_READY when ready is not the outstanding Ready, and with
+/// RAFTCORE_ERR_NOT_MEMORY when the storage is implemented by callbacks. A storage in a data folder
+/// has two more errors. After RAFTCORE_ERR_DISK_FULL, free some space and repeat the call. After
+/// RAFTCORE_ERR_STOPPED, the Ready is not durable: send no more of its messages, and reopen the
+/// data folder.
 raftcore_status raftcore_node_persist(raftcore_node *node,
                                       const raftcore_ready *ready,
                                       raftcore_error *error);
 
-/// Bit of parts: the snapshot.
+/// Flag for raftcore_node_persist_parts: store the snapshot.
 #define RAFTCORE_PERSIST_SNAPSHOT 1
-/// Bit of parts: the entries. If the Ready has a snapshot, persist the snapshot first.
+/// Flag for raftcore_node_persist_parts: store the entries. If the Ready has a snapshot, persist
+/// the snapshot first.
 #define RAFTCORE_PERSIST_ENTRIES 2
-/// Bit of parts: the hard state.
+/// Flag for raftcore_node_persist_parts: store the hard state.
 #define RAFTCORE_PERSIST_HARD_STATE 4
 
 /// As raftcore_node_persist, but stores only the parts selected by RAFTCORE_PERSIST_ bits. It is
@@ -2023,10 +2106,10 @@ raftcore_status raftcore_node_persist_parts(raftcore_node *node,
                                             uint32_t parts,
                                             raftcore_error *error);
 
-/// As raftcore_node_persist, but in a folder the data is durable only after the next
-/// raftcore_folder_sync, which several groups can share. The write is atomic, and never becomes
-/// durable without the earlier writes. The same write stores records, an array of count elements:
-/// see raftcore_storage_write_records.
+/// Like raftcore_node_persist, but does not sync a data folder: the data is durable only after the
+/// next raftcore_folder_sync, which several groups can share. The write is atomic, and never
+/// becomes durable before earlier writes do. records is an array of count application records that
+/// are stored in the same atomic write: see raftcore_storage_write_records.
 raftcore_status raftcore_node_write(raftcore_node *node,
                                     const raftcore_ready *ready,
                                     const raftcore_record *records,
@@ -2036,15 +2119,15 @@ raftcore_status raftcore_node_write(raftcore_node *node,
 /* ------------------------------------------------------------------------------------------------
  * Stepping received messages.
  *
- * Pass each message from a peer to raftcore_node_step, as it was received. The other calls of this
- * chapter are for batches, for custom message formats, and for members in one process. If the node
- * refuses a message, the call returns RAFTCORE_ERR_REFUSED and the node does not change: no input
- * can harm it.
+ * Pass each message from a peer to raftcore_node_step, as it was received. The other functions in
+ * this section are for batches, for custom message formats, and for members in one process. If the
+ * node refuses a message, the call returns RAFTCORE_ERR_REFUSED and the node is unchanged. No
+ * input can harm the node.
  * --------------------------------------------------------------------------------------------- */
 
 /// Passes an encoded message from a peer to the node. The bytes are copied. RAFTCORE_ERR_REFUSED
-/// means that the node did not accept the message, and the error's detail gives the reason: drop it
-/// and continue.
+/// means that the node did not accept the message, and the error's detail gives the reason. In that
+/// case, drop the message and continue.
 raftcore_status raftcore_node_step(raftcore_node *node,
                                    const void *message,
                                    size_t len,
@@ -2071,10 +2154,10 @@ raftcore_status raftcore_node_step_packed(raftcore_node *node,
                                           raftcore_status *statuses,
                                           raftcore_error *error);
 
-/// Steps messages that are given as structs. It is for members in one process, and for transports
-/// with their own wire format. stride is sizeof(raftcore_message). All data that the messages point
-/// to is copied; encoded is ignored, response_number must be zero. Otherwise as
-/// raftcore_node_step_many.
+/// Steps messages that are given as structs. Use it for members in one process, and for transports
+/// with their own wire format. The array's stride is sizeof(raftcore_message). All data that the
+/// messages point to is copied. In each message, the field encoded is ignored and response_number
+/// must be zero. In all other respects it behaves as raftcore_node_step_many.
 raftcore_status raftcore_node_step_messages(raftcore_node *node,
                                             const raftcore_messages *messages,
                                             raftcore_status *statuses,
@@ -2096,12 +2179,13 @@ raftcore_status raftcore_node_step_from(raftcore_node *node,
                                         const raftcore_message *message,
                                         raftcore_error *error);
 
-/// As raftcore_node_step_from, for a whole list: steps each message into its receiver. messages is
-/// the Ready's messages or messages_after_sync. nodes is an array of the count members in this
-/// process, in any order; NULL elements are skipped. Messages for other members and storage
-/// responses are skipped. Every message is tried, even if an earlier one was refused. Returns
-/// RAFTCORE_OK if all were accepted, and otherwise the status of the first failure. Fails with
-/// RAFTCORE_ERR_STALE_READY when the Ready is not outstanding or the list is not in it.
+/// Calls the equivalent of raftcore_node_step_from for each message of a list, on the message's
+/// receiver. The argument messages is the Ready's field messages or messages_after_sync. The
+/// argument nodes is an array of count elements: the members in this process, in any order. NULL
+/// elements are skipped. Storage responses are skipped, and so are messages whose receiver is not
+/// in nodes. Every message is tried, even if an earlier one was refused. Returns RAFTCORE_OK if all
+/// were accepted, and otherwise the status of the first failure. Fails with
+/// RAFTCORE_ERR_STALE_READY if the Ready is not outstanding or the list is not part of it.
 raftcore_status raftcore_node_deliver(const raftcore_node *from,
                                       const raftcore_ready *ready,
                                       const raftcore_messages *messages,
@@ -2110,36 +2194,41 @@ raftcore_status raftcore_node_deliver(const raftcore_node *from,
                                       raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
- * Payloads that the program keeps.
+ * Kept payloads: entry payloads that stay in the application's memory and are never copied into
+ * the library.
  *
- * These calls are for bindings whose language already holds each payload in its own memory. The
- * binding passes only lengths, so nothing is copied. The library counts the lengths against its
- * limits as if it had the bytes. In a Ready or a storage, such an entry has a data.data of NULL
- * and a nonzero data.len; the binding finds the payload by index and term. Only non-empty payloads
- * of RAFTCORE_ENTRY_NORMAL entries can be kept. The library cannot encode such an entry or write
- * it to disk, so the node must not have RAFTCORE_FORM_ENCODED in its message_forms, nor a storage
- * in a folder. Any other node rejects kept payloads with RAFTCORE_ERR_MISUSE, also when they come
- * from another node or a memory storage.
+ * A binding whose language already holds each payload in its own memory can keep the payload
+ * there. The binding passes only the payload's length, so nothing is copied. The library counts
+ * that length against its limits as if it had the bytes. In a Ready or a storage, an entry with a
+ * kept payload has a NULL data.data and a nonzero data.len; the binding finds the payload by index
+ * and term. Only non-empty payloads of RAFTCORE_ENTRY_NORMAL entries can be kept. Without the
+ * bytes, the library cannot encode the entry or write it to disk. A node therefore rejects kept
+ * payloads with RAFTCORE_ERR_MISUSE if its message_forms include RAFTCORE_FORM_ENCODED or its
+ * storage is in a data folder. Such a node also rejects kept payloads that come from another node
+ * or from a memory storage.
  * --------------------------------------------------------------------------------------------- */
 
-/// The maximum length of a kept payload. Propose longer payloads with their bytes.
+/// The maximum length of a kept payload. The application keeps the bytes of such a payload, and
+/// tells the library only the length. Propose a longer payload with raftcore_node_propose, which
+/// copies the bytes.
 #define RAFTCORE_KEPT_MAX 4194304
 
-/// For bindings only. As raftcore_node_propose_many, with payloads that the program keeps: lengths
-/// is an array of count payload lengths. Only a leader accepts them, since they cannot be
-/// forwarded: otherwise RAFTCORE_ERR_DROPPED with RAFTCORE_DROP_FORWARDING_DISABLED. out may be
-/// NULL.
+/// For bindings only. As raftcore_node_propose_many, but the payloads stay in the application's
+/// memory: lengths is an array of count payload lengths. Such proposals cannot be forwarded, so
+/// only a leader accepts them. Any other node fails with RAFTCORE_ERR_DROPPED and the detail
+/// RAFTCORE_DROP_FORWARDING_DISABLED. out may be NULL.
 raftcore_status raftcore_node_propose_kept(raftcore_node *node,
                                            const uint64_t *lengths,
                                            size_t count,
                                            raftcore_proposed *out,
                                            raftcore_error *error);
 
-/// For bindings only. Steps an append from a peer whose payloads the program keeps. head is the
-/// message without its entries, of kind RAFTCORE_MESSAGE_APPEND. terms and lengths are arrays of
-/// count elements that describe the entries after head's index. Writes 1 to taken if the log now
-/// ends with the last of these entries, and so contains them all, and 0 if not. Otherwise as
-/// raftcore_node_step.
+/// For bindings only. Steps an append message from a peer, without copying the entries' payloads
+/// out of the application's memory. The argument `head` is the message without its entries, and has
+/// the kind RAFTCORE_MESSAGE_APPEND. The arrays `terms` and `lengths` have `count` elements: the
+/// term and payload length of each entry after head->index. After the call, `taken` is 1 if the log
+/// ends with the message's last entry, and 0 otherwise. A value of 1 implies that the log contains
+/// all of the message's entries. In all other respects this function behaves as raftcore_node_step.
 raftcore_status raftcore_node_step_kept(raftcore_node *node,
                                         const raftcore_message *head,
                                         const uint64_t *terms,
@@ -2151,19 +2240,21 @@ raftcore_status raftcore_node_step_kept(raftcore_node *node,
 /* ------------------------------------------------------------------------------------------------
  * Asynchronous storage writes.
  *
- * These calls are for applications that set async_storage_writes, and persist in one thread and
- * apply in another while the node keeps running. Each Ready contains work for both threads:
+ * These calls are for applications that set async_storage_writes. Such an application persists
+ * entries in an append thread and applies them in an apply thread, while the node keeps running.
+ * Each Ready contains work for both threads:
  *
- * - send messages at once;
- * - the append thread makes snapshot, entries and hard_state durable, with a sync if must_sync,
- *   in the order of the Readies, and then passes on messages_after_sync in their order;
- * - the apply thread applies snapshot and committed, in the order of the Readies, and then passes
- *   on messages_after_apply.
+ * - send the Ready's messages immediately;
+ * - the append thread stores each Ready's snapshot, entries and hard_state durably, in Ready
+ *   order, and syncs if must_sync is set; it then dispatches the Ready's messages_after_sync in
+ *   order;
+ * - the apply thread applies each Ready's snapshot and committed entries, in Ready order; it then
+ *   dispatches the Ready's messages_after_apply.
  *
- * To pass on a message means: if its response_number is zero, send it; otherwise call
- * raftcore_node_storage_response with that number. Readies are not advanced: the next Ready can be
- * taken at once, several may be outstanding, and each is given back with raftcore_node_release
- * when its memory is no longer needed.
+ * To dispatch a message, send it if its response_number is zero, and otherwise call
+ * raftcore_node_storage_response with that number. With asynchronous storage writes, Readies are
+ * not advanced: the next Ready can be taken immediately, and several may be outstanding. Release
+ * each Ready with raftcore_node_release when its memory is no longer needed.
  * --------------------------------------------------------------------------------------------- */
 
 /// Tells the node that the work of a storage thread is done: number is the response_number of a
@@ -2174,10 +2265,10 @@ raftcore_status raftcore_node_storage_response(raftcore_node *node,
                                                uint64_t number,
                                                raftcore_error *error);
 
-/// Gives back a Ready of a node with asynchronous storage writes. After success the Ready's memory
-/// is invalid. The call does not report the Ready's work as done. Fails with
-/// RAFTCORE_ERR_STALE_READY when it is not outstanding, RAFTCORE_ERR_ASYNC_STORAGE_WRITES when
-/// async_storage_writes is off.
+/// Releases a Ready of a node that uses asynchronous storage writes. After success the Ready's
+/// memory is invalid. The call does not report the Ready's work as done. Fails with
+/// RAFTCORE_ERR_STALE_READY when the Ready is not outstanding, and with
+/// RAFTCORE_ERR_ASYNC_STORAGE_WRITES when async_storage_writes is off.
 raftcore_status raftcore_node_release(raftcore_node *node,
                                       const raftcore_ready *ready,
                                       raftcore_error *error);
@@ -2193,36 +2284,39 @@ raftcore_status raftcore_node_release(raftcore_node *node,
 /// wake the waiting thread and join it first. Fails with RAFTCORE_ERR_READY_OUTSTANDING when the
 /// last Ready is not advanced.
 ///
-/// The Ready and everything it points to belongs to the node and is valid until it is given back,
-/// or the node is destroyed.
+/// The node owns the Ready and everything that it points to. This memory is valid until the Ready
+/// is advanced or released, or the node is destroyed.
 raftcore_status raftcore_node_poll_ready(raftcore_node *node,
                                          int32_t timeout_ms,
                                          const raftcore_ready **ready,
                                          raftcore_error *error);
 
-/// Wakes every raftcore_node_poll_ready that is waiting on this node. If none is waiting, the next
-/// one returns immediately. It may be called from any thread.
-raftcore_status raftcore_node_wake(raftcore_node *node, raftcore_error *error);
+/// Wakes every thread that is waiting in raftcore_node_poll_ready on this node. If no thread is
+/// waiting, the next raftcore_node_poll_ready returns immediately. This function may be called from
+/// any thread.
+raftcore_status raftcore_node_wake(raftcore_node *node,
+                                   raftcore_error *error);
 
 /// Writes to fd a file descriptor that is readable while there is a Ready to take, for epoll, poll,
 /// select, libevent, libuv or asyncio. It is level-triggered: readable as long as
 /// raftcore_node_has_ready returns 1, and not readable while a Ready is outstanding. It stays
 /// readable once the node is faulted: raftcore_node_ready then returns the error.
 ///
-/// The descriptor is created by the first call and belongs to the node, which closes it in
-/// raftcore_node_destroy: remove it from your event loop first. Watch it for reading and do nothing
-/// else with it; the library alone drains it. Fails with RAFTCORE_ERR_OS when there is no
-/// descriptor left.
+/// The first call of raftcore_node_ready_fd creates the file descriptor. The node owns the
+/// descriptor and closes it in raftcore_node_destroy, so remove it from your event loop first. Only
+/// watch the descriptor for readability; the library alone reads from it. Fails with
+/// RAFTCORE_ERR_OS when no file descriptor is available.
 ///
-/// On Windows it is a SOCKET, for select, WSAPoll, WSAEventSelect, libevent or libuv.
+/// On Windows the descriptor is a SOCKET, for use with select, WSAPoll, WSAEventSelect, libevent or
+/// libuv.
 raftcore_status raftcore_node_ready_fd(raftcore_node *node,
                                        int32_t *fd,
                                        raftcore_error *error);
 
 /// For bindings only. Writes to word the address of an int32_t that mirrors the result of
-/// raftcore_node_has_ready, so that it can be polled without a call. Each call on the node updates
-/// the value before it returns. Read it with an atomic load if other threads use the node. It
-/// belongs to the node, until that is destroyed.
+/// raftcore_node_has_ready, so that a binding can poll without calling the library. Each call on
+/// the node updates the value before it returns. Read the value with an atomic load if other
+/// threads use the node. The node owns the int32_t, which is valid until the node is destroyed.
 raftcore_status raftcore_node_ready_word(raftcore_node *node,
                                          const int32_t **word,
                                          raftcore_error *error);
@@ -2231,7 +2325,7 @@ raftcore_status raftcore_node_ready_word(raftcore_node *node,
  * Status and metrics of a node.
  * --------------------------------------------------------------------------------------------- */
 
-/// The state of a node. The caller provides it and sets struct_size.
+/// The state of a node. The caller allocates this struct and sets struct_size.
 typedef struct raftcore_node_state {
     /// sizeof(raftcore_node_state), set by the caller.
     size_t struct_size;
@@ -2239,17 +2333,17 @@ typedef struct raftcore_node_state {
     uint64_t id;
     /// The current term.
     uint64_t term;
-    /// The node that it voted for in the current term, or zero.
+    /// The id of the candidate that this node voted for in the current term, or zero.
     uint64_t vote;
     /// The highest index known to be committed.
     uint64_t commit;
-    /// The highest index that the application has applied, as of the last advance.
+    /// The highest index that the application has applied, as of the last advanced Ready.
     uint64_t applied;
     /// The leader of the current term, or zero if none is known.
     uint64_t leader;
-    /// The index of the first entry that is still in its log.
+    /// The index of the first entry that is still in the node's log.
     uint64_t first_index;
-    /// The index of the last entry of its log.
+    /// The index of the last entry in the node's log.
     uint64_t last_index;
     /// On a leader: the target of the current leadership transfer, or zero.
     uint64_t transferring_to;
@@ -2279,7 +2373,7 @@ typedef int32_t raftcore_progress_state;
 /// A leader's replication progress for one member. Later releases may append fields, so iterate
 /// with the array's stride.
 typedef struct raftcore_progress {
-    /// The member's id. The leader has an element too.
+    /// The member's id. The progress array also has an element for the leader itself.
     uint64_t id;
     /// The highest index that the member is known to have.
     uint64_t match_index;
@@ -2318,7 +2412,7 @@ typedef struct raftcore_progresses {
 
 /// A node's state, membership and replication progress at one instant.
 typedef struct raftcore_details {
-    /// The size of this struct in the library.
+    /// The size of this struct as the library was compiled, in bytes.
     size_t struct_size;
     /// The state of the node.
     const raftcore_node_state *state;
@@ -2330,10 +2424,11 @@ typedef struct raftcore_details {
 
 /// The length of the counter arrays that are indexed by message kind.
 #define RAFTCORE_METRICS_KINDS 32
-/// The length of the counter array that is indexed by RAFTCORE_REFUSAL_ constant.
+/// The length of raftcore_metrics.refused, which is indexed by the RAFTCORE_REFUSAL_ constants.
 #define RAFTCORE_METRICS_REFUSALS 32
 
-/// The counters of a node since it was created. The caller provides them and sets struct_size.
+/// The counters of a node since it was created. The caller allocates this struct and sets
+/// struct_size.
 typedef struct raftcore_metrics {
     /// sizeof(raftcore_metrics), set by the caller.
     size_t struct_size;
@@ -2341,37 +2436,41 @@ typedef struct raftcore_metrics {
     uint64_t elections;
     /// Elections won.
     uint64_t leaderships;
-    /// Entries appended as a leader because they were proposed.
+    /// The number of proposed entries that this node appended as leader.
     uint64_t proposals;
     /// Proposals dropped.
     uint64_t proposals_dropped;
-    /// Membership changes replaced by an empty entry.
+    /// The number of proposed membership changes that were not allowed and were replaced by an
+    /// empty entry.
     uint64_t conf_changes_replaced;
-    /// Entries learned to be committed.
+    /// The number of entries that this node has seen become committed.
     uint64_t committed;
-    /// Reads confirmed as a leader.
+    /// The number of read requests that this node confirmed as leader.
     uint64_t reads_confirmed;
     /// Snapshots sent.
     uint64_t snapshots_sent;
     /// Snapshots that the log was restored from.
     uint64_t snapshots_restored;
-    /// Messages not sent because the storage failed when it was read for them.
+    /// The number of messages that were not sent because reading their contents from the storage
+    /// failed.
     uint64_t sends_skipped;
-    /// Messages stepped, refused ones included, by RAFTCORE_MESSAGE_ kind.
+    /// The number of messages stepped, including refused ones, indexed by RAFTCORE_MESSAGE_ kind.
     uint64_t received[RAFTCORE_METRICS_KINDS];
     /// Messages handed to the application for sending, by RAFTCORE_MESSAGE_ kind.
     uint64_t sent[RAFTCORE_METRICS_KINDS];
-    /// Messages refused, by RAFTCORE_REFUSAL_ number.
+    /// The number of refused messages, indexed by the reason (a RAFTCORE_REFUSAL_ constant).
     uint64_t refused[RAFTCORE_METRICS_REFUSALS];
 } raftcore_metrics;
 
-/// Writes the state of the node to out, which has its struct_size set. Works on a faulted node too.
+/// Writes the state of the node to out. The caller must set out->struct_size first. Also works on a
+/// faulted node.
 raftcore_status raftcore_node_status(const raftcore_node *node,
                                      raftcore_node_state *out,
                                      raftcore_error *error);
 
-/// Writes to out the state, the membership and the progress of every member at one moment. The
-/// caller owns it and frees it with raftcore_details_destroy. Works on a faulted node too.
+/// Writes to out the node's state, its membership and the replication progress of every member, all
+/// taken at the same moment. The caller owns the result and frees it with raftcore_details_destroy.
+/// Also works on a faulted node.
 raftcore_status raftcore_node_details(const raftcore_node *node,
                                       raftcore_details **out,
                                       raftcore_error *error);
@@ -2379,7 +2478,8 @@ raftcore_status raftcore_node_details(const raftcore_node *node,
 /// Frees the result of raftcore_node_details. NULL is allowed.
 void raftcore_details_destroy(raftcore_details *details);
 
-/// Writes the counters to out, which has its struct_size set. Works on a faulted node too.
+/// Writes the node's counters to out. The caller must set out->struct_size first. Also works on a
+/// faulted node.
 raftcore_status raftcore_node_metrics(const raftcore_node *node,
                                       raftcore_metrics *out,
                                       raftcore_error *error);
@@ -2390,12 +2490,12 @@ raftcore_status raftcore_node_metrics(const raftcore_node *node,
  * The library prints nothing. A node reports its events to a log function, if one is set.
  * --------------------------------------------------------------------------------------------- */
 
-/// Sets the function that receives the node's log lines of the given level and above, and replaces
-/// the previous function. NULL removes the function; user_data and finalizer are then ignored.
-/// finalizer, which may be NULL, is called once with user_data after the function is replaced or
-/// the node is destroyed, when no thread is inside the function any more. It is not called if this
-/// call fails. The first log function immediately receives the node's assumptions about its
-/// membership at startup.
+/// Sets the callback that receives the node's log lines of the given level and above, replacing any
+/// previous callback. A NULL callback turns logging off; user_data and finalizer are then ignored.
+/// finalizer may be NULL. It is called once with user_data, after the callback is replaced or the
+/// node is destroyed and no thread is running the callback any more. finalizer is not called if
+/// this call fails. If the node had to make assumptions about its membership at startup, the first
+/// callback that is set immediately receives log lines about them.
 raftcore_status raftcore_node_set_log(raftcore_node *node,
                                       raftcore_log_level level,
                                       raftcore_log_fn log,
@@ -2404,12 +2504,12 @@ raftcore_status raftcore_node_set_log(raftcore_node *node,
                                       raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
- * Names and descriptions.
+ * Names and descriptions for logs and debugging.
  *
- * These functions are for logs and debugging. The names of kinds and roles are static strings that
- * are never NULL and must not be freed; an unknown value gives "unknown". Descriptions come in a
- * buffer that the caller owns and frees with raftcore_buffer_free. They use the format of etcd's
- * raft, in which this library's test scenarios are written.
+ * The names of message kinds and roles are static strings that are never NULL and must not be
+ * freed; an unknown value gives "unknown". Descriptions are returned in a buffer that the caller
+ * owns and frees with raftcore_buffer_free. Descriptions use the format of etcd's raft, as this
+ * library's test scenarios do.
  * --------------------------------------------------------------------------------------------- */
 
 /// The name of a role, for example "StateFollower".
@@ -2418,7 +2518,8 @@ const char *raftcore_role_text(raftcore_role role);
 /// The name of a progress state, for example "StateReplicate".
 const char *raftcore_progress_state_text(raftcore_progress_state state);
 
-/// The name of a message kind, for example "MsgApp"; also of kinds that never leave a node.
+/// Returns the name of a message kind, for example "MsgApp". Kinds that are only used inside a node
+/// have names too.
 const char *raftcore_message_kind_text(raftcore_message_kind kind);
 
 /// Describes the result of raftcore_node_details: one line for the node and, on a leader, one more
@@ -2427,8 +2528,8 @@ const char *raftcore_message_kind_text(raftcore_message_kind kind);
 ///     1 StateLeader Term:2 Vote:1 Commit:5 Lead:1 Applied:5 Log:1-6
 ///     2: StateReplicate match=5 next=6
 ///
-/// Works on a faulted node too, and includes the cause of the fault. The caller owns the buffer and
-/// frees it with raftcore_buffer_free.
+/// raftcore_node_describe also works on a faulted node, and then includes the cause of the fault.
+/// The caller owns the buffer and frees it with raftcore_buffer_free.
 raftcore_status raftcore_node_describe(const raftcore_node *node,
                                        raftcore_buffer *out,
                                        raftcore_error *error);
@@ -2438,7 +2539,8 @@ raftcore_status raftcore_node_describe(const raftcore_node *node,
 ///     1/4 EntryNormal "x"
 ///     1/5 EntryConfChangeV2 v3 r1
 ///
-/// The caller owns the buffer and frees it with raftcore_buffer_free.
+/// The description is written to the buffer out. The caller owns the buffer and frees it with
+/// raftcore_buffer_free.
 raftcore_status raftcore_entries_describe(const raftcore_entries *entries,
                                           raftcore_buffer *out,
                                           raftcore_error *error);
@@ -2471,7 +2573,7 @@ raftcore_status raftcore_conf_change_describe(const raftcore_conf_change *change
 /* ------------------------------------------------------------------------------------------------
  * Initialisers.
  *
- * These macros set struct_size and stride, and zero all other fields.
+ * The _INIT macros set struct_size and stride, and zero all other fields.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
  *     raftcore_conf_change change = RAFTCORE_CONF_CHANGE_INIT;
@@ -2507,13 +2609,14 @@ raftcore_status raftcore_conf_change_describe(const raftcore_conf_change *change
 /* ------------------------------------------------------------------------------------------------
  * Iterating over arrays.
  *
- * _at returns element i, which counts from 0 and must be below count. _next returns the element
- * after item: the first element if item is NULL, and NULL after the last.
+ * An array's _at function returns element i, which counts from 0 and must be below count. Its _next
+ * function returns the element after item: the first element if item is NULL, and NULL after the
+ * last element.
  *
  *     for (const raftcore_message *m = NULL; (m = raftcore_message_next(messages, m));)
  *
- * These functions are inline: the library does not export them. Through an FFI, compute the address
- * of element i as items + i * stride, counted in bytes.
+ * The _at and _next functions are inline: the library does not export them. From another language,
+ * compute the address of element i as items + i * stride, counted in bytes.
  * --------------------------------------------------------------------------------------------- */
 
 static inline const void *raftcore_array_at(const void *items, size_t stride, size_t i)

@@ -1,8 +1,9 @@
 /// raftcore.hpp: the Raft consensus core for C++17 and later, on top of raftcore.h.
 ///
-/// Header only, no dependency. What the calls mean stands in raftcore.h; this file adds what C++
-/// can: handles that free themselves, results that cannot be ignored, ranges over a Ready, and
-/// callbacks that are objects. It compiles to the C calls and works without exceptions too.
+/// This C++ API is header only and has no other dependency. raftcore.h documents what each call
+/// does. The C++ API adds handles that free themselves, results that cannot be ignored, ranges over
+/// a Ready, and callback objects. It compiles down to the C calls and also works without
+/// exceptions.
 ///
 ///     raftcore::node node = raftcore::node::create(raftcore::config(my_id)).value();
 ///     while (raftcore::ready ready = node.next_ready().value()) {
@@ -11,13 +12,14 @@
 ///         node.advance(ready).value();
 ///     }
 ///
-/// ERRORS. A call that can fail returns a result. Ask it (`if (!result)`, `result.error()`), or
-/// take its value(), which throws raftcore::exception when the call failed, and ends the process
-/// where exceptions are switched off. Nothing else here throws, except for want of memory.
+/// ERRORS. A call that can fail returns a `result`. Check it with `if (!result)` and
+/// `result.error()`, or call its value(). If the call failed, value() throws raftcore::exception,
+/// or ends the process when exceptions are disabled. Nothing else in this API throws, except when
+/// memory allocation fails.
 ///
-/// LIFETIME. A ready and what is reached through it are views, valid until the advance of that
-/// ready or the end of the node. Everything else that is returned owns what it holds. A handle that
-/// was moved from is empty: assign to it or let it go.
+/// LIFETIME. A `ready` and all data reached through it are views. They are valid until that ready
+/// is advanced or the node is destroyed. Every other returned object owns its data. A moved-from
+/// handle is empty: only assign to it or destroy it.
 #ifndef RAFTCORE_HPP
 #define RAFTCORE_HPP
 

@@ -5,9 +5,9 @@
  *
  * OVERVIEW
  *
- * A program supplies a state machine, a folder, its id and the initial members. The host handles
- * the log on disk, the network, elections, snapshots and restarts. Programs that bring their own
- * storage and network use raftcore.h alone.
+ * The application supplies a state machine, a data folder, its member id and the initial members.
+ * The host handles the log on disk, the network, elections, snapshots and restarts. Applications
+ * that bring their own storage and network use raftcore.h alone.
  *
  *     const raftcore_address members[] = {{1, "a:7001"}, {2, "b:7001"}, {3, "c:7001"}};
  *     raftcore_host_options options = RAFTCORE_HOST_OPTIONS_INIT;
@@ -30,31 +30,36 @@
  *     raftcore_host_close(host, NULL);
  *     raftcore_group_destroy(group);
  *
- * The rules of raftcore.h for threads, ownership, errors, arguments and the ABI apply here too.
+ * The rules in raftcore.h for threads, ownership, errors, arguments and the ABI also apply to
+ * raftcore_host.h.
  *
  * THREADS. A host has a pool of at most 64 threads, named raftcore-host. They start when there is
  * work and exit when they are idle, at the latest in raftcore_host_close. Any of them may run any
  * callback of the program, so keep no state in thread-local variables.
  *
- * The functions of one state machine and the readers of its group run one at a time. The answer
- * callbacks of one group run one at a time, in the order of the answers. Everything else can run
- * concurrently: the state machines of different groups, a state machine and an answer callback, and
- * on_event. Data that they share needs a lock. A slow function delays only work that depends on it.
+ * Within one group, the state machine's functions and the readers (raftcore_reader_fn) run one at a
+ * time. The group's answer callbacks, which deliver the results of calls, also run one at a time,
+ * in the order of the results. Everything else can run concurrently: the state machines of
+ * different groups, a state machine and an answer callback, and on_event. Data that concurrent
+ * callbacks share needs a lock. A slow callback delays only the work that depends on it.
  *
- * With the option single_thread, one thread runs all of these except on_event, save_frozen and the
- * sink of a backup. They need no lock then, and may use thread-local variables; a slow one delays
- * all groups. Every thread that runs callbacks has the process's default stack size, but at least
- * 8 MiB.
+ * With the option single_thread, one thread runs all state machines, readers and answer callbacks.
+ * That thread does not run on_event, save_frozen or the sink (output callback) of a backup. The
+ * callbacks on that thread need no lock and may use thread-local variables, but a slow callback
+ * delays all groups. Every host thread that runs callbacks has the stack size of the main thread,
+ * but at least 8 MiB.
  *
- * A forked child keeps neither the port nor the folder, and its calls fail with
- * RAFTCORE_ERR_MISUSE.
+ * A forked child process does not hold the host's listening port or data folder open. The child's
+ * calls on the host fail with RAFTCORE_ERR_MISUSE.
  *
- * CHAPTERS. Outputs and inputs; State machines; Failures of a state machine; Events; Options of a
- * host; Hosts; Answers; Groups; Reads by function, local reads and waits; Sessions; Members of a
- * group; Work that only the leader does; Snapshots on request, and stopping a member; Backups;
- * Upgrades; Comparing states, and skipping a command; Recovering a lost quorum across machines;
- * Many groups; Status of a group; Testing a state machine; Calls for bindings; Initialisers and
- * arrays of a host.
+ * CHAPTERS. The byte streams that state machine callbacks write to and read from; State machines;
+ * Failures of a state machine; Events; Options of a host; Hosts; Answers; Groups; Reads that run a
+ * callback, reads of this member's local state, and calls that wait for commands; Sessions; Members
+ * of a group; Work that only the leader does; Snapshots on request, and stopping a member; Backups;
+ * Upgrades; Comparing the members' states, and skipping a command that fails on every member;
+ * Recovering a lost quorum across machines; Functions for a host that runs several Raft groups;
+ * Status of a group; Testing a state machine; Calls for bindings; Struct initialisers and array
+ * accessors of the host API.
  */
 
 #ifndef RAFTCORE_HOST_H
@@ -67,7 +72,7 @@ extern "C" {
 #endif
 
 /* ------------------------------------------------------------------------------------------------
- * Outputs and inputs.
+ * The byte streams that state machine callbacks write to and read from.
  *
  * A state machine writes results and snapshots to a raftcore_output, and reads a snapshot from a
  * raftcore_input. Both belong to the host, and are valid only during the callback that received
@@ -80,8 +85,8 @@ typedef struct raftcore_output raftcore_output;
 /// A byte stream that a callback reads with raftcore_input_read.
 typedef struct raftcore_input raftcore_input;
 
-/// Appends bytes to an output. It fails when a snapshot cannot be written: return that status from
-/// the callback.
+/// Appends bytes to an output stream. The call fails if the stream is a snapshot and writing it
+/// fails. Your callback should then return the status that this call returned.
 raftcore_status raftcore_output_write(raftcore_output *output,
                                       const void *data,
                                       size_t len,
@@ -98,13 +103,14 @@ raftcore_status raftcore_input_read(raftcore_input *input,
 /* ------------------------------------------------------------------------------------------------
  * State machines.
  *
- * The replicated part of a program. All members apply the same commands in the same order, so
- * apply must depend on nothing else: no clock, no randomness, no files that other members lack.
+ * A state machine is the replicated part of an application. All members apply the same commands in
+ * the same order, so apply must depend only on the state and the command. It must not use a clock,
+ * randomness, or files that other members do not have.
  *
- * The host calls the functions of one raftcore_state_machine one at a time, on its own threads.
- * Inside them, blocking calls to the host fail with RAFTCORE_ERR_REENTRY: use the _async forms.
- * The functions must not longjmp; a C++ exception that escapes from them aborts the process. A
- * function that fails gives its reason to raftcore_state_machine_fail.
+ * The host calls the functions of one raftcore_state_machine one at a time, on the host's own
+ * threads. Inside these functions, blocking calls to the host fail with RAFTCORE_ERR_REENTRY: use
+ * the _async forms. The functions must not longjmp; a C++ exception that escapes from them aborts
+ * the process. A function that fails passes its error message to raftcore_state_machine_fail.
  * --------------------------------------------------------------------------------------------- */
 
 /// A command with its index and timestamp, which are the same on all members.
@@ -118,7 +124,7 @@ typedef struct raftcore_command {
     raftcore_slice data;
 } raftcore_command;
 
-/// Commands that were committed together, at least one.
+/// A batch of one or more commands that were committed together.
 typedef struct raftcore_commands {
     /// The first element.
     const raftcore_command *items;
@@ -134,62 +140,68 @@ typedef struct raftcore_applied {
     /// RAFTCORE_OK or RAFTCORE_ERR_REJECTED; any other status stops this member. It is preset to
     /// RAFTCORE_OK.
     raftcore_status status;
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     uint32_t reserved;
     /// The command's result, or the reason for rejecting it. It is preset to empty.
     raftcore_slice data;
 } raftcore_applied;
 
-/// Applies a command. The bytes that it writes to answer go to the caller of the proposal, on
-/// whichever member that is. It returns RAFTCORE_OK, or RAFTCORE_ERR_REJECTED before it has changed
-/// anything, with the reason in answer. Any other status stops this member.
+/// Applies a command. The bytes that the callback writes to answer are returned to the caller that
+/// proposed the command, on whichever member that caller is. Return RAFTCORE_OK, or return
+/// RAFTCORE_ERR_REJECTED without having changed any state and write the reason to answer. Any other
+/// status stops this member.
 typedef raftcore_status (*raftcore_apply_fn)(void *user_data,
                                              const raftcore_command *command,
                                              raftcore_output *answer);
 
-/// Applies commands in order, and fills applied, which has one element for each command. The data
-/// that an element points to must stay valid until the next call of any function of this state
-/// machine. If a command stops this member, the later commands need not be applied. The host
-/// reports that command as the failed one, so set the error status on no other element. If the
-/// batch fails as a whole, call raftcore_state_machine_fail, which discards all results.
+/// Applies the commands in order, and writes each command's result to the corresponding element of
+/// the array named applied. The data that an element points to must stay valid until the next call
+/// of any function of this state machine. A failed command stops this member, so the commands after
+/// it need not be applied. Set the error status only on the failed command's element, because the
+/// host uses that status to report which command failed. If the batch fails as a whole, call
+/// raftcore_state_machine_fail, which discards all results.
 typedef void (*raftcore_apply_many_fn)(void *user_data,
                                        const raftcore_commands *commands,
                                        raftcore_applied *applied);
 
-/// Answers a query. It sees everything that was acknowledged before the query was asked.
+/// Answers a query from the state machine's state. That state includes every command that was
+/// acknowledged before the query was made.
 typedef void (*raftcore_read_fn)(void *user_data, raftcore_slice query, raftcore_output *answer);
 
-/// Writes the whole state, or the copy that freeze returned, to output. Any status other than
-/// RAFTCORE_OK means failure, and the host tries again later.
+/// Writes the state machine's whole state, or the copy that its freeze callback returned, to
+/// output. Any status other than RAFTCORE_OK means failure, and the host tries again later.
 typedef raftcore_status (*raftcore_save_fn)(void *user_data, raftcore_output *output);
 
 /// Replaces the whole state by one that was saved, on this member or another. Any status other than
 /// RAFTCORE_OK stops this member.
 typedef raftcore_status (*raftcore_restore_fn)(void *user_data, raftcore_input *input);
 
-/// Returns a point-in-time copy of the state, which is written while further commands are applied;
-/// NULL when there is no cheap copy now.
+/// Returns a point-in-time copy of the state, which save_frozen writes to a snapshot while further
+/// commands are applied. Returns NULL if no cheap copy can be made at the moment.
 typedef void *(*raftcore_freeze_fn)(void *user_data);
 
-/// Makes everything that was applied durable, together with mark, in one transaction. Any status
-/// other than RAFTCORE_OK stops this member.
+/// Makes the effects of all applied commands durable in one transaction, together with mark, the
+/// host's record of how far commands were applied. Any status other than RAFTCORE_OK stops this
+/// member.
 typedef raftcore_status (*raftcore_persist_fn)(void *user_data, raftcore_slice mark);
 
-/// Returns the time at which on_deadline is to be called next, in microseconds since 1970; 0:
-/// never. The result must depend on the state alone. The host asks after each batch of commands,
-/// and after restore.
+/// Returns the time at which the host should next call on_deadline, in microseconds since 1970, or
+/// 0 for never. The result must depend on the state alone. The host calls this function after each
+/// batch of commands, and after restore.
 typedef uint64_t (*raftcore_next_deadline_fn)(void *user_data);
 
-/// Handles everything that is due at at->time_us, so that next_deadline then returns a later time
-/// or 0. All members call it at the same position in the command sequence. It counts as a command:
-/// at has an index of its own, and no data. Any status other than RAFTCORE_OK stops this member.
+/// Handles all timers that are due at at->time_us, so that next_deadline then returns a later time
+/// or 0. All members call this function at the same position in the command sequence. The call
+/// counts as a command: the argument at has an index of its own, and no data. Any status other than
+/// RAFTCORE_OK stops this member.
 typedef raftcore_status (*raftcore_on_deadline_fn)(void *user_data, const raftcore_command *at);
 
-/// Announces the state machine version that applies to all later calls. The version is 1 until the
-/// first call, and only increases. The host calls this function at the log position where the
-/// version increases, before it uses a stored state of a version above 1, and again after restore.
-/// So convert the state only if it has not been converted yet. Any status other than RAFTCORE_OK
-/// stops this member.
+/// Tells the state machine which version it must behave as in all later callbacks. The version is 1
+/// until this function is first called, and only increases. The host calls this function in three
+/// cases: at the log position where the version increases, before using a stored state whose
+/// version is above 1, and after the restore callback. The function may thus receive the same
+/// version more than once, so convert the state only if it has not been converted yet. Any status
+/// other than RAFTCORE_OK stops this member.
 typedef raftcore_status (*raftcore_on_version_fn)(void *user_data, uint32_t version);
 
 /// The callbacks of a state machine. save, restore, and one of apply and apply_many are required;
@@ -197,69 +209,78 @@ typedef raftcore_status (*raftcore_on_version_fn)(void *user_data, uint32_t vers
 typedef struct raftcore_state_machine {
     /// sizeof(raftcore_state_machine), set by the caller.
     size_t struct_size;
-    /// Passed to every function.
+    /// An application pointer that is passed to the state machine's callbacks.
     void *user_data;
     /// Applies one command.
     raftcore_apply_fn apply;
-    /// Answers queries. NULL: the answer is empty.
+    /// Answers read queries. If NULL, every query returns an empty result.
     raftcore_read_fn read;
-    /// Writes the whole state, for members that are behind and for a restart. No commands are
-    /// applied meanwhile.
+    /// Writes the whole state as a snapshot, which is used to catch up lagging members and to
+    /// restart. No commands are applied while it runs.
     raftcore_save_fn save;
-    /// Replaces the whole state. It is not called on a first start.
+    /// Replaces the whole state with the contents of a snapshot. It is not called when the member
+    /// starts for the first time.
     raftcore_restore_fn restore;
-    /// Called exactly once with user_data, when the host does not need it any more.
+    /// Called exactly once with user_data, when the host no longer needs the state machine.
     raftcore_finalizer_fn finalizer;
-    /// Applies commands in batches, for languages in which a callback is expensive. The host
-    /// prefers it to apply.
+    /// Applies commands in batches, for languages in which a callback is expensive. If both are
+    /// set, the host calls apply_many instead of apply.
     raftcore_apply_many_fn apply_many;
     /// Returns a point-in-time copy of the state, which save_frozen writes.
     raftcore_freeze_fn freeze;
     /// Writes a state copy that freeze returned, on another thread and concurrently with the other
     /// functions. Its user_data is that copy.
     raftcore_save_fn save_frozen;
-    /// Frees a copy that freeze returned. Its user_data is the copy.
+    /// Frees a copy of the state that freeze returned. The callback receives that copy as its
+    /// user_data.
     raftcore_finalizer_fn free_frozen;
-    /// Commits the changes of a state machine that has its own durable storage. Commands applied
-    /// since the last call must not survive a crash unless this function has committed them.
+    /// Commits the changes of a state machine that has its own durable storage. Only this function
+    /// may make changes durable: after a crash, the stored state must not include any command
+    /// applied since the last commit.
     raftcore_persist_fn persist;
-    /// Writes the mark of the last persist that succeeded, or nothing. It is called once at
-    /// startup, and the commands after the mark are applied again. Any status other than
-    /// RAFTCORE_OK stops this member.
+    /// Reports which commands the state machine's own storage already contains. Each persist call
+    /// receives a mark: bytes that record how far commands were applied. This callback outputs the
+    /// mark of the last successful persist call, or nothing if there was no such call. The host
+    /// calls this callback once at startup, and then reapplies the commands after the mark. Any
+    /// status other than RAFTCORE_OK stops this member.
     raftcore_save_fn persisted;
-    /// Returns the next deadline, for a state machine with timers. It requires on_deadline.
+    /// Returns the next deadline, for a state machine with timers. If this callback is set,
+    /// on_deadline must be set too.
     raftcore_next_deadline_fn next_deadline;
-    /// Called when that deadline has come.
+    /// Called when the deadline that next_deadline returned is reached.
     raftcore_on_deadline_fn on_deadline;
     /// Called with the state machine version that the group uses.
     raftcore_on_version_fn on_version;
-    /// Writes bytes that are equal for equal states, for raftcore_group_verify. If it is NULL or
-    /// returns RAFTCORE_ERR_UNAVAILABLE, the host hashes what save writes. After another error this
-    /// member reports no digest, and keeps running.
+    /// Writes a digest of the state for raftcore_group_verify: equal states must give equal bytes.
+    /// If this callback is NULL or returns RAFTCORE_ERR_UNAVAILABLE, the host hashes the output of
+    /// save instead. If it returns any other error, this member reports no digest, and keeps
+    /// running.
     raftcore_save_fn state_digest;
     /// The latest version of the state machine that this program supports. 0 counts as 1.
     uint32_t machine_version;
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     uint32_t reserved;
 } raftcore_state_machine;
 
 /* ------------------------------------------------------------------------------------------------
  * Failures of a state machine.
  *
- * A state machine function can give a message for its failure. The message goes to the caller of a
- * read, or into the event and the errors that report a failed snapshot or a stopped member.
+ * A state machine callback that fails can supply an error message. For a failed read, the read's
+ * caller gets the message. For a failed snapshot or a stopped member, the message appears in the
+ * event and in the errors that report the failure.
  * --------------------------------------------------------------------------------------------- */
 
-/// Marks the running function of a state machine as failed, whatever it returns, and gives the
-/// reason, which is copied. Call it on the thread of that function, in apply_many, read, save,
-/// restore, freeze, save_frozen, persist, persisted, on_deadline, on_version or state_digest, or in
-/// a raftcore_reader_fn, a raftcore_sink_fn or a raftcore_source_fn. Anywhere else it fails with
-/// RAFTCORE_ERR_MISUSE: apply writes its reason to its answer.
+/// Marks the running state machine function as failed, regardless of its return value. reason is
+/// the error message, and is copied. Call this from inside the failing function, on the same
+/// thread. It is allowed in apply_many, read, save, restore, freeze, save_frozen, persist,
+/// persisted, on_deadline, on_version and state_digest, and in a raftcore_reader_fn, a
+/// raftcore_sink_fn or a raftcore_source_fn. Anywhere else the call fails with RAFTCORE_ERR_MISUSE.
+/// In particular, apply cannot use it: apply must write its error message to its `answer` argument.
 ///
-/// A failed read ends with RAFTCORE_ERR_REJECTED and the reason, and the member keeps running. A
-/// failed freeze is reported as a warning, and save writes the next snapshot. A failed apply_many
-/// stops this member, and all its results are discarded. The other functions fail as if they had
-/// returned an error.
+/// If read fails, the read call ends with RAFTCORE_ERR_REJECTED and the reason, and the member
+/// keeps running. If freeze fails, the host reports a warning and uses save for the next snapshot.
+/// If apply_many fails, this member stops, and all results of the batch are discarded. The other
+/// state machine functions fail as if they had returned an error.
 raftcore_status raftcore_state_machine_fail(const char *reason,
                                             raftcore_error *error);
 
@@ -271,8 +292,8 @@ raftcore_status raftcore_state_machine_fail(const char *reason,
 typedef int32_t raftcore_event_kind;
 /// An event that has no specific kind.
 #define RAFTCORE_EVENT_OTHER 0
-/// The group's leader has changed; host is zero if no leader is known. The leader itself gets this
-/// event once its state is up to date.
+/// The group's leader has changed. The event's host field is the new leader, or zero if no leader
+/// is known. The leader itself gets this event once its state is up to date.
 #define RAFTCORE_EVENT_LEADER 1
 /// The members of a group have changed.
 #define RAFTCORE_EVENT_MEMBERS 2
@@ -284,7 +305,7 @@ typedef int32_t raftcore_event_kind;
 #define RAFTCORE_EVENT_CONNECTION 5
 /// A problem occurred that does not stop the host.
 #define RAFTCORE_EVENT_WARNING 6
-/// This process cannot continue in a group.
+/// This host has stopped running a group, because of an error that it cannot recover from.
 #define RAFTCORE_EVENT_STOPPED 7
 
 /// An event for operators. It is valid only during the callback.
@@ -299,11 +320,13 @@ typedef struct raftcore_event {
     uint64_t group;
     /// The id of the host that the event concerns, if any.
     uint64_t host;
-    /// The leader's term, or the index of the last entry in a snapshot.
+    /// For RAFTCORE_EVENT_LEADER, the leader's term. For RAFTCORE_EVENT_SNAPSHOT, the index of the
+    /// last entry in the snapshot.
     uint64_t number;
-    /// The voters, or the founders that the group is waiting for.
+    /// For RAFTCORE_EVENT_MEMBERS, the voters. For RAFTCORE_EVENT_WAITS_FOR_FOUNDERS, the initial
+    /// members that the group is waiting for.
     raftcore_ids hosts;
-    /// The hosts that are catching up.
+    /// For RAFTCORE_EVENT_MEMBERS, the hosts that are learners (non-voting members).
     raftcore_ids learners;
     /// The event as a line for a log, in UTF-8.
     const char *text;
@@ -331,18 +354,21 @@ typedef struct raftcore_address {
     const char *address;
 } raftcore_address;
 
-/// Selects whether a host founds or joins a group of which its folder has never been a member.
-/// Later starts ignore it.
+/// Selects whether a host bootstraps (founds) a new group or waits to join an existing one. It
+/// applies only if the host's data folder has never held a member of that group; later starts
+/// ignore it.
 typedef int32_t raftcore_first_start;
-/// The host founds the group if it is listed in members, and otherwise waits to be added. A founder
-/// first waits 2.5 election timeouts for members of an existing group to connect, because it may
-/// have lost its disk.
+/// The host bootstraps the group if the host is listed in the members option, and otherwise waits
+/// to be added. An empty data folder can also mean that the group already exists and this host has
+/// lost its disk. So before bootstrapping, the host waits 2.5 election timeouts for members of an
+/// existing group to connect.
 #define RAFTCORE_FIRST_START_AUTO 0
-/// The host founds the group without waiting for an existing one. Use this only for the cluster's
-/// very first start.
+/// The host founds (bootstraps) a new group without the wait of RAFTCORE_FIRST_START_AUTO. That
+/// wait protects a host that has lost its disk from creating its group a second time. So use this
+/// value only for the cluster's very first start.
 #define RAFTCORE_FIRST_START_FOUND 1
-/// The host never founds a group, and waits to be added. This is the safe choice for every start
-/// after the cluster's first.
+/// The host never bootstraps a group, and waits to be added. This is the safe choice for every
+/// start after the cluster's first.
 #define RAFTCORE_FIRST_START_JOIN 2
 
 /// The options of a host. A field that is 0 or NULL takes its default. Strings are UTF-8.
@@ -354,12 +380,13 @@ typedef struct raftcore_host_options {
     /// The initial members, which must be the same on all hosts. A host that is not among them
     /// waits until a member adds it.
     const raftcore_address *members;
-    /// The number of elements.
+    /// The number of elements in members.
     size_t member_count;
     /// The address to listen on. Default: this host's address in members.
     const char *listen;
-    /// The address that other hosts use to reach this host. Default: the listen address; if that is
-    /// a wildcard, this host's address in members or the address that it was added with.
+    /// The address that other hosts use to reach this host. Defaults to the listen address. If the
+    /// listen address is a wildcard, defaults to this host's address in members, or to the address
+    /// with which it was added to a group.
     const char *address;
     /// The default timeout of calls, in milliseconds. Default 10,000.
     uint32_t timeout_ms;
@@ -382,39 +409,43 @@ typedef struct raftcore_host_options {
     uint64_t reserve_bytes;
     /// The memory limit for recent log entries, in bytes. Default 64 MiB.
     uint64_t memory_bytes;
-    /// A PEM file with the certificates of the authority that all hosts trust. It enables
-    /// encryption and authentication. Default none: this host then talks only to its own machine.
+    /// A PEM file with the certificates of the certificate authority that all hosts trust. Setting
+    /// it enables encryption and authentication. Default none: this host then communicates only
+    /// with hosts on the same machine, unless allow_unencrypted_network is 1.
     const char *tls_authority;
-    /// A file with the certificate of this host, for the name or the IP address in its address.
+    /// A file with this host's TLS certificate, issued for the host name or IP address in this
+    /// host's network address.
     const char *tls_certificate;
     /// A file with the private key for tls_certificate.
     const char *tls_key;
     /// 1 allows connections to other machines without encryption or authentication.
     uint32_t allow_unencrypted_network;
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     uint32_t reserved;
-    /// Receives events about leaders, members, snapshots and faults. Default: warnings, stops and
-    /// waits for founders are written to standard error.
+    /// Receives events about leaders, members, snapshots and faults. Without this callback, the
+    /// host writes to standard error when there is a warning, when a group stops, and when a new
+    /// group waits for its initial members.
     raftcore_event_fn on_event;
     /// Passed to on_event.
     void *event_user_data;
     /// Called once with event_user_data after the last event, also when opening the host fails. May
     /// be NULL.
     raftcore_finalizer_fn event_finalizer;
-    /// Whether this host founds its groups or joins them.
+    /// Whether this host bootstraps its groups on their first start, or waits to be added to them.
     raftcore_first_start first_start;
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     uint32_t reserved2;
-    /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other; a
-    /// host without a name accepts all. The name is not stored. Default none.
+    /// The name of the cluster, 1 to 255 bytes. Hosts with different cluster names refuse each
+    /// other's connections; a host without a name accepts any name. The name is not stored on disk.
+    /// Default none.
     const char *cluster;
 #if defined(__arm__)
-    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
-    /// size.
+    /// Explicit padding on 32-bit ARM. It ensures that a field added later increases the struct's
+    /// size, rather than occupying implicit padding.
     uint32_t unused;
 #endif
-    /// Up to 1,024 bytes that every member shows in its status for this host, such as the address
-    /// of its HTTP server. Default none.
+    /// Up to 1,024 bytes of application data about this host, such as the address of its HTTP
+    /// server. Every member shows them in its group status. Default none.
     raftcore_slice metadata;
     /// How long a group remembers a request id of raftcore_group_propose_once, in milliseconds.
     /// Default 600,000.
@@ -422,59 +453,63 @@ typedef struct raftcore_host_options {
     /// The memory limit for request ids and their results in each group, in bytes. Default 64 MiB,
     /// at most 1 GiB.
     uint64_t max_request_bytes;
-    /// The interval in milliseconds at which the host calls a state machine's persist function.
-    /// Default: only with snapshots, and when the group is closed.
+    /// The maximum time in milliseconds between applying a command and the next call of the state
+    /// machine's persist function. By default the host calls persist only when it takes a snapshot
+    /// or closes the group.
     uint32_t persist_interval_ms;
-    /// 1: spread the leaders of the groups evenly over the hosts that are up and have this option.
+    /// If 1, group leaders are spread evenly over the running hosts that have set this option.
     uint32_t balance_leaders;
-    /// 1: the tool raftcore cannot reach this host. By default it can, through a local socket, for
-    /// users who may write the folder.
+    /// If 1, the raftcore command-line tool cannot connect to this host. By default the tool
+    /// connects through a local socket, which is open to users with write access to the data
+    /// folder.
     uint32_t disable_control;
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     uint32_t reserved3;
-    /// 1: one thread runs all state machines, readers, their finalizers and the answer callbacks,
-    /// so a slow one delays all groups. This is the default for programs compiled with the header
-    /// of 0.1.1. 2 is for bindings only: as 1, but answer callbacks stay in the thread pool, so
-    /// they must not run application code.
+    /// If 1, a single thread runs all state machines and read callbacks, their finalizers, and the
+    /// answer callbacks. A slow callback then delays all groups. Programs compiled with the header
+    /// of release 0.1.1 get 1 by default. The value 2 is for bindings only. It is like 1, except
+    /// that answer callbacks run in the thread pool and must not run application code.
     uint32_t single_thread;
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     uint32_t reserved4;
 } raftcore_host_options;
 
 /* ------------------------------------------------------------------------------------------------
  * Hosts.
  *
- * A host is a process of a replicated service: one folder, one address, any number of groups.
+ * A host is one process of a replicated service. It has one data folder and one network address,
+ * and runs any number of groups.
  * --------------------------------------------------------------------------------------------- */
 
-/// A process of a replicated service.
+/// A handle to a host: one process of a replicated service, which runs any number of groups.
 typedef struct raftcore_host raftcore_host;
 
-/// Opens a host on the folder at path, which is created if it does not exist, starts its threads,
-/// and writes its address to out. The caller owns the host and frees it with raftcore_host_close.
-/// RAFTCORE_ERR_CANNOT_CONTINUE when the folder cannot be used or the network address is taken,
-/// RAFTCORE_ERR_MISUSE when the options are invalid.
+/// Opens a host on the data folder at path, starts the host's threads, and writes a pointer to the
+/// host to out. The folder is created if it does not exist. The caller owns the host and frees it
+/// with raftcore_host_close. Fails with RAFTCORE_ERR_CANNOT_CONTINUE if the folder cannot be used
+/// or the network address is taken, and with RAFTCORE_ERR_MISUSE if the options are invalid.
 raftcore_status raftcore_host_open(const char *path,
                                    const raftcore_host_options *options,
                                    raftcore_host **out,
                                    raftcore_error *error);
 
-/// Hands leadership over to other members, for two election timeouts at most, and closes the host.
-/// Pending calls fail, and so do later calls on its groups. The group handles must still be freed.
-/// After RAFTCORE_OK no callback is running or will run, all finalizers were called, and the folder
-/// and the port are free.
+/// Transfers leadership to other members, waiting two election timeouts at most, and then closes
+/// the host. Pending calls fail, and so do later calls on the host's groups. The group handles must
+/// still be freed. After RAFTCORE_OK no callback is running or will run, all finalizers were
+/// called, and the data folder and the port are free.
 ///
-/// RAFTCORE_ERR_CANNOT_CONTINUE when a callback, or the disk, hangs for five seconds. The host
-/// finishes closing when that call returns: keep the callbacks' data alive until their finalizers
-/// are called. After either result the pointer must not be used any more.
+/// Fails with RAFTCORE_ERR_CANNOT_CONTINUE if a callback or a disk operation hangs for five
+/// seconds. The host then finishes closing when the hung operation returns, so keep the callbacks'
+/// data alive until their finalizers are called. After this error, as after success, the host
+/// pointer must not be used any more.
 ///
-/// Inside a callback of the host, the call fails with RAFTCORE_ERR_REENTRY, even for NULL, and the
-/// host stays open. In a forked process it only frees the handle.
+/// Inside a callback of the host, raftcore_host_close fails with RAFTCORE_ERR_REENTRY, even if host
+/// is NULL, and the host stays open. In a forked child process, the call only frees the handle.
 raftcore_status raftcore_host_close(raftcore_host *host,
                                     raftcore_error *error);
 
-/// For bindings only. Closes a host as raftcore_host_close does, for destructors, which cannot
-/// report an error. Inside a callback of the host it returns immediately, and the host closes in
+/// For bindings only. Closes a host as raftcore_host_close does, but reports no error, so it suits
+/// destructors. Inside a callback of the host the call returns immediately, and the host closes in
 /// the background. NULL is allowed; the pointer must not be used afterwards.
 void raftcore_host_destroy(raftcore_host *host);
 
@@ -495,21 +530,22 @@ raftcore_status raftcore_host_metrics(const raftcore_host *host,
 typedef struct raftcore_metric_values {
     /// sizeof(raftcore_metric_values), set by the caller.
     size_t struct_size;
-    /// Calls that were answered with a result.
+    /// The number of calls that completed with a result.
     uint64_t answered;
-    /// Calls that were not accepted.
+    /// The number of calls that the host did not accept.
     uint64_t not_accepted;
-    /// Calls that ended with an unknown outcome.
+    /// The number of calls that ended with an unknown outcome.
     uint64_t unknown;
-    /// Commands that state machines have rejected.
+    /// The number of commands that state machines have rejected.
     uint64_t rejected;
     /// The number of other hosts that are connected.
     uint64_t connections;
-    /// Batches that the log has written and synced.
+    /// The number of batches that the log has written and synced to disk.
     uint64_t log_syncs;
-    /// The bytes that the log has written in those batches.
+    /// The number of bytes that the log has written to disk, in the batches that log_syncs counts.
     uint64_t log_bytes_written;
-    /// Torn writes that were truncated when the folder was opened.
+    /// The number of torn (incomplete) writes that were truncated from the log when the data folder
+    /// was opened.
     uint64_t log_unfinished_writes;
     /// The number of log files in use.
     uint64_t log_segments;
@@ -522,27 +558,30 @@ typedef struct raftcore_metric_values {
     /// Days until this host's certificate or an intermediate certificate expires; negative after
     /// expiry. Zero without TLS.
     double certificate_days;
-    /// Days until the earliest expiry among the certificates in the authority's file.
+    /// Days until the earliest expiry among the CA certificates in the tls_authority file; negative
+    /// after expiry. Zero without TLS.
     double authority_days;
 } raftcore_metric_values;
 
-/// Writes the host's counters to out, as numbers. raftcore_group_status returns a group's values.
-/// It never blocks.
+/// Writes the host's counters to out, as numbers. The call never blocks. For the values of a single
+/// group, use raftcore_group_status.
 raftcore_status raftcore_host_metric_values(const raftcore_host *host,
                                             raftcore_metric_values *out,
                                             raftcore_error *error);
 
-/// A group that was recovered with a single member.
+/// A group that was recovered after losing its quorum. The recovery reduces the group to one
+/// member.
 typedef struct raftcore_recovered {
     /// The group's id.
     uint64_t group;
-    /// The index in folders of the surviving member's folder, counted from zero.
+    /// The position of the surviving member's data folder in the folders argument, counted from
+    /// zero.
     uint64_t folder;
-    /// The index of the last entry that is kept. Later entries are lost.
+    /// The index of the last log entry that the recovered group keeps. Later entries are lost.
     uint64_t last;
 } raftcore_recovered;
 
-/// Groups that were recovered.
+/// The list of groups that were recovered after losing their quorum.
 typedef struct raftcore_recoveries {
     /// The first element; NULL when there is none.
     const raftcore_recovered *items;
@@ -556,15 +595,18 @@ typedef struct raftcore_recoveries {
 /// list of recovered groups to out. The surviving hosts must be stopped, and the lost hosts must
 /// never run again.
 ///
-/// Each group that still has a quorum among the folders stays as it is. In every other group, the
-/// intact member with the newest log becomes the only member, with a new identity. Entries that it
-/// lacks are lost, even if they were acknowledged. The group is removed from each other folder,
-/// after that folder was copied into its subfolder set-aside-1, or the next free number. Start the
-/// hosts again, add them to the group by raftcore_group_add_member, and then delete those copies. A
-/// group that no survivor can continue is left out, and named on standard error.
+/// A group that still has a quorum among the given data folders is left unchanged. In every other
+/// group, the undamaged member with the newest log becomes the only member. The group also gets a
+/// new identity. Entries missing from that member's log are lost, even if they were acknowledged.
+/// The group is removed from the remaining folders. Before that, each of those folders is copied
+/// into its subfolder set-aside-1 (or the next free number). Start the hosts again, add them to the
+/// group with raftcore_group_add_member, and then delete the set-aside copies. A group cannot be
+/// recovered if every survivor has an empty log or an unusable snapshot. The call skips such a
+/// group, and reports it on standard error.
 ///
-/// The caller owns the list and frees it with raftcore_recoveries_destroy. After an error or an
-/// interruption, repeat the call: until then no host starts on a folder that is partly recovered.
+/// The caller owns the list of recovered groups and frees it with raftcore_recoveries_destroy. If
+/// the call fails or is interrupted, repeat it. A host refuses to start on a data folder whose
+/// recovery is unfinished.
 raftcore_status raftcore_host_recover_lost_quorum(const char *const *folders,
                                                   size_t count,
                                                   raftcore_recoveries **out,
@@ -577,8 +619,8 @@ void raftcore_recoveries_destroy(raftcore_recoveries *recoveries);
 /* ------------------------------------------------------------------------------------------------
  * Answers.
  *
- * RAFTCORE_OK means that the command is durable on a quorum and applied on this member. Otherwise
- * the status gives the outcome:
+ * For a proposed command, RAFTCORE_OK means that the command is durable on a quorum and applied on
+ * this member. Any other status gives one of these outcomes:
  *
  *   RAFTCORE_ERR_NOT_ACCEPTED     the command was not and will not be applied: repeat it
  *   RAFTCORE_ERR_OUTCOME_UNKNOWN  the command may or may not be applied: repeat it only with its
@@ -586,7 +628,7 @@ void raftcore_recoveries_destroy(raftcore_recoveries *recoveries);
  *   RAFTCORE_ERR_REJECTED         the state machine rejected the command
  *   RAFTCORE_ERR_CANNOT_CONTINUE  remove the cause, then restart this process
  *
- * The error message gives the reason, and names the hosts that did not respond.
+ * When a call fails, its error message gives the reason, and names the hosts that did not respond.
  * --------------------------------------------------------------------------------------------- */
 
 /// The result of an _async call. It is valid only during the callback.
@@ -603,18 +645,19 @@ typedef struct raftcore_answer {
     const char *message;
     /// The hosts that did not respond, if the call failed for that reason.
     raftcore_ids silent;
-    /// The detail of the error, as in raftcore_error.
+    /// A more specific code for the error, with the same meaning as raftcore_error.detail.
     int32_t detail;
     /// Reserved; always zero.
     uint32_t reserved2;
 } raftcore_answer;
 
-/// Receives the result of an _async call, exactly once: on a thread of the host, or inside the call
-/// itself if the host rejects it immediately. The callback cannot make blocking calls, and a slow
-/// callback delays the later callbacks of its group.
+/// Receives the result of an _async call, exactly once. The callback runs on a thread of the host,
+/// or inside the _async call if the host rejects that call immediately. The callback cannot make
+/// blocking calls, and a slow callback delays the later callbacks of its group.
 typedef void (*raftcore_answer_fn)(void *user_data, const raftcore_answer *answer);
 
-/// As raftcore_answer_fn, with the index, term or version that the call returns; 0 after an error.
+/// Like raftcore_answer_fn, for _async calls whose result is a number: an index, a term or a
+/// version. The argument number holds that result, or 0 after an error.
 typedef void (*raftcore_number_fn)(void *user_data, const raftcore_answer *answer, uint64_t number);
 
 /* ------------------------------------------------------------------------------------------------
@@ -628,13 +671,13 @@ typedef void (*raftcore_number_fn)(void *user_data, const raftcore_answer *answe
 /// A replicated state machine.
 typedef struct raftcore_group raftcore_group;
 
-/// Opens a group with its state machine, and writes its address to out. id must be above zero. The
-/// call blocks until the state is restored, but does not wait for a leader. The caller owns the
-/// handle and frees it with raftcore_group_destroy.
+/// Opens a group with its state machine, and writes a handle for the group to out. id must be above
+/// zero. The call blocks until the state is restored, but does not wait for a leader. The caller
+/// owns the handle and frees it with raftcore_group_destroy.
 ///
-/// The state machine's finalizer is called also when this fails, except when host or machine is
-/// NULL, or with RAFTCORE_ERR_STRUCT_SIZE. RAFTCORE_ERR_CANNOT_CONTINUE when the stored data cannot
-/// be used, RAFTCORE_ERR_MISUSE when the group is open already.
+/// The state machine's finalizer is called even if opening the group fails, unless host or machine
+/// is NULL or the error is RAFTCORE_ERR_STRUCT_SIZE. Fails with RAFTCORE_ERR_CANNOT_CONTINUE if the
+/// stored data cannot be used, and with RAFTCORE_ERR_MISUSE if the group is already open.
 raftcore_status raftcore_group_open(raftcore_host *host,
                                     uint64_t id,
                                     const raftcore_state_machine *machine,
@@ -645,13 +688,13 @@ raftcore_status raftcore_group_open(raftcore_host *host,
 /// pointer must not be used afterwards.
 void raftcore_group_destroy(raftcore_group *group);
 
-/// Replicates a command, and writes the result of this member's state machine to out. On success
-/// the command is durable on a quorum. It waits for timeout_ms at most; 0 selects the host's
-/// default timeout. out may be NULL. The caller owns the buffer and frees it with
+/// Replicates a command, and writes the result from this member's state machine to out, which may
+/// be NULL. On success the command is durable on a quorum. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout. The caller owns the buffer and frees it with
 /// raftcore_buffer_free.
 ///
-/// The status gives the command's outcome (see "Answers"). With RAFTCORE_ERR_REJECTED, out receives
-/// the state machine's reason.
+/// The returned status gives the command's outcome (see the chapter "Answers"). With
+/// RAFTCORE_ERR_REJECTED, out receives the state machine's reason for rejecting the command.
 raftcore_status raftcore_group_propose(raftcore_group *group,
                                        const void *command,
                                        size_t len,
@@ -669,15 +712,15 @@ raftcore_status raftcore_group_propose_async(raftcore_group *group,
                                              void *user_data,
                                              raftcore_error *error);
 
-/// As raftcore_group_propose, but the command is applied exactly once for a request id of 1 to 128
-/// bytes that the client chose. A repetition on any member returns the first result, for
-/// request_window_ms after the command was applied. So repeat the call after
-/// RAFTCORE_ERR_OUTCOME_UNKNOWN.
-/// The caller owns the buffer and frees it with raftcore_buffer_free.
+/// As raftcore_group_propose, but the command is applied exactly once per request id. The client
+/// chooses the id, of 1 to 128 bytes. For request_window_ms after the command was applied,
+/// repeating the call on any member returns the first result. Within that time, it is therefore
+/// safe to repeat the call after RAFTCORE_ERR_OUTCOME_UNKNOWN. The caller owns the buffer and frees
+/// it with raftcore_buffer_free.
 ///
-/// RAFTCORE_ERR_MISUSE with the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED when the id was used with
-/// another command. RAFTCORE_ERR_NOT_ACCEPTED for a new id while the table of ids is full
-/// (max_request_bytes).
+/// Fails with RAFTCORE_ERR_MISUSE and the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED if the request
+/// id was used with another command. Fails with RAFTCORE_ERR_NOT_ACCEPTED for a new request id
+/// while the group's table of request ids is full (max_request_bytes).
 raftcore_status raftcore_group_propose_once(raftcore_group *group,
                                             const void *request_id,
                                             size_t request_id_len,
@@ -704,8 +747,8 @@ raftcore_status raftcore_group_propose_once_async(raftcore_group *group,
 /// most; 0 selects the host's default timeout. The caller owns the buffer and frees it with
 /// raftcore_buffer_free. A read can always be repeated.
 ///
-/// RAFTCORE_ERR_REJECTED when the state machine called raftcore_state_machine_fail. In that case
-/// out receives the reason.
+/// Fails with RAFTCORE_ERR_REJECTED if the state machine called raftcore_state_machine_fail during
+/// the read. In that case out receives the state machine's reason.
 raftcore_status raftcore_group_read(raftcore_group *group,
                                     const void *query,
                                     size_t len,
@@ -724,25 +767,29 @@ raftcore_status raftcore_group_read_async(raftcore_group *group,
                                           raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
- * Reads by function, local reads and waits.
+ * Reads that run a callback, reads of this member's local state, and calls that wait for commands
+ * to be applied.
  *
- * An index is the number of a command, as in raftcore_command. It is the same on all members, so a
- * client can take an index from one member and give it to another.
+ * In these functions, an index is the sequence number of a command, as in raftcore_command. A
+ * command has the same index on all members, so a client can take an index from one member and
+ * pass it to another.
  * --------------------------------------------------------------------------------------------- */
 
-/// Reads the program's state, which it finds through user_data, and must not change it. The bytes
-/// that it writes to answer go to the caller. It may call raftcore_state_machine_fail.
+/// A callback that reads the application's state, which it reaches through user_data. It must not
+/// change the state. The bytes that it writes to answer are returned to the caller of the read. It
+/// may call raftcore_state_machine_fail.
 typedef void (*raftcore_reader_fn)(void *user_data, raftcore_output *answer);
 
-/// As raftcore_group_read, with a function instead of a query. The host calls reader at most once,
-/// on one of its threads, while no function of the group's state machine runs. out may be NULL.
-/// The caller owns the buffer and frees it with raftcore_buffer_free.
+/// As raftcore_group_read, but runs the callback reader instead of passing a query to the state
+/// machine. The host calls reader at most once, on one of the host's threads, while no function of
+/// the group's state machine runs. out may be NULL. The caller owns the buffer and frees it with
+/// raftcore_buffer_free.
 ///
-/// The read owns reader_data, because reader may still run after this call has timed out. So
-/// reader_data must not point to the caller's stack. finalizer, which may be NULL, is called with
-/// it exactly once, on any thread: after reader has returned, or when it is certain that reader
-/// never runs. That includes every failure of this call. After RAFTCORE_OK reader and finalizer
-/// have both returned.
+/// The call takes ownership of reader_data, because reader may still run after the call has timed
+/// out. So reader_data must not point to the caller's stack. finalizer, which may be NULL, is
+/// called with reader_data exactly once, on any thread: after reader has returned, or when it is
+/// certain that reader will never run. The finalizer is called even if this call fails. After
+/// RAFTCORE_OK, reader and finalizer have both returned.
 raftcore_status raftcore_group_read_fn(raftcore_group *group,
                                        raftcore_reader_fn reader,
                                        void *reader_data,
@@ -752,8 +799,8 @@ raftcore_status raftcore_group_read_fn(raftcore_group *group,
                                        raftcore_error *error);
 
 /// As raftcore_group_read_fn, but returns immediately and passes the result to callback. If this
-/// call fails, callback is not called, but the finalizer is. After a timeout the callback can come
-/// before the finalizer.
+/// function returns an error, it still calls finalizer, but never calls callback. If the read times
+/// out, callback may be called before finalizer.
 raftcore_status raftcore_group_read_fn_async(raftcore_group *group,
                                              raftcore_reader_fn reader,
                                              void *reader_data,
@@ -763,26 +810,26 @@ raftcore_status raftcore_group_read_fn_async(raftcore_group *group,
                                              void *user_data,
                                              raftcore_error *error);
 
-/// Writes to out another handle of the group, whose reads need no quorum and no message. Those
-/// reads see this member's state, which may be stale. They wait until this member has applied the
-/// command min_index; with 0 they do not wait. All other calls behave as on the original handle.
-/// The caller owns the handle and frees it with raftcore_group_destroy, which is allowed while an
-/// _async read is pending.
+/// Writes to out a new handle of the group for local reads, which need no quorum and send no
+/// messages. Local reads see this member's state, which may be stale. They wait until this member
+/// has applied the command with index min_index; if min_index is 0 they do not wait. All other
+/// calls behave as on the original handle. The caller owns the handle and frees it with
+/// raftcore_group_destroy, which may be called even while an _async read is pending.
 raftcore_status raftcore_group_local(const raftcore_group *group,
                                      uint64_t min_index,
                                      raftcore_group **out,
                                      raftcore_error *error);
 
-/// Writes to out the index of the last command that this member has applied. It is never below the
-/// index of a command whose result this member has returned. It never blocks.
+/// Writes to out the index of the last command that this member has applied. If this member has
+/// returned a command's result, the index is at least that command's index. The call never blocks.
 raftcore_status raftcore_group_index(const raftcore_group *group,
                                      uint64_t *out,
                                      raftcore_error *error);
 
-/// Waits until this member has applied every command that any member acknowledged before this call,
-/// and writes its index to out, which may be NULL. A program that reads its own database calls this
-/// first. It waits for timeout_ms at most; 0 selects the host's default timeout. Fails as
-/// raftcore_group_read does.
+/// Waits until this member has applied every command that any member acknowledged before this call.
+/// Writes the index of the last applied command to out, which may be NULL. An application that
+/// reads its own database directly calls this first. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout. Fails as raftcore_group_read does.
 raftcore_status raftcore_group_barrier(raftcore_group *group,
                                        uint32_t timeout_ms,
                                        uint64_t *out,
@@ -796,10 +843,10 @@ raftcore_status raftcore_group_barrier_async(raftcore_group *group,
                                              void *user_data,
                                              raftcore_error *error);
 
-/// Waits until this member has applied a command above index, and writes its index to out, which
-/// may be NULL. It waits for timeout_ms at most; 0 selects the host's default timeout.
-/// RAFTCORE_ERR_NOT_ACCEPTED at the timeout, or when 65,536 such calls are already pending in the
-/// group.
+/// Waits until this member has applied a command whose index is above index. Writes the index of
+/// the last applied command to out, which may be NULL. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED at the timeout, or if
+/// 65,536 such calls are already pending in the group.
 raftcore_status raftcore_group_wait_for_newer(raftcore_group *group,
                                               uint64_t index,
                                               uint32_t timeout_ms,
@@ -818,27 +865,27 @@ raftcore_status raftcore_group_wait_for_newer_async(raftcore_group *group,
 /* ------------------------------------------------------------------------------------------------
  * Sessions.
  *
- * The commands of a session are applied once, however often they are sent. The host resends a
+ * Each command of a client session is applied once, however often it is sent. The host resends a
  * command until it has the result or the timeout expires. After RAFTCORE_ERR_OUTCOME_UNKNOWN,
  * raftcore_session_repeat safely sends the command again. The group expires a session that was not
- * used for about a million entries. Its commands then fail with a misuse status and are not
- * applied: stop repeating them. Most programs use request ids instead
- * (raftcore_group_propose_once), which any member accepts.
+ * used for about a million log entries. The commands of an expired session fail with a misuse
+ * status and are not applied: stop repeating them. Most programs use request ids instead of
+ * sessions (raftcore_group_propose_once), because any member accepts a request id.
  * --------------------------------------------------------------------------------------------- */
 
-/// A client session, whose commands are applied once.
+/// A client session. A command sent in a session is applied only once, even if it is repeated.
 typedef struct raftcore_session raftcore_session;
 
-/// Opens a session and writes its address to out. Each of its calls waits for timeout_ms at most; 0
-/// selects the host's default timeout. The caller owns the session and frees it with
-/// raftcore_session_destroy. Fails as raftcore_group_propose does.
+/// Opens a client session and writes a pointer to it to out. Each call on the session waits for
+/// timeout_ms at most; 0 selects the host's default timeout. The caller owns the session and frees
+/// it with raftcore_session_destroy. Fails as raftcore_group_propose does.
 raftcore_status raftcore_group_open_session(raftcore_group *group,
                                             uint32_t timeout_ms,
                                             raftcore_session **out,
                                             raftcore_error *error);
 
-/// As raftcore_answer_fn, with a new session; NULL after an error. The program owns the session and
-/// frees it with raftcore_session_destroy.
+/// A callback like raftcore_answer_fn that also receives the new session, or NULL after an error.
+/// The application owns the session and frees it with raftcore_session_destroy.
 typedef void (*raftcore_session_fn)(void *user_data,
                                     const raftcore_answer *answer,
                                     raftcore_session *session);
@@ -854,9 +901,10 @@ raftcore_status raftcore_group_open_session_async(raftcore_group *group,
 /// Frees a session. NULL is allowed; the pointer must not be used afterwards.
 void raftcore_session_destroy(raftcore_session *session);
 
-/// As raftcore_group_propose, in a session. Writes the command's sequence number, which
-/// raftcore_session_repeat needs, to number, which may be NULL. It does so also when the call fails
-/// after the command was sent. The caller owns the buffer and frees it with raftcore_buffer_free.
+/// As raftcore_group_propose, but within a session. Writes the command's sequence number to number,
+/// which may be NULL; raftcore_session_repeat needs that number. The number is written even if the
+/// call fails after the command was sent. The caller owns the buffer and frees it with
+/// raftcore_buffer_free.
 raftcore_status raftcore_session_propose(raftcore_session *session,
                                          const void *command,
                                          size_t len,
@@ -874,9 +922,9 @@ raftcore_status raftcore_session_propose_async(raftcore_session *session,
                                                void *user_data,
                                                raftcore_error *error);
 
-/// Resends a command whose outcome was unknown. It must be the same command. After 100,000 new
-/// commands of the session it is too late: the outcome stays unknown. The caller owns the buffer
-/// and frees it with raftcore_buffer_free.
+/// Resends a command whose outcome was unknown. The command must be identical to the original one.
+/// Once the session has sent 100,000 newer commands, the original can no longer be repeated, and
+/// its outcome stays unknown. The caller owns the buffer and frees it with raftcore_buffer_free.
 raftcore_status raftcore_session_repeat(raftcore_session *session,
                                         uint64_t number,
                                         const void *command,
@@ -899,13 +947,14 @@ raftcore_status raftcore_session_repeat_async(raftcore_session *session,
  * --------------------------------------------------------------------------------------------- */
 
 /// Adds a host to a group. The new member receives the state, and becomes a voter as soon as it has
-/// caught up; until then it does not count towards the quorum. Its program must be running, or be
-/// started, with a members option that does not include it. Writes its member number to out, which
-/// may be NULL. It waits for timeout_ms at most; 0 selects the host's default timeout. Fails as
-/// raftcore_group_propose does.
+/// caught up; until then it does not count towards the quorum. The new host must be running, or be
+/// started later, and must not list itself in raftcore_host_options.members. Writes the number that
+/// the group assigns to the new member to out, which may be NULL. The call waits for timeout_ms at
+/// most; 0 selects the host's default timeout. Fails as raftcore_group_propose does.
 ///
-/// For a host that is a member, the call corrects the address. If that host runs on an empty folder
-/// because its disk was lost, the group replaces the member, under a new number.
+/// If the host is already a member, the call updates its address. If that host runs on an empty
+/// data folder because its disk was lost, the group replaces the old member with a new one, which
+/// gets a new member number.
 raftcore_status raftcore_group_add_member(raftcore_group *group,
                                           uint64_t host,
                                           const char *address,
@@ -913,7 +962,8 @@ raftcore_status raftcore_group_add_member(raftcore_group *group,
                                           uint64_t *out,
                                           raftcore_error *error);
 
-/// As raftcore_answer_fn, with the number of a new member; 0 after an error.
+/// A callback like raftcore_answer_fn that also receives the number that the group assigned to the
+/// new member. The number is 0 after an error.
 typedef void (*raftcore_member_fn)(void *user_data, const raftcore_answer *answer, uint64_t number);
 
 /// As raftcore_group_add_member, but returns immediately and passes the result to callback. If this
@@ -926,9 +976,9 @@ raftcore_status raftcore_group_add_member_async(raftcore_group *group,
                                                 void *user_data,
                                                 raftcore_error *error);
 
-/// As raftcore_group_add_member, for a member that has the whole state, takes all calls and never
-/// votes. raftcore_group_add_member makes it a voter later. RAFTCORE_ERR_REJECTED for a host that
-/// was added as a voter.
+/// As raftcore_group_add_member, but adds a learner: a member that has the whole state and serves
+/// all calls, but never votes. A later raftcore_group_add_member promotes the learner to a voter.
+/// Fails with RAFTCORE_ERR_REJECTED for a host that was added as a voter.
 raftcore_status raftcore_group_add_learner(raftcore_group *group,
                                            uint64_t host,
                                            const char *address,
@@ -946,10 +996,10 @@ raftcore_status raftcore_group_add_learner_async(raftcore_group *group,
                                                  void *user_data,
                                                  raftcore_error *error);
 
-/// Removes a host from a group, also one that is permanently lost. After RAFTCORE_OK the host may
-/// be switched off. RAFTCORE_ERR_REJECTED when it is not a member, or when the live voters would
-/// not be a majority without it. It waits for timeout_ms at most; 0 selects the host's default
-/// timeout. Otherwise it fails as raftcore_group_propose does.
+/// Removes a host from a group, even if that host is permanently lost. After RAFTCORE_OK the host
+/// may be switched off. The call waits for timeout_ms at most; 0 selects the host's default
+/// timeout. Fails with RAFTCORE_ERR_REJECTED if the host is not a member, or if the live voters
+/// would not be a majority without it. Its other errors are those of raftcore_group_propose.
 raftcore_status raftcore_group_remove_member(raftcore_group *group,
                                              uint64_t host,
                                              uint32_t timeout_ms,
@@ -965,7 +1015,8 @@ raftcore_status raftcore_group_remove_member_async(raftcore_group *group,
                                                    raftcore_error *error);
 
 /// Waits until an added host is a voter, for timeout_ms at most; 0 selects the host's default
-/// timeout. RAFTCORE_ERR_OUTCOME_UNKNOWN when it is not a voter by then. The call can be repeated.
+/// timeout. Fails with RAFTCORE_ERR_OUTCOME_UNKNOWN if the host is not a voter by the timeout. The
+/// call can be repeated.
 raftcore_status raftcore_group_wait_until_voter(raftcore_group *group,
                                                 uint64_t host,
                                                 uint32_t timeout_ms,
@@ -981,9 +1032,9 @@ raftcore_status raftcore_group_wait_until_voter_async(raftcore_group *group,
                                                       raftcore_error *error);
 
 /// Replaces the member old_host with new_host: adds new_host, waits until it is a voter, and
-/// removes old_host. If new_host takes over the address of old_host, the removal comes first. Both
-/// may be the same host, after its disk was lost. timeout_ms covers all steps, so allow time to
-/// transfer a large state; 0 selects the host's default timeout.
+/// removes old_host. If new_host takes over the address of old_host, the removal comes first.
+/// old_host and new_host may be the same id, to replace a host that has lost its disk. timeout_ms
+/// covers all steps, so allow time to transfer a large state; 0 selects the host's default timeout.
 ///
 /// Fails as raftcore_group_add_member and raftcore_group_remove_member do. After
 /// RAFTCORE_ERR_OUTCOME_UNKNOWN the call can be repeated; it resumes at the step that it had
@@ -1006,9 +1057,9 @@ raftcore_status raftcore_group_replace_member_async(raftcore_group *group,
                                                     void *user_data,
                                                     raftcore_error *error);
 
-/// Transfers leadership to a host, and returns when that host is the leader.
-/// RAFTCORE_ERR_NOT_ACCEPTED when the host is not a voter, or has not taken over in time. It waits
-/// for timeout_ms at most; 0 selects the host's default timeout.
+/// Transfers leadership to a host, and returns when that host is the leader. The call waits for
+/// timeout_ms at most; 0 selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED
+/// if the host is not a voter, or has not taken over before the timeout.
 raftcore_status raftcore_group_transfer_leadership(raftcore_group *group,
                                                    uint64_t host,
                                                    uint32_t timeout_ms,
@@ -1026,8 +1077,9 @@ raftcore_status raftcore_group_transfer_leadership_async(raftcore_group *group,
 /* ------------------------------------------------------------------------------------------------
  * Work that only the leader does.
  *
- * A thread of the program watches the leadership, and works in steps while this member is the
- * leader. The timeout of the watch is the pause between two steps:
+ * To do leader-only work, run a thread that calls raftcore_group_watch_leadership in a loop, and
+ * does one step of work per iteration while this member is the leader. The call's timeout is the
+ * pause between two steps:
  *
  *     uint64_t term = 0;
  *     for (;;) {
@@ -1037,16 +1089,16 @@ raftcore_status raftcore_group_transfer_leadership_async(raftcore_group *group,
  *         if (term != 0) do_one_step(term);
  *     }
  *
- * The loop ends when the group or its host is closed. A member notices only after a delay that it
- * has lost leadership, so two members can work at the same time for a moment. Pass the term to
- * other systems as a fencing token: a later leader has a higher one.
+ * The loop in the example above ends when the group or its host is closed. A member notices only
+ * after a delay that it has lost leadership, so two members can briefly do leader-only work at the
+ * same time. Pass the term to other systems as a fencing token: a later leader has a higher term.
  * --------------------------------------------------------------------------------------------- */
 
-/// Waits until this member's leader term differs from known_term, and writes it to out. The leader
-/// term is the current term while this member is the leader and its state is up to date, and 0
-/// otherwise. It waits for timeout_ms at most; 0 selects the host's default timeout.
-/// RAFTCORE_ERR_NOT_ACCEPTED when nothing changed in time: out stays as it is, and the call can be
-/// repeated.
+/// Waits until this member's leader term differs from known_term, and writes the leader term to
+/// out. The leader term is the current term while this member is the leader and its state is up to
+/// date, and 0 otherwise. The call waits for timeout_ms at most; 0 selects the host's default
+/// timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if nothing changed before the timeout: out is then
+/// unchanged, and the call can be repeated.
 raftcore_status raftcore_group_watch_leadership(raftcore_group *group,
                                                 uint64_t known_term,
                                                 uint32_t timeout_ms,
@@ -1062,9 +1114,10 @@ raftcore_status raftcore_group_watch_leadership_async(raftcore_group *group,
                                                       void *user_data,
                                                       raftcore_error *error);
 
-/// Passes this member's leadership to another member that the host chooses, and returns when
-/// another member is the leader. It waits for timeout_ms at most; 0 selects the host's default
-/// timeout. RAFTCORE_ERR_NOT_ACCEPTED when no member has taken over in time.
+/// Transfers this member's leadership to another member, which the host chooses, and returns when
+/// another member is the leader. The call waits for timeout_ms at most; 0 selects the host's
+/// default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if no member has taken over before the
+/// timeout.
 raftcore_status raftcore_group_hand_over(raftcore_group *group,
                                          uint32_t timeout_ms,
                                          raftcore_error *error);
@@ -1081,10 +1134,10 @@ raftcore_status raftcore_group_hand_over_async(raftcore_group *group,
  * Snapshots on request, and stopping a member.
  * --------------------------------------------------------------------------------------------- */
 
-/// Stores a snapshot of this member's state, and writes the index of the last command in it to out,
-/// which may be NULL. It waits for timeout_ms at most; 0 selects the host's default timeout.
-/// RAFTCORE_ERR_NOT_ACCEPTED when save or the disk fails, RAFTCORE_ERR_OUTCOME_UNKNOWN at the
-/// timeout.
+/// Stores a snapshot of this member's state, and writes the index of the snapshot's last command to
+/// out, which may be NULL. The call waits for timeout_ms at most; 0 selects the host's default
+/// timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if the state machine's save function or the disk
+/// fails, and with RAFTCORE_ERR_OUTCOME_UNKNOWN at the timeout.
 raftcore_status raftcore_group_snapshot(raftcore_group *group,
                                         uint32_t timeout_ms,
                                         uint64_t *out,
@@ -1098,9 +1151,9 @@ raftcore_status raftcore_group_snapshot_async(raftcore_group *group,
                                               void *user_data,
                                               raftcore_error *error);
 
-/// Waits until the other voters that are live and up to date form a majority, so that this member
-/// can stop without costing the group its quorum. It waits for timeout_ms at most; 0 selects the
-/// host's default timeout. RAFTCORE_ERR_NOT_ACCEPTED at the timeout.
+/// Waits until this member can stop without the group losing its quorum, that is, until the other
+/// live and up-to-date voters form a majority. The call waits for timeout_ms at most; 0 selects the
+/// host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED at the timeout.
 raftcore_status raftcore_group_wait_until_safe_to_stop(raftcore_group *group,
                                                        uint32_t timeout_ms,
                                                        raftcore_error *error);
@@ -1116,14 +1169,16 @@ raftcore_status raftcore_group_wait_until_safe_to_stop_async(raftcore_group *gro
 /* ------------------------------------------------------------------------------------------------
  * Backups.
  *
- * A running group streams a consistent backup with checksums to a sink callback, and a new cluster
- * starts from that backup. Both directions work in blocks, so the state may be larger than memory.
- * Sinks and sources follow the rules for state machine functions: they cannot make blocking calls
- * to a host, and may report an error with raftcore_state_machine_fail.
+ * A running group streams a consistent backup with checksums to a sink callback. A new cluster
+ * starts from that backup, which it reads from a source callback. Backup and restore work in
+ * blocks, so the state may be larger than memory. Sinks and sources follow the rules for state
+ * machine functions: they cannot make blocking calls to a host, and may report an error with
+ * raftcore_state_machine_fail.
  * --------------------------------------------------------------------------------------------- */
 
-/// Consumes the next chunk of a backup completely. The chunk is not empty, and is valid only during
-/// the call. Any status other than RAFTCORE_OK aborts the backup.
+/// A callback that receives the next chunk of a backup, and must consume all of it. The chunk is
+/// not empty, and is valid only during the call. Any status other than RAFTCORE_OK aborts the
+/// backup.
 typedef raftcore_status (*raftcore_sink_fn)(void *user_data, raftcore_slice data);
 
 /// Reads up to size bytes of a backup into buffer, and writes their number to len; 0 means end of
@@ -1133,18 +1188,19 @@ typedef raftcore_status (*raftcore_source_fn)(void *user_data,
                                               size_t size,
                                               size_t *len);
 
-/// Streams a backup of the group to sink, and writes the index of its last command to out, which
-/// may be NULL. The backup contains every command that was acknowledged before this call. On a
-/// handle from raftcore_group_local the call needs no quorum, and the backup contains the commands
-/// that this member has applied.
+/// Streams a backup of the group to sink, and writes the index of the backup's last command to out,
+/// which may be NULL. The backup contains every command that was acknowledged before this call. On
+/// a handle from raftcore_group_local the call needs no quorum, and the backup contains the
+/// commands that this member has applied.
 ///
-/// The member stores a snapshot, and this thread copies it while the group keeps running. sink is
-/// never called after this call has returned. timeout_ms limits the wait for the quorum, but not
-/// the snapshot or the copy; 0 selects the host's default timeout. Closing the host aborts the
-/// backup with an error.
+/// The member stores a snapshot, and the calling thread copies the snapshot to sink while the group
+/// keeps running. sink is never called after this call has returned. timeout_ms limits the wait for
+/// the quorum, but not the time to store or copy the snapshot; 0 selects the host's default
+/// timeout. Closing the host aborts the backup with an error.
 ///
-/// RAFTCORE_ERR_NOT_ACCEPTED without a quorum, or when save, the disk or sink fails. After an
-/// error, discard what was written. The call can always be repeated.
+/// Fails with RAFTCORE_ERR_NOT_ACCEPTED if there is no quorum, or if the state machine's save
+/// function, the disk or sink fails. After an error, discard the data that sink has received. The
+/// call can always be repeated.
 raftcore_status raftcore_group_backup(raftcore_group *group,
                                       raftcore_sink_fn sink,
                                       void *sink_data,
@@ -1152,10 +1208,10 @@ raftcore_status raftcore_group_backup(raftcore_group *group,
                                       uint64_t *out,
                                       raftcore_error *error);
 
-/// As raftcore_group_backup, but returns immediately. A dedicated thread calls sink, and the answer
-/// goes to callback, which may run concurrently with other callbacks of the group. sink is never
-/// called once callback has begun, so callback can free sink_data. If this call fails, neither is
-/// called.
+/// As raftcore_group_backup, but returns immediately. A dedicated thread calls sink, and the result
+/// is passed to callback, which may run concurrently with other callbacks of the group. sink is
+/// never called once callback has begun, so callback can free sink_data. If this call fails,
+/// neither sink nor callback is called.
 raftcore_status raftcore_group_backup_async(raftcore_group *group,
                                             raftcore_sink_fn sink,
                                             void *sink_data,
@@ -1174,21 +1230,23 @@ typedef struct raftcore_restored {
     uint64_t index;
 } raftcore_restored;
 
-/// Initialises the folder at path as the first member of a new cluster, from a backup. It reads
-/// source to its end on this thread, and fills out, which may be NULL. The group gets a new
-/// identity and a much higher term.
+/// Restores a backup into the data folder at path, which then holds the first member of a new
+/// cluster. The call reads source to its end on the calling thread, and fills out, which may be
+/// NULL. The restored group gets a new identity and a much higher term than the original group.
 ///
-/// Call it only on the host with the lowest id in members, while that host does not run; for more
-/// groups, repeat it on the same folder. Then start this host, and the others on empty folders:
-/// they join by themselves. A durable state machine starts with an empty database on every host.
+/// Restore the backup only on the host with the lowest id in members, while that host is not
+/// running. For more groups, repeat the call on the same data folder. Then start that host, and
+/// start the other hosts on empty data folders: they join automatically. A state machine with its
+/// own durable storage starts with an empty database on every host.
 ///
-/// After a crash in this call, repeat it. That succeeds also if the first call was complete, as
-/// long as the group has not run. With several groups, start the host only after the last call.
+/// If the process crashes during the restore, repeat the call. The repeated call succeeds even if
+/// the first call had completed, provided that the group has not run since. When restoring several
+/// groups, start the host only after all of them are restored.
 ///
-/// RAFTCORE_ERR_MISUSE when the backup is damaged or truncated, when id or members are wrong, and
-/// when the folder already has the group or belongs to another host. RAFTCORE_ERR_NOT_ACCEPTED when
-/// source fails. These errors change nothing. RAFTCORE_ERR_CANNOT_CONTINUE when the folder is in
-/// use or its disk fails.
+/// Fails with RAFTCORE_ERR_MISUSE if the backup is damaged or truncated, if id or members are
+/// wrong, or if the data folder already has the group or belongs to another host. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if source fails. Neither of these errors changes anything. Fails with
+/// RAFTCORE_ERR_CANNOT_CONTINUE if the data folder is in use or its disk fails.
 raftcore_status raftcore_host_restore_backup(raftcore_source_fn source,
                                              void *source_data,
                                              const char *path,
@@ -1201,16 +1259,17 @@ raftcore_status raftcore_host_restore_backup(raftcore_source_fn source,
 /* ------------------------------------------------------------------------------------------------
  * Upgrades.
  *
- * A state machine declares the latest version that it supports in machine_version. Its group stays
- * at version 1 until it is upgraded, and on_version tells each member when that happens. Until
- * then a member can be rolled back to the previous program. Afterwards a program that is too old
- * stops.
+ * A state machine declares the latest version that it supports in machine_version. A group stays
+ * at version 1 until it is upgraded, and the on_version callback notifies each member of the
+ * upgrade. Before the upgrade, a member can be rolled back to the previous build of the
+ * application. After the upgrade, a member whose build is too old stops.
  * --------------------------------------------------------------------------------------------- */
 
-/// Raises the group's version to this program's machine_version, at the same log index on all
-/// members, and writes the resulting version to out, which may be NULL. It waits for timeout_ms at
-/// most; 0 selects the host's default timeout. RAFTCORE_ERR_NOT_ACCEPTED names a member that
-/// supports only an older version, or does not answer. The call can always be repeated.
+/// Raises the group's version to the machine_version that this application declares, at the same
+/// log index on all members. Writes the resulting version to out, which may be NULL. Waits for
+/// timeout_ms at most; 0 selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED
+/// if a member supports only an older version or does not respond; the error names that member. The
+/// call is always safe to repeat.
 raftcore_status raftcore_group_upgrade(raftcore_group *group,
                                        uint32_t timeout_ms,
                                        uint32_t *out,
@@ -1225,40 +1284,43 @@ raftcore_status raftcore_group_upgrade_async(raftcore_group *group,
                                              raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
- * Comparing states, and skipping a command.
+ * Comparing the members' states, and skipping a command that fails on every member.
  *
- * Members whose state machine is not deterministic diverge, which raftcore_group_verify detects. A
- * command that fails on every member stops them all, also after a restart. failed_command in
- * raftcore_group_state gives its index, and the calls below fetch and skip it.
+ * If a state machine is not deterministic, the members' states diverge, which
+ * raftcore_group_verify detects. A command that fails on every member stops them all, and stops
+ * them again after a restart. raftcore_group_state.failed_command gives the command's index,
+ * raftcore_group_failed_command fetches it, and raftcore_group_skip_command skips it.
  * --------------------------------------------------------------------------------------------- */
 
-/// The result of raftcore_group_verify. All states are equal if both lists are empty.
+/// The result of raftcore_group_verify. All members have the same state if the lists differing and
+/// silent are both empty.
 typedef struct raftcore_verification {
     /// sizeof(raftcore_verification) in the library.
     size_t struct_size;
     /// The index of the last command in the states that were compared.
     uint64_t index;
-    /// The hosts whose digest is not the most common one. In a tie, all hosts that reported a
-    /// digest.
+    /// The hosts whose state digest differs from the most common digest. If several digests are
+    /// equally common, all hosts that reported a digest.
     raftcore_ids differing;
     /// The hosts that reported no digest: they are down, stopped or behind, or state_digest has
     /// failed.
     raftcore_ids silent;
 } raftcore_verification;
 
-/// As raftcore_answer_fn, with the verification result, which is valid only during the call; NULL
-/// after an error.
+/// A callback like raftcore_answer_fn that also receives the verification result, which is valid
+/// only during the callback. The result is NULL after an error.
 typedef void (*raftcore_verification_fn)(void *user_data,
                                          const raftcore_answer *answer,
                                          const raftcore_verification *found);
 
-/// Compares the members' states at the same log index, by their state_digest, and writes the
-/// address of the result to out. The caller owns it and frees it with
-/// raftcore_verification_destroy. Commands wait while a member computes its digest.
+/// Compares the members' states at the same log index, using their state_digest callbacks, and
+/// writes a pointer to the result to out. The caller owns the result and frees it with
+/// raftcore_verification_destroy. A member applies no commands while it computes its digest.
 ///
-/// It waits for timeout_ms at most; 0 selects the host's default timeout. Members without a digest
-/// by then count as silent. RAFTCORE_ERR_NOT_ACCEPTED when there is no leader, or this member's
-/// digest is late.
+/// The call waits for timeout_ms at most; 0 selects the host's default timeout. Members that have
+/// reported no digest by then are listed in raftcore_verification.silent. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if there is no leader, or if this member's own digest is not ready in
+/// time.
 raftcore_status raftcore_group_verify(raftcore_group *group,
                                       uint32_t timeout_ms,
                                       raftcore_verification **out,
@@ -1275,10 +1337,10 @@ raftcore_status raftcore_group_verify_async(raftcore_group *group,
 /// Frees the result of raftcore_group_verify. NULL is allowed.
 void raftcore_verification_destroy(raftcore_verification *found);
 
-/// Writes to out the command at which this member has stopped; out is empty if it stopped in
-/// on_deadline. It waits for timeout_ms at most; 0 selects the host's default timeout. The caller
-/// owns the buffer and frees it with raftcore_buffer_free. RAFTCORE_ERR_NOT_ACCEPTED when there is
-/// no such command.
+/// Writes to out the command whose failure stopped this member; out is empty if the member stopped
+/// in on_deadline. The call waits for timeout_ms at most; 0 selects the host's default timeout. The
+/// caller owns the buffer and frees it with raftcore_buffer_free. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if no command has stopped this member.
 raftcore_status raftcore_group_failed_command(raftcore_group *group,
                                               uint32_t timeout_ms,
                                               raftcore_buffer *out,
@@ -1292,14 +1354,15 @@ raftcore_status raftcore_group_failed_command_async(raftcore_group *group,
                                                     void *user_data,
                                                     raftcore_error *error);
 
-/// Skips the command at which this member has stopped, permanently and on all members. The command
-/// keeps its index, and counts as rejected with a message about the skip. Afterwards restart the
-/// members that have stopped, or close and open their groups. Members that cannot be reached learn
-/// of the skip when they reconnect. It waits for timeout_ms at most; 0 selects the host's default
-/// timeout.
+/// Skips the command whose failure stopped this member, permanently and on all members. The command
+/// keeps its index, and counts as rejected, with a message that says it was skipped. Afterwards
+/// restart the members that have stopped, or close and reopen their groups. Unreachable members
+/// learn that the command was skipped when they reconnect. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout.
 ///
-/// RAFTCORE_ERR_REJECTED when another member has applied the command. RAFTCORE_ERR_NOT_ACCEPTED
-/// when this member has not stopped at index, or a connected member has not answered.
+/// Fails with RAFTCORE_ERR_REJECTED if another member has already applied the command. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if this member has not stopped at the given index, or if a connected
+/// member has not responded.
 raftcore_status raftcore_group_skip_command(raftcore_group *group,
                                             uint64_t index,
                                             uint32_t timeout_ms,
@@ -1317,30 +1380,33 @@ raftcore_status raftcore_group_skip_command_async(raftcore_group *group,
 /* ------------------------------------------------------------------------------------------------
  * Recovering a lost quorum across machines.
  *
- * raftcore_host_recover_lost_quorum needs all surviving folders on one machine. If they are on
- * several:
+ * raftcore_host_recover_lost_quorum needs the data folders of all surviving hosts on one machine.
+ * If the folders are on several machines, follow these steps instead:
  *
- * 1. Stop all survivors, and call raftcore_host_inspect_survivor on each.
- * 2. Call raftcore_host_recover_survivor on each, with all the reports.
- * 3. Start the hosts. Where a group continues, raftcore_group_add_member adds the others.
+ * 1. Stop all surviving hosts, and call raftcore_host_inspect_survivor on each to get its report.
+ * 2. Call raftcore_host_recover_survivor on each surviving host, passing the reports of all
+ *    surviving hosts.
+ * 3. Start the hosts. On the host that kept a recovered group, add the other hosts to that group
+ *    with raftcore_group_add_member.
  * --------------------------------------------------------------------------------------------- */
 
-/// Writes to out a report on the folder of a stopped host: a few lines of ASCII text, without any
-/// application data. The caller owns the buffer and frees it with raftcore_buffer_free.
-/// RAFTCORE_ERR_CANNOT_CONTINUE when path holds no log, or the log is damaged or in use.
+/// Writes to out a report on the data folder of a stopped host: a few lines of ASCII text, without
+/// any application data. The caller owns the buffer and frees it with raftcore_buffer_free. Fails
+/// with RAFTCORE_ERR_CANNOT_CONTINUE if path holds no log, or the log is damaged or in use.
 raftcore_status raftcore_host_inspect_survivor(const char *path,
                                                raftcore_buffer *out,
                                                raftcore_error *error);
 
-/// As raftcore_host_recover_lost_quorum, for the folder at path and the reports of all
-/// survivors, in any order. Each machine comes to the same decision. A survivor without a report
-/// counts as lost. It writes to out the groups that continue in this folder. The caller owns the
-/// list and frees it with raftcore_recoveries_destroy.
+/// Like raftcore_host_recover_lost_quorum, but takes only one data folder, at path, plus the
+/// reports of all surviving hosts in any order. A host without a report counts as lost. Each group
+/// continues from one surviving member, and every machine chooses the same member if it is given
+/// the same reports. Writes to out the list of recovered groups that continue from this folder. The
+/// caller owns the list and frees it with raftcore_recoveries_destroy.
 ///
-/// RAFTCORE_ERR_MISUSE for a report that is truncated, modified, known to be outdated, or from a
-/// different history of a group; the folder is then unchanged. After an error of the folder or an
-/// interruption, repeat the call. Repeating a completed call changes nothing and returns the same
-/// list.
+/// Fails with RAFTCORE_ERR_MISUSE if a report is truncated, modified, known to be outdated, or from
+/// a different history of a group; the data folder is then unchanged. After an error in accessing
+/// the folder, or after an interruption, repeat the call. Repeating a completed call changes
+/// nothing and returns the same list.
 raftcore_status raftcore_host_recover_survivor(const char *path,
                                                const raftcore_slice *reports,
                                                size_t count,
@@ -1348,10 +1414,10 @@ raftcore_status raftcore_host_recover_survivor(const char *path,
                                                raftcore_error *error);
 
 /* ------------------------------------------------------------------------------------------------
- * Many groups.
+ * Functions for a host that runs several Raft groups.
  *
- * A host opens many groups with one call, and closes or deletes each group while the others keep
- * running.
+ * A host can open many groups with one call, and can close or delete one group while its other
+ * groups keep running.
  * --------------------------------------------------------------------------------------------- */
 
 /// A group to open.
@@ -1365,8 +1431,8 @@ typedef struct raftcore_new_group {
     /// The number of members. If it is 0, the group uses the members from the host's options.
     size_t member_count;
 #if defined(__arm__)
-    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
-    /// size.
+    /// Explicit trailing padding on 32-bit ARM. Without it, a field added later could fit into the
+    /// implicit padding and leave the struct's size unchanged.
     uint32_t unused;
 #endif
 } raftcore_new_group;
@@ -1381,25 +1447,27 @@ typedef struct raftcore_new_groups {
     size_t stride;
 } raftcore_new_groups;
 
-/// Opens groups as raftcore_group_open does, all or none. They share their syncs, so this is much
-/// faster than one call for each. out has room for groups->count handles, and gets them in the same
-/// order. The caller owns each and frees it with raftcore_group_destroy.
+/// Opens several groups as raftcore_group_open does; either all of them are opened or none. The
+/// groups share their disk syncs, so this is much faster than opening them one by one. out must
+/// have room for groups->count handles, and receives them in the order of groups. The caller owns
+/// each handle and frees it with raftcore_group_destroy.
 ///
-/// The finalizer of each state machine is called also when this fails, except when host, groups or
-/// its items are NULL or the stride is wrong, and except for a machine that is NULL or has a wrong
-/// struct_size.
+/// Even if opening the groups fails, the call runs the finalizer of every state machine. There are
+/// two exceptions. First, no finalizer runs if host, groups or groups->items is NULL, or if
+/// groups->stride is wrong. Second, a state machine that is NULL or has a wrong struct_size is not
+/// finalized.
 raftcore_status raftcore_group_open_many(raftcore_host *host,
                                          const raftcore_new_groups *groups,
                                          raftcore_group **out,
                                          raftcore_error *error);
 
-/// Closes a group on this host, for all its handles, which must still be freed. It hands leadership
-/// over, persists, and calls the finalizer of the state machine. Pending and later calls fail. The
-/// host stays a member, and can open the group again.
+/// Closes a group on this host. This affects all handles of the group, which must still be freed.
+/// The member transfers leadership, persists its state, and calls the state machine's finalizer.
+/// Pending and later calls fail. The host stays a member, and can open the group again.
 ///
-/// It waits for timeout_ms at most; 0 selects the host's default timeout. After
-/// RAFTCORE_ERR_OUTCOME_UNKNOWN the group closes when the running function of its state machine
-/// returns, and the call can be repeated.
+/// The call waits for timeout_ms at most; 0 selects the host's default timeout. If it fails with
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN, a state machine function may still be running, and the group
+/// closes as soon as that function returns. You can repeat the call after this error.
 raftcore_status raftcore_group_close(raftcore_group *group,
                                      uint32_t timeout_ms,
                                      raftcore_error *error);
@@ -1412,9 +1480,10 @@ raftcore_status raftcore_group_close_async(raftcore_group *group,
                                            void *user_data,
                                            raftcore_error *error);
 
-/// As raftcore_group_close, and deletes this host's log and snapshot of the group permanently. If
-/// the other members are to continue, remove this host first. This host never founds a group with
-/// this id again: if it opens one, it waits to be added.
+/// Closes a group as raftcore_group_close does, and permanently deletes this host's log and
+/// snapshot of the group. If the other members should keep running the group, remove this host from
+/// it first. This host never bootstraps a group with this id again: if it opens such a group, it
+/// waits to be added.
 raftcore_status raftcore_group_delete(raftcore_group *group,
                                       uint32_t timeout_ms,
                                       raftcore_error *error);
@@ -1433,15 +1502,17 @@ raftcore_status raftcore_group_delete_async(raftcore_group *group,
 
 /// The health of a member. If several states apply, the worst is reported.
 typedef int32_t raftcore_health;
-/// Only the leader knows the health of the members.
+/// The member's health is unknown, because only the leader tracks the health of members.
 #define RAFTCORE_HEALTH_UNKNOWN 0
 /// The member applies committed entries within an election timeout.
 #define RAFTCORE_HEALTH_HEALTHY 1
-/// The member keeps up, but a sync takes more than a third of an election timeout.
+/// The member keeps up with the leader, but a disk sync takes more than a third of an election
+/// timeout.
 #define RAFTCORE_HEALTH_SLOW_DISK 2
-/// The member lacks entries, or its state machine has a backlog.
+/// The member is missing log entries, or its state machine has a backlog of entries to apply.
 #define RAFTCORE_HEALTH_BEHIND 3
-/// The member's disk has only the reserved space (reserve_bytes) and the space for a snapshot left.
+/// The member's disk is nearly full. Its free space covers only the reserve (reserve_bytes) and the
+/// room needed for a snapshot.
 #define RAFTCORE_HEALTH_DISK_FULL 4
 /// The member's host is connected, but the group is not open there or has stopped.
 #define RAFTCORE_HEALTH_NOT_RUNNING 5
@@ -1454,12 +1525,13 @@ typedef int32_t raftcore_health;
 typedef struct raftcore_member {
     /// The id of the member's host.
     uint64_t host;
-    /// The member's number in the group. Numbers are never reused.
+    /// The number that the group assigned to the member, which is distinct from the host id. Member
+    /// numbers are never reused.
     uint64_t number;
-    /// The member's address, as replicated in the group.
+    /// The member's network address, as stored in the group's replicated state.
     const char *address;
-    /// On the leader: the number of entries that the member is behind. -1 if that is unknown here,
-    /// or if the member is lost.
+    /// On the leader: the number of entries by which the member lags behind. -1 if this host does
+    /// not know the lag, or if the member has lost its data.
     int64_t lag;
     /// Milliseconds since this host last received a message from the member. -1 if it never has, or
     /// if the member is this host.
@@ -1468,12 +1540,12 @@ typedef struct raftcore_member {
     uint32_t is_voter;
     /// Reserved; always zero.
     uint32_t reserved;
-    /// 1 if the member's host has lost its disk and runs on a different folder. The member does not
-    /// count until it is added again.
+    /// 1 if the member's host has lost its disk and runs on a different data folder. The member
+    /// casts no vote until it is added again.
     uint32_t is_lost;
     /// Reserved; always zero.
     uint32_t reserved2;
-    /// The metadata from the options of the member's host.
+    /// The metadata that the member's host set in raftcore_host_options.metadata.
     raftcore_slice metadata;
     /// 1 if raftcore_group_add_learner added the member, so it is not promoted automatically.
     uint32_t never_votes;
@@ -1485,7 +1557,7 @@ typedef struct raftcore_member {
     uint32_t reserved4;
 } raftcore_member;
 
-/// The members of a group, sorted by member number.
+/// The members of a group, sorted by raftcore_member.number.
 typedef struct raftcore_members {
     /// The first element; NULL when there is none.
     const raftcore_member *items;
@@ -1503,11 +1575,12 @@ typedef struct raftcore_group_state {
     uint64_t group;
     /// This host's id.
     uint64_t host;
-    /// This host's member number in the group; zero before it is a member.
+    /// The number that the group assigned to this host's member (see raftcore_member.number); zero
+    /// until this host is a member.
     uint64_t number;
     /// The id of the leader's host, or zero if this host knows no leader.
     uint64_t leader;
-    /// The term.
+    /// This member's current Raft term.
     uint64_t term;
     /// The commit index.
     uint64_t commit;
@@ -1517,28 +1590,29 @@ typedef struct raftcore_group_state {
     uint64_t last;
     /// The number of commands applied since the group was created.
     uint64_t commands;
-    /// The members.
+    /// The group's members.
     raftcore_members members;
-    /// Before the first start: the founders that have not answered yet.
+    /// Before the group's first start: the initial members that have not responded yet.
     raftcore_ids waits_for;
     /// The reason why the group has stopped on this host; NULL if it has not stopped.
     const char *stopped;
     /// 1: this member has caught up and sees a leader, so it can serve clients.
     uint32_t is_ready;
-    /// 1: the group has nothing to do, and sends nothing until a call or a fault wakes it.
+    /// 1 if the group is resting (idle): it sends no messages until a call or a failure wakes it.
     uint32_t is_resting;
     /// The state machine version that the group uses; zero before this host is a member.
     uint32_t machine_version;
     /// Reserved; always zero.
     uint32_t reserved;
-    /// The index of the command at which this member has stopped; zero: none.
+    /// The index of the command whose failure stopped this member; zero if there is none.
     uint64_t failed_command;
-    /// The indexes of the commands that an operator has skipped.
+    /// The indexes of the failing commands that an operator has skipped with
+    /// raftcore_group_skip_command.
     raftcore_ids skipped_commands;
 } raftcore_group_state;
 
-/// Writes the address of the state of a group to out. It never blocks. The caller owns it and frees
-/// it with raftcore_group_state_destroy.
+/// Writes a pointer to the group's current status to out. The call never blocks. The caller owns
+/// the status and frees it with raftcore_group_state_destroy.
 raftcore_status raftcore_group_status(const raftcore_group *group,
                                       raftcore_group_state **out,
                                       raftcore_error *error);
@@ -1546,8 +1620,8 @@ raftcore_status raftcore_group_status(const raftcore_group *group,
 /// Frees the result of raftcore_group_status. NULL is allowed.
 void raftcore_group_state_destroy(raftcore_group_state *state);
 
-/// Writes the state of a group to out as a JSON object. It never blocks. The caller owns the buffer
-/// and frees it with raftcore_buffer_free.
+/// Writes the status of a group to out as a JSON object. The call never blocks. The caller owns the
+/// buffer and frees it with raftcore_buffer_free.
 raftcore_status raftcore_group_status_json(const raftcore_group *group,
                                            raftcore_buffer *out,
                                            raftcore_error *error);
@@ -1555,26 +1629,30 @@ raftcore_status raftcore_group_status_json(const raftcore_group *group,
 /* ------------------------------------------------------------------------------------------------
  * Testing a state machine.
  *
- * A simulation runs a state machine on simulated hosts: the real engine with a simulated disk and
- * network, in virtual time. After each command and each restore it compares the result, the state
- * and the next deadline with those of the member that applied the command first.
+ * A simulation runs a state machine on simulated hosts, which use the real host code with a
+ * simulated disk and network, in virtual time. Each time a member applies a command or restores a
+ * snapshot, the simulation compares it with the member that first applied the same command. The
+ * comparison covers the command's result, the state and the next deadline.
  *
- * Virtual time advances only in these functions, and in calls on the simulation's groups. Each
- * call completes before the next one begins, so the same seed with the same calls gives the same
- * run. raftcore_group_wait_for_newer and raftcore_group_watch_leadership do not advance the time:
- * use their asynchronous forms.
+ * Virtual time advances only in the raftcore_simulation_ functions, and in calls on the
+ * simulation's groups. Each call completes before the next one begins, so the same seed and the
+ * same calls always give the same execution. raftcore_group_wait_for_newer and
+ * raftcore_group_watch_leadership do not advance the time: use their asynchronous forms.
  *
- * One thread at a time may use a simulation. Its functions fail with RAFTCORE_ERR_MISUSE for a
- * member that does not exist, and with RAFTCORE_ERR_REENTRY in a function that the host calls.
+ * Only one thread at a time may use a simulation. The raftcore_simulation_ functions fail with
+ * RAFTCORE_ERR_MISUSE for a member that does not exist, and with RAFTCORE_ERR_REENTRY when called
+ * from inside a callback of the host.
  * --------------------------------------------------------------------------------------------- */
 
-/// Returns the state machine of a member in the initial state of a new process, or NULL on failure.
-/// It is called at each start of the member, on the thread of the test, after the finalizer of the
-/// member's previous state machine. The table is copied at once, so it can be a static variable.
+/// Creates a member's state machine, in the state that it would have in a newly started process.
+/// Returns NULL on failure. The simulation calls this on the test's thread each time the member
+/// starts, after the finalizer of the member's previous state machine. The returned struct is
+/// copied immediately, so it can be a static variable.
 typedef const raftcore_state_machine *(*raftcore_make_machine_fn)(void *user_data, uint64_t member);
 
-/// Issues one or a few calls on group, which is valid until the function returns. number is a
-/// random value for choosing the calls. Calls may fail, because the simulation injects faults.
+/// A callback that acts as the simulation's client: it makes one or a few calls on group, which is
+/// valid until the callback returns. number is a random value for choosing the calls. Calls may
+/// fail, because the simulation injects faults.
 typedef void (*raftcore_client_fn)(void *user_data, raftcore_group *group, uint64_t number);
 
 /// The options of a simulation. Initialise them with RAFTCORE_SIMULATION_OPTIONS_INIT.
@@ -1585,22 +1663,25 @@ typedef struct raftcore_simulation_options {
     void *user_data;
     /// Creates the state machines. Required.
     raftcore_make_machine_fn make_machine;
-    /// Writes bytes that are equal for equal states, preferably readable text. It gets the
-    /// user_data of a state machine. NULL: the members are compared by the output of save.
+    /// Writes a digest of a state machine's state, preferably as readable text: equal states must
+    /// give equal bytes. The callback receives that state machine's user_data. If NULL, the members
+    /// are compared by the output of save.
     raftcore_save_fn digest;
     /// The random seed, which determines the timing, the elections and the faults.
     uint64_t seed;
-    /// The number of members, at most 9. Their ids count from one. 0: three.
+    /// The number of members, at most 9; 0 selects the default of three. Member ids count from one.
     uint32_t members;
-    /// 1: the bytes of results and rejections are not compared.
+    /// If 1, the simulation does not compare the bytes of command results and rejection reasons
+    /// between members.
     uint32_t ignore_results;
 } raftcore_simulation_options;
 
 /// A group whose members are simulated hosts.
 typedef struct raftcore_simulation raftcore_simulation;
 
-/// Starts the members of a simulation, runs until they have a leader, and writes its address to
-/// out. The caller owns it and frees it with raftcore_simulation_destroy.
+/// Creates a simulation, starts its members, runs until they have a leader, and writes a pointer to
+/// the simulation to out. The caller owns the simulation and frees it with
+/// raftcore_simulation_destroy.
 raftcore_status raftcore_simulation_create(const raftcore_simulation_options *options,
                                            raftcore_simulation **out,
                                            raftcore_error *error);
@@ -1609,39 +1690,42 @@ raftcore_status raftcore_simulation_create(const raftcore_simulation_options *op
 /// handles then fail, and the handles must still be freed. NULL is allowed.
 void raftcore_simulation_destroy(raftcore_simulation *simulation);
 
-/// Runs the given number of random steps (see raftcore_simulation_step), calls client after each,
-/// and ends with raftcore_simulation_check. RAFTCORE_ERR_CANNOT_CONTINUE when the members differ or
-/// one has stopped: raftcore_simulation_report has the details.
+/// Runs the given number of random steps (see raftcore_simulation_step), calls client after each
+/// step, and ends with raftcore_simulation_check. Fails with RAFTCORE_ERR_CANNOT_CONTINUE if the
+/// members have diverged or one has stopped: raftcore_simulation_report has the details.
 raftcore_status raftcore_simulation_run(raftcore_simulation *simulation,
                                         uint64_t steps,
                                         raftcore_client_fn client,
                                         void *user_data,
                                         raftcore_error *error);
 
-/// Performs one random action (cut off, reconnect, crash, snapshot or restart a member, or
-/// nothing), and advances the virtual time. It writes the id of a running member to member, and a
-/// random value for choosing the next command to number. It fails as raftcore_simulation_run does.
+/// Performs one random action, and advances the virtual time. The action is to partition the
+/// network, heal it, crash a member, take a snapshot, restart a member, or do nothing. Writes the
+/// id of a running member to member. Writes a random value to number, which the test can use to
+/// choose its next command. Fails as raftcore_simulation_run does.
 raftcore_status raftcore_simulation_step(raftcore_simulation *simulation,
                                          uint64_t *member,
                                          uint64_t *number,
                                          raftcore_error *error);
 
 /// Heals all partitions, restarts the members that are down, and lets all members catch up. Then
-/// each member takes a snapshot and restarts from it. It fails as raftcore_simulation_run does, for
-/// any difference in the whole simulation, and also if steps ran without any command.
+/// each member takes a snapshot and restarts from it. Like raftcore_simulation_run, it fails if the
+/// members diverged or a member stopped at any time in the simulation. It also fails if the
+/// simulation has taken steps but no command was ever applied.
 raftcore_status raftcore_simulation_check(raftcore_simulation *simulation,
                                           raftcore_error *error);
 
-/// Writes to out the full report of a failed run, step or check; out is empty if none has failed.
-/// It writes to index, which may be NULL, the index of the first command after which the members
-/// differ, or 0. The caller owns the buffer and frees it with raftcore_buffer_free.
+/// Writes to out the full report of a failed raftcore_simulation_run, _step or _check; out is empty
+/// if none has failed. If index is not NULL, it receives the index of the first command after which
+/// the members diverged, or 0. The caller owns the buffer and frees it with raftcore_buffer_free.
 raftcore_status raftcore_simulation_report(raftcore_simulation *simulation,
                                            uint64_t *index,
                                            raftcore_buffer *out,
                                            raftcore_error *error);
 
-/// Writes to out a handle of the group on a member. Calls on the handle fail once the member has
-/// crashed or restarted. The caller owns it and frees it with raftcore_group_destroy.
+/// Writes to out a handle for making calls on the group through the given simulated member. Calls
+/// on the handle fail once the member has crashed or restarted. The caller owns the handle and
+/// frees it with raftcore_group_destroy.
 raftcore_status raftcore_simulation_group(raftcore_simulation *simulation,
                                           uint64_t member,
                                           raftcore_group **out,
@@ -1679,28 +1763,31 @@ raftcore_status raftcore_simulation_restart(raftcore_simulation *simulation,
 /* ------------------------------------------------------------------------------------------------
  * Calls for bindings.
  *
- * The C++ headers and the Go module use these calls. A C program does not need them.
+ * The C++ headers and the Go module use the raftcore_binding_ functions. A C program does not need
+ * them.
  * --------------------------------------------------------------------------------------------- */
 
 /// For bindings only. Returns the id of the call that this thread has just started with the _async
 /// form of read, read_fn, barrier, wait_for_newer, watch_leadership, wait_until_voter or
-/// wait_until_safe_to_stop. Each id is returned once; 0 means that there is none.
+/// wait_until_safe_to_stop. Each id is returned only once; 0 means that there is no such call.
 uint64_t raftcore_binding_take_call(void);
 
 /// For bindings only. Cancels the call with this id, so that it no longer counts as pending. Its
 /// callback is still called once. Does nothing if the call has completed, or if group is NULL.
 void raftcore_binding_cancel(raftcore_group *group, uint64_t call);
 
-/// For bindings only. Reports that the leader task of this term has failed. The member emits a
-/// warning, and hands leadership over or starts a new term. It never blocks. Does nothing if group
-/// is NULL.
-void raftcore_binding_report_failed_task(raftcore_group *group, uint64_t term);
+/// For bindings only. Reports that the application's leader-only task has failed in the given term.
+/// The member emits a warning, and transfers leadership or starts a new term. The call never
+/// blocks. Does nothing if group is NULL.
+void raftcore_binding_report_failed_task(raftcore_group *group,
+                                         uint64_t term);
 
 /* ------------------------------------------------------------------------------------------------
- * Initialisers and arrays of a host.
+ * Struct initialisers and array accessors of the host API.
  *
- * Initialisers for the host's structs, and the _at and _next functions of its arrays, as in
- * raftcore.h. They are macros and inline functions: the library does not export them.
+ * This section has the initialisers for the host's structs, and the _at and _next functions that
+ * iterate over the host's arrays, like those in raftcore.h. They are macros and inline functions:
+ * the library does not export them.
  * --------------------------------------------------------------------------------------------- */
 
 #define RAFTCORE_STATE_MACHINE_INIT \

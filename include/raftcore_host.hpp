@@ -1,5 +1,5 @@
-/// raftcore_host.hpp: a replicated service from a state machine, for C++17 and later, on top of
-/// raftcore_host.h.
+/// raftcore_host.hpp: turns a state machine into a replicated service. It wraps raftcore_host.h,
+/// for C++17 and later.
 ///
 ///     class counter : public raftcore::state_machine { ... };
 ///
@@ -8,8 +8,8 @@
 ///     raftcore::group group = host.open_group(1, std::make_shared<counter>()).value();
 ///     std::string answer = group.propose("add 1").value();
 ///
-/// What raftcore.hpp says of errors and lifetime holds here too. What the calls mean stands in
-/// raftcore_host.h.
+/// The rules for errors and object lifetimes in raftcore.hpp also apply to this header.
+/// raftcore_host.h documents what each call does.
 #ifndef RAFTCORE_HOST_HPP
 #define RAFTCORE_HOST_HPP
 

@@ -6,11 +6,13 @@
 
 namespace raftcore::detail {
 
-/// Runs `act` on a stream. `has_failed` then checks the stream's state, because a stream with an
-/// exception mask also throws at end of file.
+/// Runs the stream operation `act`, then calls `has_failed` to decide whether it failed. An
+/// exception alone does not mean failure, because a stream with an exception mask also throws at
+/// end of file.
 template <class Act, class Check> status use_stream(Act act, Check has_failed) noexcept
 {
-    std::string reason = "the stream is in a failed state: check that it is open, and the disk";
+    std::string reason =
+        "the stream is in a failed state: check that it is open, and check the disk";
     catching(act, [&](const char *why) { reason = why; });
     if (!has_failed()) return RAFTCORE_OK;
     raftcore_state_machine_fail(reason.c_str(), nullptr);
@@ -24,8 +26,8 @@ inline status write_stream(void *it, raftcore_slice data) noexcept
     std::ostream &out = *static_cast<std::ostream *>(it);
     const std::string_view bytes = text(data);
     const auto size = static_cast<std::streamsize>(bytes.size());
-    // Track success separately: an exception from a tied stream leaves this stream good, although
-    // nothing was written.
+    // The state of `out` does not always show a failure: if a stream tied to `out` throws, `out`
+    // stays good although nothing was written. So record success in a flag.
     bool is_written = false;
     return use_stream([&] { is_written = out.write(bytes.data(), size).flush().good(); },
                       [&] { return !is_written; });

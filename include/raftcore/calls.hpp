@@ -13,9 +13,9 @@ namespace raftcore {
 
 /// The result of a state machine's command or query, or an error.
 using answer = result<std::string>;
-/// Receives a call's result on a thread of the host. It must not block. An exception that escapes
-/// from it is written to standard error. If the function is empty, the call is made and its result
-/// is dropped.
+/// A callback that receives the result of an async call, on a thread of the host. The callback must
+/// not block. Any exception that it throws is written to standard error. If the callback is empty,
+/// the call is still made and its result is dropped.
 using answer_function = std::function<void(answer)>;
 /// The timeout of a call. 0 selects the host's default timeout.
 using timeout = std::chrono::milliseconds;
@@ -53,8 +53,9 @@ void call_answer(void *it, const raftcore_answer *got, V... value) noexcept
         deliver<T>(*receive, result<T>{T(value)...});
 }
 
-/// Starts an async call as F(arguments..., callback, user_data, error). The callback takes the
-/// extra arguments V, if any, after the answer.
+/// Starts an async call of the C function F, as F(arguments..., callback, user_data, error). The
+/// result goes to `receive`. F's callback has the parameters (user_data, answer, V...), where V may
+/// be empty.
 template <auto F, class T, class... V, class... A>
 void start(std::function<void(result<T>)> receive, A... arguments)
 {
@@ -76,7 +77,7 @@ template <class T, class Begin> std::future<result<T>> promise_of(Begin begin)
     return future;
 }
 
-/// As start, with a future for the result.
+/// Starts an async call like `start`, and returns a future for the result.
 template <auto F, class T, class... V, class... A> std::future<result<T>> later(A... arguments)
 {
     return promise_of<T>([&](auto receive) { start<F, T, V...>(receive, arguments...); });
@@ -95,13 +96,15 @@ template <auto F, class... A> answer wait(std::string *rejection, A... arguments
     return error(why);
 }
 
-/// The result type of read_fn. It is always a value, so that it never refers to the state.
+/// The result type of read_fn. It is always a value type, so that a result never refers to the
+/// state machine's data.
 template <class F, class... A> using read_value = std::decay_t<std::invoke_result_t<F &, A...>>;
 
-/// The state of a read_fn call. The C library owns it, so it can outlive its caller.
+/// The state of one `read_fn` call. The C library owns this object, so it can outlive the caller of
+/// `read_fn`.
 template <class F> struct reader {
     using value = read_value<F>;
-    /// Holds the function's result until the caller takes it.
+    /// Holds the read function's result until the caller takes it.
     using slot = std::optional<result<value>>;
 
     F function;
@@ -120,7 +123,8 @@ template <class F> struct reader {
             [](const char *why) { raftcore_state_machine_fail(why, nullptr); });
     }
     static void release(void *it) noexcept { delete static_cast<reader *>(it); }
-    /// The result of the read. After an error the function may still run, so `from` is not touched.
+    /// Returns the value that the read function stored in `from`. If `done` is an error, returns
+    /// that error without accessing `from`, because the read function may still be running.
     static result<value> take(const answer &done, slot &from)
     {
         if (!done) return done.error();

@@ -1,4 +1,4 @@
-/// A folder with the logs of many groups. Part of raftcore.hpp.
+/// A data folder that stores the logs of many groups. Part of raftcore.hpp.
 #ifndef RAFTCORE_FOLDER_HPP
 #define RAFTCORE_FOLDER_HPP
 
@@ -8,7 +8,8 @@ namespace raftcore {
 
 using folder_state = raftcore_folder_state;
 
-/// A folder on disk. It is closed when its last handle, storage and node are destroyed.
+/// A data folder on disk, which stores the logs of many groups. It is closed once all handles,
+/// storages and nodes that use it are destroyed.
 class folder {
 public:
     using pointer = raftcore_folder *;
@@ -52,7 +53,7 @@ public:
         const raftcore_ids &list = **ids;
         return std::vector<uint64_t>(list.items, list.items + list.count);
     }
-    /// Makes everything that was written before durable, in one write for all groups.
+    /// Makes all earlier writes durable, with one disk write for all groups in the folder.
     result<> sync() { return detail::act<raftcore_folder_sync>(raw()); }
     /// Returns the folder's counters and sizes, and whether disk space is short.
     result<folder_state> state() const

@@ -14,7 +14,8 @@ namespace detail {
 inline std::vector<uint64_t> copy(raftcore_ids ids) { return {ids.items, ids.items + ids.count}; }
 } // namespace detail
 
-/// The result of group::verify. All states are equal if both lists are empty.
+/// The result of group::verify. All members have the same state if `differing` and `silent` are
+/// both empty.
 struct verification {
     explicit verification(const raftcore_verification *raw)
         : index(raw->index), differing(detail::copy(raw->differing)),
@@ -42,7 +43,7 @@ private:
     std::unique_ptr<raftcore_group_state, detail::deleter<raftcore_group_state_destroy>> raw_;
 };
 
-/// A client session, whose commands are applied once however often they are sent.
+/// A client session. Each of its commands is applied only once, even if the command is resent.
 class session {
 public:
     using pointer = raftcore_session *;
@@ -61,7 +62,8 @@ public:
         return detail::later<raftcore_session_propose_async, std::string>(raw(), command.data(),
                                                                           command.size(), number);
     }
-    /// Resends a command whose outcome was unknown. It must be the same command.
+    /// Resends the command with sequence number `number`, whose outcome was unknown. `command` must
+    /// be identical to the original.
     answer repeat(uint64_t number, bytes_view command)
     {
         return detail::wait<raftcore_session_repeat>(nullptr, raw(), number, command.data(),
@@ -77,7 +79,7 @@ private:
     std::unique_ptr<raftcore_session, detail::deleter<raftcore_session_destroy>> raw_;
 };
 
-/// A replicated state machine. Several threads may use it.
+/// A handle to a group, which is one replicated state machine. Several threads may use the handle.
 class group {
 public:
     using pointer = raftcore_group *;
@@ -85,7 +87,8 @@ public:
     raftcore_group *raw() const noexcept { return raw_.get(); }
 
     /// Replicates a command, and returns the state machine's result. If the state machine rejects
-    /// the command, `rejection` receives its full reason; the error has only the beginning.
+    /// the command, `rejection` receives the full reason; the returned error holds only the start
+    /// of the reason.
     answer propose(bytes_view command, timeout time = {}, std::string *rejection = nullptr)
     {
         return detail::wait<raftcore_group_propose>(rejection, raw(), command.data(),
@@ -102,9 +105,10 @@ public:
             std::move(receive), raw(), command.data(), command.size(), detail::milliseconds(time));
     }
 
-    /// As propose, exactly once for an id of 1 to 128 bytes that the client chose. A repetition on
-    /// any member returns the first result. Reusing an id for a different command fails with
-    /// RAFTCORE_ERR_MISUSE and the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED.
+    /// Like `propose`, but applies the command exactly once per `request_id`, which the client
+    /// chooses (1 to 128 bytes). Repeating the call on any member returns the first result. Reusing
+    /// an id for a different command fails with RAFTCORE_ERR_MISUSE and the detail
+    /// RAFTCORE_MISUSE_REQUEST_ID_REUSED.
     answer propose_once(bytes_view request_id, bytes_view command, timeout time = {},
                         std::string *rejection = nullptr)
     {
@@ -143,15 +147,16 @@ public:
             std::move(receive), raw(), query.data(), query.size(), detail::milliseconds(time));
     }
 
-    /// As read: runs `function` on a thread of the host while no function of the state machine
-    /// runs, and returns its result. It may run after this call has timed out, so it must capture
-    /// by value. If it throws, the call fails with RAFTCORE_ERR_REJECTED and the exception's
-    /// message.
+    /// Like `read`, but runs `function` and returns its result. `function` runs on a thread of the
+    /// host, never concurrently with the state machine's functions. It may run after this call has
+    /// timed out, so it must capture by value. If it throws, the call fails with
+    /// RAFTCORE_ERR_REJECTED and the exception's message.
     template <class F> result<detail::read_value<F>> read_fn(F function, timeout time = {})
     {
         using reader = detail::reader<F>;
         const auto out = std::make_shared<typename reader::slot>();
-        // The C library frees the reader, also when the call fails.
+        // The C library takes ownership of the `reader` object allocated below. The library frees
+        // it by calling `reader::release`, even if raftcore_group_read_fn fails.
         const answer done = detail::wait<raftcore_group_read_fn>(
             nullptr, raw(), reader::run, new reader{std::move(function), out}, reader::release,
             detail::milliseconds(time));
@@ -177,16 +182,16 @@ public:
             reader::release, detail::milliseconds(time));
     }
 
-    /// Returns another handle, whose reads need no quorum. Those reads wait until this member has
-    /// applied `min_index`.
+    /// Returns another handle to this group, whose reads are served locally without a quorum. These
+    /// reads wait until this member has applied `min_index`.
     result<group> local(uint64_t min_index = 0) const
     {
         return detail::make<raftcore_group_local, group>(raw(), min_index);
     }
-    /// The index of the last command that was applied here. It never blocks.
+    /// Returns the index of the last command that this member has applied. Never blocks.
     result<uint64_t> index() const { return detail::get<raftcore_group_index>(uint64_t(), raw()); }
-    /// Waits until this member has applied every command that any member has acknowledged, and
-    /// returns the applied index.
+    /// Waits until this member has applied every command that any member acknowledged before this
+    /// call. Returns the index of the last applied command.
     result<uint64_t> barrier(timeout time = {})
     {
         return detail::get<raftcore_group_barrier>(uint64_t(), raw(), detail::milliseconds(time));
@@ -196,7 +201,8 @@ public:
         return detail::later<raftcore_group_barrier_async, uint64_t, uint64_t>(
             raw(), detail::milliseconds(time));
     }
-    /// Waits until the applied index is above `known_index`, and returns it.
+    /// Waits until the index of the last applied command is above `known_index`, and returns that
+    /// index.
     result<uint64_t> wait_for_newer(uint64_t known_index, timeout time = {})
     {
         return detail::get<raftcore_group_wait_for_newer>(
@@ -220,7 +226,8 @@ public:
             raw(), detail::milliseconds(time));
     }
 
-    /// Adds a host; returns its member number.
+    /// Adds a host to the group. Returns the new member's number, which identifies it within the
+    /// group.
     result<uint64_t> add_member(uint64_t host, const std::string &address, timeout time = {})
     {
         return detail::get<raftcore_group_add_member>(uint64_t(), raw(), host, address.c_str(),
@@ -232,7 +239,8 @@ public:
         return detail::later<raftcore_group_add_member_async, uint64_t, uint64_t>(
             raw(), host, address.c_str(), detail::milliseconds(time));
     }
-    /// Adds a host that never votes; returns its member number. add_member promotes it.
+    /// Adds a host as a learner, which does not vote. Returns the new member's number, which
+    /// identifies it within the group. Call add_member later to promote the learner to voter.
     result<uint64_t> add_learner(uint64_t host, const std::string &address, timeout time = {})
     {
         return detail::get<raftcore_group_add_learner>(
@@ -297,8 +305,9 @@ public:
         return detail::later<raftcore_group_hand_over_async, void>(
             raw(), detail::milliseconds(time));
     }
-    /// Waits until this member's leader term differs from `known_term`, and returns it. It is 0
-    /// unless this member is the leader and its state is up to date.
+    /// Waits until this member's leader term differs from `known_term`, and returns the new value.
+    /// The leader term is the current term while this member is the leader and its state is up to
+    /// date, and 0 otherwise.
     result<uint64_t> watch_leadership(uint64_t known_term, timeout time = {})
     {
         return detail::get<raftcore_group_watch_leadership>(
@@ -309,12 +318,12 @@ public:
         return detail::later<raftcore_group_watch_leadership_async, uint64_t, uint64_t>(
             raw(), known_term, detail::milliseconds(time));
     }
-    /// Runs `work` on a dedicated thread each time this member becomes the leader, and signals it
-    /// to stop when leadership ends. This continues until the returned task is destroyed or the
-    /// group closes.
+    /// Runs `work` on a dedicated thread each time this member becomes the leader, and signals
+    /// `work` to stop when leadership ends. This repeats until the returned task is destroyed or
+    /// the group closes.
     result<leader_task> lead(leader_function work) const
     {
-        if (!work) return error(RAFTCORE_ERR_NULL, "the function for lead is empty");
+        if (!work) return error(RAFTCORE_ERR_NULL, "the function passed to lead() is empty");
         result<group> own = local();
         if (!own) return own.error();
         return leader_task(std::move(own->raw_), std::move(work));
@@ -350,8 +359,9 @@ public:
                                                   static_cast<void *>(&out),
                                                   detail::milliseconds(time));
     }
-    /// Another thread writes to the stream, even if the future is destroyed. So the backup shares
-    /// ownership of the stream, and releases it before the future is ready.
+    /// Starts a backup and returns a future. Another thread writes to the stream, even if the
+    /// future is destroyed. The backup therefore shares ownership of the stream, and releases the
+    /// stream before the future is ready.
     std::future<result<uint64_t>> backup_async(std::shared_ptr<std::ostream> out, timeout time = {})
     {
         void *const stream = out.get();
@@ -365,8 +375,8 @@ public:
                 detail::milliseconds(time));
         });
     }
-    /// Raises the group to this program's machine_version if every member supports it, and returns
-    /// the resulting version.
+    /// Raises the group's state machine version to this application's machine_version, if every
+    /// member supports that version. Returns the resulting version.
     result<uint32_t> upgrade(timeout time = {})
     {
         return detail::get<raftcore_group_upgrade>(uint32_t(), raw(), detail::milliseconds(time));
@@ -392,7 +402,8 @@ public:
         return detail::later<raftcore_group_verify_async, verification, found>(
             raw(), detail::milliseconds(time));
     }
-    /// The bytes of the command at which this member has stopped. `state` has its index.
+    /// Returns the bytes of the command that failed and stopped this member. `state()` reports the
+    /// command's index.
     answer failed_command(timeout time = {})
     {
         return detail::wait<raftcore_group_failed_command>(nullptr, raw(),

@@ -1,4 +1,4 @@
-/// A process of a replicated service. Part of raftcore_host.hpp.
+/// The class `host`, which runs Raft groups in this process. Part of raftcore_host.hpp.
 #ifndef RAFTCORE_HOST_CLASS_HPP
 #define RAFTCORE_HOST_CLASS_HPP
 
@@ -66,14 +66,14 @@ struct host_options {
     std::chrono::milliseconds request_window = {}, persist_interval = {};
     uint64_t max_request_bytes = 0;
     bool balance_leaders = false;
-    /// Whether the tool raftcore can reach this host.
+    /// Whether the `raftcore` command-line tool can connect to this host.
     bool control = true;
-    /// Whether one thread runs all state machines, reads and answer callbacks. A slow one then
-    /// delays all groups, and their futures.
+    /// Whether one thread runs all state machines, reads and answer callbacks. If so, any slow call
+    /// among these delays all groups and their futures.
     bool single_thread = false;
 };
 
-/// One of many groups to open.
+/// Describes one of the groups that host::open_groups opens.
 template <class Machine> struct basic_new_group {
     uint64_t id = 0;
     std::shared_ptr<Machine> machine = {};
@@ -82,15 +82,17 @@ template <class Machine> struct basic_new_group {
 };
 using new_group = basic_new_group<state_machine>;
 
-/// A process of a replicated service: one folder, one address, any number of groups. It is closed
-/// when it is destroyed; inside a callback that happens in the background.
+/// A process of a replicated service, with one data folder, one address and any number of groups.
+/// The destructor closes the host. If it is destroyed inside a callback, the host closes in the
+/// background.
 class host {
 public:
     using pointer = raftcore_host *;
     explicit host(raftcore_host *raw) noexcept : raw_(raw) {}
     raftcore_host *raw() const noexcept { return raw_.get(); }
 
-    /// Opens a host on a folder, which is created if it does not exist, and starts its threads.
+    /// Opens a host and starts its threads. The data folder at `path` is created if it does not
+    /// exist.
     static result<host> open(const std::string &path, const host_options &options)
     {
         const std::vector<raftcore_address> members = detail::addresses(options.members);
@@ -126,7 +128,7 @@ public:
         raw.disable_control = options.control ? 0U : 1U;
         raw.single_thread = options.single_thread ? 1U : 0U;
         if (options.on_event) {
-            // The C library frees this copy, also when opening fails.
+            // The C library frees this copy of the event callback, even if opening the host fails.
             raw.event_user_data = new event_function(options.on_event);
             raw.on_event = detail::call_event;
             raw.event_finalizer = detail::free_event;
@@ -142,14 +144,16 @@ public:
         if (machine == nullptr) return error(RAFTCORE_ERR_NULL);
         auto adapter = std::make_unique<detail::machine_adapter>(machine);
         const raftcore_state_machine table = detail::machine_adapter::table(adapter.get());
-        // The C library frees the adapter, also when opening fails.
+        // Give up ownership of the adapter: the C library frees it, even if opening the group
+        // fails.
         static_cast<void>(adapter.release());
         result<group> opened = detail::make<raftcore_group_open, group>(raw(), id, &table);
         if (opened) detail::claim(*machine, id);
         return opened;
     }
 
-    /// Opens many groups, all or none, and returns them in the same order. They share their syncs.
+    /// Opens many groups, all or none, and returns them in the order of `wanted`. Their disk syncs
+    /// are batched.
     result<std::vector<group>> open_groups(const std::vector<new_group> &wanted)
     {
         if (raw() == nullptr) return error(RAFTCORE_ERR_NULL, "the host is closed");
@@ -171,7 +175,8 @@ public:
         std::vector<group::pointer> handles(count);
         std::vector<group> groups;
         groups.reserve(count);
-        // The C library frees the adapters, also when opening fails.
+        // Give up ownership of the adapters. The C library frees them, even if it fails to open the
+        // groups.
         for (auto &adapter : adapters) static_cast<void>(adapter.release());
         const raftcore_new_groups list{items.data(), count, sizeof(raftcore_new_group)};
         const result<> opened = detail::act<raftcore_group_open_many>(raw(), &list, handles.data());
@@ -181,20 +186,22 @@ public:
         return result<std::vector<group>>(std::move(groups));
     }
 
-    /// Hands leadership over, and closes the host; see raftcore_host_close. After success no
-    /// callback runs any more. Inside a callback it is refused, and the host stays open.
-    /// No other thread may use this object meanwhile, not even to close it. A later call fails.
+    /// Transfers leadership to other members and closes the host; see raftcore_host_close. After
+    /// success, no callback runs again. If called inside a callback, `close` fails and the host
+    /// stays open. No other thread may use this object during the call, not even to close it. Calls
+    /// on a closed host fail.
     result<> close()
     {
-        // Pass NULL to check only whether this thread is in a callback: another thread may be using
-        // this object then.
+        // Inside a callback, `raw_` must not be touched, because another thread may be using this
+        // object. So first detect a callback by calling raftcore_host_close with NULL. That call
+        // closes nothing, and fails with RAFTCORE_ERR_REENTRY inside a callback.
         result<> asked = detail::act<raftcore_host_close>(pointer());
         if (asked.error().status() == RAFTCORE_ERR_REENTRY) return asked;
         return detail::act<raftcore_host_close>(raw_.release());
     }
     /// Returns the listen address, as address:port.
     result<buffer> address() const { return detail::fill<raftcore_host_address>(raw()); }
-    /// Counters and the state of its groups, in the text format of Prometheus.
+    /// Returns the host's counters and the state of its groups, in the Prometheus text format.
     result<buffer> metrics() const { return detail::fill<raftcore_host_metrics>(raw()); }
     /// Returns the host's counters as numbers. group::state returns a group's values.
     result<raftcore_metric_values> metric_values() const
@@ -218,14 +225,16 @@ recover_lost_quorum(const std::vector<std::string> &folders)
     return detail::recover<raftcore_host_recover_lost_quorum>(paths.data(), paths.size());
 }
 
-/// Returns a report on the folder of a stopped host, for recover_survivor on the other survivors.
+/// Returns a report on the data folder of a stopped host that survived a loss of quorum. Pass the
+/// report to recover_survivor on the other surviving hosts.
 inline result<std::string> inspect_survivor(const std::string &folder)
 {
     return detail::wait<raftcore_host_inspect_survivor>(nullptr, folder.c_str());
 }
 
-/// As recover_lost_quorum, for one folder and the reports of the other survivors. Returns the
-/// groups that continue in this folder; see raftcore_host_recover_survivor.
+/// Like recover_lost_quorum, but takes one data folder and the inspect_survivor reports of the
+/// other surviving hosts. Returns the groups that continue from this folder; see
+/// raftcore_host_recover_survivor.
 inline result<std::vector<raftcore_recovered>>
 recover_survivor(const std::string &folder, const std::vector<std::string> &reports)
 {
@@ -235,9 +244,9 @@ recover_survivor(const std::string &folder, const std::vector<std::string> &repo
                                                            texts.size());
 }
 
-/// Initialises a folder as the first member of a new cluster, from a binary stream with a backup,
-/// which it reads to its end. Call it only on the host with the lowest id in `members`; see
-/// raftcore_host_restore_backup.
+/// Initialises a data folder from a backup, as the first member of a new cluster. The backup is
+/// read from the binary stream `from` until its end. Call this only on the host with the lowest id
+/// in `members`; see raftcore_host_restore_backup.
 inline result<raftcore_restored> restore_backup(std::istream &from, const std::string &folder,
                                                 uint64_t id,
                                                 const std::map<uint64_t, std::string> &members)

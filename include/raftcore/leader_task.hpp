@@ -10,7 +10,7 @@
 
 namespace raftcore {
 
-/// Tells the function that group::lead runs on the leader to return.
+/// Signals the leader-only function passed to group::lead that it should return.
 class stop_signal {
 public:
     bool stop_requested() const
@@ -30,7 +30,8 @@ public:
         std::unique_lock lock(mutex_);
         return changed_.wait_for(lock, detail::for_clock(time), [this] { return is_set_; });
     }
-    /// Requests the stop. The leader's work gets a const object, so it cannot call this.
+    /// Asks the leader-only function to stop. That function cannot call this method itself, because
+    /// it receives a const stop_signal.
     void request_stop()
     {
         const std::lock_guard lock(mutex_);
@@ -44,10 +45,10 @@ private:
     bool is_set_ = false;
 };
 
-/// The leader's work. It is called once in each term in which this member is the leader, and never
-/// twice at the same time. It may make blocking calls. An exception that escapes from it is written
-/// to standard error. The member then hands over or begins a new term, so that the work starts
-/// again.
+/// A function that runs only on the leader. It is called once in each term in which this member
+/// leads. Calls never overlap, and they may block. If the function throws, the exception is written
+/// to standard error. After such a failure, the member transfers leadership or begins a new term.
+/// The leader of the new term then calls its own function, which retries the work.
 ///
 /// A member notices only after a delay that it has lost leadership, so two members can work at the
 /// same time for a moment. Pass the term to other systems as a fencing token.
@@ -57,7 +58,7 @@ namespace detail {
 /// Watches the leadership of a group, and starts and stops the leader-only function.
 class leader_watch : public std::enable_shared_from_this<leader_watch> {
 public:
-    /// Runs until `cancel` is called or the group closes. The work has returned by then.
+    /// Runs until `cancel` is called or the group closes. Returns only after `work` has returned.
     void run(raftcore_group *group, const leader_function &work)
     {
         while (const uint64_t term = next_term(group, 0)) {
@@ -80,14 +81,17 @@ public:
     }
 
 private:
-    /// Waits for a leader term other than `known`. Returns 0 after `cancel` and when the group has
-    /// closed, because a closing host is not the leader.
+    /// Waits until this member's leader term differs from `known`, and returns the new value. The
+    /// leader term is the current term while this member leads, and 0 otherwise. Returns 0 after
+    /// `cancel`. Also returns 0 once the group has closed, because the member then does not lead.
     uint64_t next_term(raftcore_group *group, uint64_t known)
     {
         std::unique_lock lock(mutex_);
         while (!is_cancelled_) {
             answer_.reset();
-            // Unlock first: the callback can run inside the call, or after this thread has exited.
+            // The callback locks `mutex_` and may run inside the async call, so unlock first. The
+            // callback may also run after this thread has exited, so it holds a shared pointer to
+            // this object.
             lock.unlock();
             start<raftcore_group_watch_leadership_async, uint64_t, uint64_t>(
                 [self = shared_from_this()](const result<uint64_t> &got) { self->receive(got); },
@@ -103,7 +107,7 @@ private:
             const status why = answer_->error().status();
             const bool is_overdue = why == RAFTCORE_ERR_OUTCOME_UNKNOWN;
             if (is_overdue ? known != 0 : why != RAFTCORE_ERR_NOT_ACCEPTED) break;
-            // A busy host refuses at once, so pause before the next attempt.
+            // A busy host refuses the call immediately, so pause before the next attempt.
             changed_.wait_for(lock, timeout(10), [this] { return is_cancelled_; });
         }
         return 0;
@@ -122,8 +126,8 @@ private:
 };
 } // namespace detail
 
-/// The handle that group::lead returns. Its destructor signals the work to stop and waits until it
-/// has returned, so the work itself must not destroy it.
+/// The handle that group::lead returns. Its destructor signals the leader-only function to stop and
+/// waits for that function to return. The function must therefore not destroy this handle.
 class leader_task {
 public:
     leader_task(leader_task &&) noexcept = default;

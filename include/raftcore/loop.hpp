@@ -10,15 +10,18 @@
 
 namespace raftcore {
 
-/// The interface that a program implements for the loop. If a function returns an error, the loop
-/// ends in the middle of a Ready: destroy the node and create it again from its storage.
+/// The interface that an application implements for the driver loop. If one of its functions
+/// returns an error, the loop ends in the middle of a Ready. The application must then destroy the
+/// node and create it again from its storage.
 class application {
 public:
     virtual ~application() = default;
-    /// Sends a message to its receiver. The network may lose it; it must not block.
+    /// Sends a message to its receiver. This function must not block. The network may lose the
+    /// message.
     virtual void send(const message &what) = 0;
-    /// Override this if the program has its own log: write the snapshot, entries and hard state
-    /// there, and sync if must_sync is set. The loop then writes them to the node's storage.
+    /// Override this if the application keeps its own log. Write the Ready's snapshot, entries and
+    /// hard state to that log, and sync if must_sync is set. After this call, `loop` writes the
+    /// same data to the node's storage.
     virtual result<> write(const ready &) { return {}; }
     /// Replaces the application's state with the snapshot's.
     virtual result<> restore(const snapshot &from) = 0;
@@ -26,7 +29,7 @@ public:
     virtual result<> apply(const entry &committed) = 0;
     /// Called when the membership has changed. Store the membership in the next snapshot.
     virtual result<> changed(const membership &) { return {}; }
-    /// Serves a read. All entries up to its read index are applied.
+    /// Serves a linearizable read. Called once all entries up to its read index are applied.
     virtual void answer(std::string_view /* context of the read */) {}
 };
 
@@ -67,8 +70,8 @@ public:
         }
     }
 
-    /// Ticks the node at this interval and handles its Readys as they come, until stop() or an
-    /// error. Ticks that a paused process has missed are skipped.
+    /// Ticks the node at this interval and handles each Ready as it arrives, until stop() is called
+    /// or an error occurs. Ticks that were missed while the process was paused are skipped.
     result<> run(std::chrono::milliseconds tick)
     {
         using clock = std::chrono::steady_clock;
@@ -88,7 +91,7 @@ public:
         return {};
     }
 
-    /// Makes run() return soon; the loop cannot be restarted. It may be called from any thread.
+    /// Makes run() return soon; the loop cannot be restarted. stop() may be called from any thread.
     result<> stop()
     {
         stopped_.store(true);
@@ -96,8 +99,8 @@ public:
     }
 
 private:
-    /// Writes a Ready to the program's own log, and then to the node's storage unless that storage
-    /// reads the program's log.
+    /// Writes a Ready to the application's own log, and then to the node's storage. The second
+    /// write is skipped if the storage reads directly from the application's log.
     result<> persist(const ready &what)
     {
         if (result<> done = application_.write(what); !done) return done;

@@ -1,4 +1,4 @@
-/// Warnings about state machines that compile, but do not work as their program expects. Part of
+/// Warnings about state machines that compile, but do not behave as their author expects. Part of
 /// raftcore_host.hpp.
 #ifndef RAFTCORE_MACHINE_CHECKS_HPP
 #define RAFTCORE_MACHINE_CHECKS_HPP
@@ -12,14 +12,15 @@ namespace raftcore::detail {
 /// Whether a class inherits, overrides or hides an optional function of state_machine.
 enum class function_kind { inherited, overriding, hiding, unknown };
 
-/// Whether two pointers to members of any classes have one signature, apart from `noexcept`.
+/// Whether two pointers to member functions have the same signature, ignoring their classes and
+/// `noexcept`.
 template <class Found, class Wanted> inline constexpr bool has_signature = false;
 template <class Found, class Class, class Wanted>
 inline constexpr bool has_signature<Found Class::*, Wanted state_machine::*> =
     std::is_convertible_v<Found Class::*, Wanted Class::*>;
 
-/// Compares the member that `find` takes from a Machine with that of state_machine. A member that
-/// is private, overloaded or not a function gives `unknown`.
+/// Determines whether Machine inherits, overrides or hides the state_machine function that `Find`
+/// selects. Returns `unknown` if Machine's member is private, overloaded or not a function.
 template <class Machine, class Find> constexpr function_kind kind_of(Find)
 {
     if constexpr (std::is_invocable_v<Find, Machine *>) {
@@ -42,7 +43,8 @@ inline void warn_of_hiding(const char *name, function_kind kind) noexcept
                  name, name);
 }
 
-/// Warns of a function that the host calls only if the state machine has another one as well.
+/// Warns if the state machine overrides the function `name` but not `other`. The host calls `name`
+/// only if both are overridden.
 inline void warn_of_unpaired(const char *name, function_kind kind, const char *other,
                              function_kind other_kind) noexcept
 {
@@ -56,7 +58,8 @@ inline void warn_of_unpaired(const char *name, function_kind kind, const char *o
         [](auto *it) -> decltype(&std::remove_pointer_t<decltype(it)>::name) { return {}; }); \
     warn_of_hiding(#name, name)
 
-/// Warns once of the functions of a Machine that the host never calls.
+/// Warns about functions that Machine defines but the host would never call. Runs once per Machine
+/// type.
 template <class Machine> void check_functions() noexcept
 {
     static std::atomic<bool> is_checked{false};
@@ -78,14 +81,15 @@ template <class Machine> void check_functions() noexcept
 
 #undef RAFTCORE_CHECK_FUNCTION
 
-/// Marks a state machine as used by a group, and warns if it was used before.
+/// Marks a state machine object as in use by a group. Prints a warning if the same object was
+/// already passed to a group before.
 inline void claim(state_machine &machine, uint64_t group) noexcept
 {
     if (!machine.raftcore_use_.is_set.exchange(true)) return;
     std::fprintf(stderr,
-                 "raftcore: group %llu: this state machine was given to a group that is open "
-                 "already or was before, so commands can reach it twice: make a new state "
-                 "machine for each opening\n",
+                 "raftcore: group %llu: this state machine was already given to a group, so it "
+                 "may receive commands twice: make a new state machine each time you open a "
+                 "group\n",
                  static_cast<unsigned long long>(group));
 }
 

@@ -1,4 +1,4 @@
-/// A node, and the Ready that it hands out. Part of raftcore.hpp.
+/// The Raft node and the Ready that it returns. Part of raftcore.hpp.
 #ifndef RAFTCORE_NODE_HPP
 #define RAFTCORE_NODE_HPP
 
@@ -10,8 +10,9 @@
 
 namespace raftcore {
 
-/// The work to do for a node, in the order that raftcore_ready in raftcore.h gives. It converts to
-/// false if there is none. It is a view, valid until it is advanced.
+/// The work that the application must do for a node, in the order documented for raftcore_ready in
+/// raftcore.h. A `ready` converts to false if there is no work. It is a view, valid until it is
+/// advanced.
 class ready {
 public:
     explicit ready(const raftcore_ready *raw = nullptr) noexcept : raw_(raw) {}
@@ -36,7 +37,7 @@ public:
     /// With asynchronous storage writes: the messages to pass on after `committed` is applied.
     view<message> messages_after_apply() const noexcept
     {
-        // An older library's Ready is shorter.
+        // An older C library's raftcore_ready may not have this field, so check the struct's size.
         constexpr size_t end = offsetof(raftcore_ready, messages_after_apply) +
                                sizeof(raftcore_messages);
         return raw_->struct_size < end ? view<message>() : raw_->messages_after_apply;
@@ -124,8 +125,9 @@ public:
     {
         return act<raftcore_node_step_from>(from.raw(), which.raw(), &what);
     }
-    /// Steps an append whose payloads the program keeps. Returns 1 if the log now ends with the
-    /// append's last entry.
+    /// Steps an append message whose entry payloads the application keeps in its own memory.
+    /// Returns 1 if, after the call, the message's last entry is the last entry of the log, and 0
+    /// otherwise.
     result<int32_t> step_kept(const message &head, const std::vector<uint64_t> &terms,
                               const std::vector<uint64_t> &lengths)
     {
@@ -133,7 +135,8 @@ public:
                                                     lengths.data(),
                                                     std::min(terms.size(), lengths.size()));
     }
-    /// Hands messages of this node's outstanding Ready to members in this process.
+    /// Delivers `messages` directly to the nodes in `members`, which run in this process. The
+    /// messages must belong to `which`, this node's outstanding Ready.
     result<> deliver(const ready &which, view<message> messages,
                      const std::vector<raftcore_node *> &members)
     {
@@ -149,8 +152,8 @@ public:
         return act<raftcore_node_report_snapshot>(to, how);
     }
 
-    /// Retries the appends for which a custom storage had reported its entries as temporarily
-    /// unavailable.
+    /// Retries the append messages that could not be sent because a custom storage reported their
+    /// entries as temporarily unavailable.
     result<> retry_appends() { return act<raftcore_node_retry_appends>(); }
 
     // Proposals, reads and membership.
@@ -173,7 +176,8 @@ public:
         return detail::get<raftcore_node_propose_packed>(
             sized<proposed>(), raw(), bytes.data(), bytes.size(), lengths.data(), lengths.size());
     }
-    /// Proposes payloads that the program keeps in its own memory. Only their lengths are passed.
+    /// Proposes payloads that the application keeps in its own memory. Only their lengths are
+    /// passed to the node.
     result<proposed> propose_kept(const std::vector<uint64_t> &lengths)
     {
         return detail::get<raftcore_node_propose_kept>(sized<proposed>(), raw(), lengths.data(),
@@ -196,13 +200,14 @@ public:
     {
         return applied<raftcore_node_apply_conf_change_entry>(&change);
     }
-    /// Applies a change that the program decoded, and may have altered.
+    /// Applies a membership change that the application has decoded and possibly altered.
     result<std::optional<membership>> apply(const conf_change &change)
     {
         const raftcore_conf_change it = change.raw();
         return applied<raftcore_node_apply_conf_change>(&it);
     }
-    /// Asks for a read index; the answer comes in a Ready with the same context.
+    /// Requests a read index. The result arrives in a later Ready, as a read state with the same
+    /// `context`.
     result<> read_index(bytes_view context)
     {
         return act<raftcore_node_read_index>(context.data(), context.size());
@@ -210,7 +215,8 @@ public:
 
     // Ready.
 
-    /// Whether next_ready may return a Ready or an error. Its Ready can still be empty.
+    /// Whether next_ready may return a Ready or an error. Even if this is true, the returned Ready
+    /// can be empty.
     bool has_ready() const noexcept { return raftcore_node_has_ready(raw()) != 0; }
     result<ready> next_ready() { return taken<raftcore_node_ready>(); }
     /// Waits for a Ready. Returns an empty one after the timeout or a call of `wake`. A negative
@@ -222,36 +228,40 @@ public:
     }
     /// Makes a waiting poll_ready return. It may be called from any thread.
     result<> wake() { return act<raftcore_node_wake>(); }
-    /// A descriptor that is readable while there is a Ready to take. The node closes it.
+    /// Returns a file descriptor that is readable while a Ready is available. The node owns and
+    /// closes the descriptor.
     result<int> ready_fd()
     {
         return detail::get<raftcore_node_ready_fd>(int32_t(), raw());
     }
-    /// Returns the address of a flag that shows without a call whether there is a Ready. It is
-    /// valid as long as the node.
+    /// Returns the address of a flag that shows whether a Ready is available, for polling without a
+    /// library call. The address is valid for the node's lifetime.
     result<const int32_t *> ready_word()
     {
         return detail::get<raftcore_node_ready_word>(static_cast<const int32_t *>(nullptr), raw());
     }
-    /// Stores a Ready's snapshot, entries and hard state. In a folder they are durable on return if
-    /// must_sync is set.
+    /// Stores a Ready's snapshot, entries and hard state. With an on-disk storage, they are durable
+    /// on return if must_sync is set.
     result<> persist(const ready &which) { return act<raftcore_node_persist>(which.raw()); }
-    /// Stores some parts of a Ready: a sum of RAFTCORE_PERSIST_ bits.
+    /// Stores only the selected parts of a Ready. `parts` is a combination of RAFTCORE_PERSIST_
+    /// bits.
     result<> persist(const ready &which, uint32_t parts)
     {
         return act<raftcore_node_persist_parts>(which.raw(), parts);
     }
-    /// Writes a Ready and application records atomically. In a folder they are durable after the
-    /// next sync.
+    /// Atomically writes a Ready together with the application's own key-value records. With an
+    /// on-disk storage, they are durable after the next sync.
     result<> write(const ready &which, const std::vector<record> &records = {})
     {
         return act<raftcore_node_write>(which.raw(), records.data(), records.size());
     }
     /// Reports that the Ready has been handled completely, which invalidates it.
     result<> advance(const ready &which) { return act<raftcore_node_advance>(which.raw()); }
-    /// Advances or releases a Ready, and takes the next one, in one call.
+    /// Combines advance(which) with taking the next Ready. With asynchronous storage writes, it
+    /// performs release(which) instead of advance(which).
     result<ready> next(const ready &which) { return taken<raftcore_node_next>(which.raw()); }
-    /// As above, and delivers the next Ready's messages to these members in the same process.
+    /// Like next(which), but also delivers the next Ready's messages to `members`, which are nodes
+    /// in the same process.
     result<ready> next(const ready &which, const std::vector<raftcore_node *> &members)
     {
         return taken<raftcore_node_next_among>(which.raw(), members.data(), members.size());
@@ -264,7 +274,7 @@ public:
     {
         return act<raftcore_node_storage_response>(number);
     }
-    /// Describes the node in one line and, on a leader, each member in one more.
+    /// Describes the node in one line of text. On a leader, adds one line per member.
     result<buffer> describe() const { return detail::fill<raftcore_node_describe>(raw()); }
     /// Describes a Ready in a few lines.
     result<buffer> describe(const ready &which) const
@@ -278,8 +288,8 @@ public:
     {
         return detail::get<raftcore_node_status>(sized<node_state>(), raw());
     }
-    /// State, membership and progress of every member at one moment:
-    /// `for (const progress &p : view<progress>(details->progress))`.
+    /// Returns the node's state, the membership and every member's progress, all captured at the
+    /// same moment. Iterate with `for (const progress &p : view<progress>(details->progress))`.
     result<owned_details> details() const
     {
         return detail::make<raftcore_node_details, owned_details>(raw());

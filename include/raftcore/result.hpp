@@ -27,7 +27,8 @@ using status = raftcore_status;
 /// Why a call failed.
 class error {
 public:
-    /// Creates an error for a custom storage, from a -4xx status and a message.
+    /// Creates an error for a custom storage to return, from a storage status code (-4xx) and a
+    /// message.
     explicit error(raftcore::status number, std::string_view text = {}, int32_t more = 0) noexcept
     {
         raw_.struct_size = sizeof raw_;
@@ -48,14 +49,15 @@ public:
     }
 
     raftcore::status status() const noexcept { return raw_.status; }
-    /// A RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_ number, or errno.
+    /// Returns the detail code: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or
+    /// RAFTCORE_CONFIG_ constant, or an errno value.
     int32_t detail() const noexcept { return raw_.detail; }
     /// The full error message, of any length.
     const char *message() const noexcept { return whole_ ? whole_->c_str() : raw_.message; }
 
     /// A peer's message was refused: drop it.
     bool is_refused() const noexcept { return group() == 1; }
-    /// A temporary condition: try again later or at the leader.
+    /// Whether the failure is temporary: retry the call later, or on the leader.
     bool is_dropped() const noexcept { return group() == 2; }
     /// The calling program has a bug.
     bool is_misuse() const noexcept { return group() == 3; }
@@ -180,7 +182,8 @@ private:
 };
 
 namespace detail {
-// Helpers that call a C function as F(arguments..., output if there is one, error).
+// Helpers that call a C function F. They pass the given arguments first, then an output pointer if
+// F has one, and last an error pointer.
 
 /// Calls a C function that has no output.
 template <auto F, class... A> result<> act(A... arguments)
@@ -200,7 +203,8 @@ template <auto F, class T, class... A> result<T> get(T out, A... arguments)
     return error(why);
 }
 
-/// Calls a C function that creates an object, and returns the object's owner.
+/// Calls the C function `F` to create an object. Returns the object in a smart pointer of type
+/// `Owner`.
 template <auto F, class Owner, class... A> result<Owner> make(A... arguments)
 {
     raftcore_error why;
@@ -210,7 +214,7 @@ template <auto F, class Owner, class... A> result<Owner> make(A... arguments)
     return error(why);
 }
 
-/// Limits a time to a century. A clock counts nanoseconds, and would overflow at `max()`.
+/// Caps a duration at a century. Clocks count nanoseconds, so `milliseconds::max()` would overflow.
 inline std::chrono::milliseconds for_clock(std::chrono::milliseconds time) noexcept
 {
     const std::chrono::milliseconds century = std::chrono::hours(100 * 365 * 24);

@@ -10,14 +10,14 @@ namespace raftcore {
 template <class Machine> struct simulation_options {
     uint64_t seed = 0;
     uint32_t members = 3;
-    /// Returns a string that is equal for equal states. If this is empty, the output of `save` is
-    /// compared.
+    /// A function that returns the same string for equal states. If it is not set, the simulation
+    /// compares the output of the state machines' `save`.
     std::function<std::string(const Machine &)> digest = {};
     bool ignore_results = false;
 };
 
-/// A group whose members are simulated hosts. raftcore_host.h documents its calls, as
-/// raftcore_simulation_*. Group is `group`, or `typed_group<Machine>`.
+/// A group whose members are simulated hosts. Its methods are documented in raftcore_host.h as
+/// raftcore_simulation_*. The parameter Group is `group` or `typed_group<Machine>`.
 template <class Machine, class Group = raftcore::group> class simulation {
 public:
     /// Receives a member's id each time that member starts, and returns a new state machine.
@@ -43,8 +43,9 @@ public:
         return simulation(std::move(kept), std::move(*made));
     }
 
-    /// As raftcore_simulation_run, with `client(Group &, uint64_t number)`. The loop is here, so
-    /// that the client may throw. After an error, `report` has the whole text.
+    /// Like raftcore_simulation_run: runs `steps` random steps and calls
+    /// `client(Group &, uint64_t number)` after each. The loop is written in C++, so that `client`
+    /// may throw. After an error, `report` returns the full failure report.
     template <class Client> result<> run(uint64_t steps, Client client)
     {
         for (uint64_t i = 0; i < steps; i++) {
@@ -64,7 +65,8 @@ public:
         return detail::fill<raftcore_simulation_report>(raw(), static_cast<uint64_t *>(nullptr));
     }
 
-    /// Returns the group on a member. Its calls fail once the member has crashed or restarted.
+    /// Returns the group handle on member `id`. Calls on the handle fail once that member has
+    /// crashed or restarted.
     result<Group> group(uint64_t id)
     {
         auto plain = detail::make<raftcore_simulation_group, raftcore::group>(raw(), id);
@@ -98,8 +100,9 @@ private:
         std::map<uint64_t, std::weak_ptr<const Machine>> machines;
         raftcore_state_machine table{};
     };
-    /// The user_data in a state machine's callback table is the address of this struct's base
-    /// class.
+    /// A machine_adapter that also holds the state machine's digest function. The callbacks receive
+    /// a pointer to the machine_adapter base class as their user_data, so `from` must cast through
+    /// that class.
     struct adapter : detail::machine_adapter {
         adapter(const std::shared_ptr<Machine> &it, const program &of)
             : machine_adapter(it), machine(*it), digest(of.digest)

@@ -6,7 +6,8 @@
 
 namespace raftcore {
 
-/// Whether the data of a snapshot is a reference to its contents, which a transport must stream.
+/// Whether a snapshot's data is only a reference to the stored contents. The transport must then
+/// stream the contents separately.
 inline bool is_reference(const snapshot &what) noexcept
 {
     return raftcore_snapshot_is_reference(&what) == 1;
@@ -22,8 +23,9 @@ public:
     {
         return detail::act<raftcore_snapshot_writer_write>(raw_.get(), piece.data(), piece.size());
     }
-    /// Makes the contents durable. The result refers to them: for storage::store_snapshot, or for
-    /// the message that announced them.
+    /// Makes the written contents durable, and returns a snapshot that refers to them. Pass it to
+    /// storage::store_snapshot, or, for a received snapshot, put it into the snapshot message
+    /// before stepping that message.
     result<owned_snapshot> finish()
     {
         return detail::make<raftcore_snapshot_writer_finish, owned_snapshot>(raw_.get());

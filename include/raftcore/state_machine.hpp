@@ -32,7 +32,8 @@ struct committed_command {
     position at;
 };
 
-/// The outcome of a command. A string converts to a success, and is returned to the caller.
+/// The outcome of applying a command. A string converts implicitly to a successful outcome. The
+/// caller that proposed the command receives that string as the result.
 class applied {
 public:
     applied(std::string answer) : data_(std::move(answer)) {}
@@ -55,8 +56,8 @@ private:
 class state_machine;
 
 namespace detail {
-/// Records that a group uses or has used a state machine. The mark stays with the object, and is
-/// not copied with its value.
+/// A flag that records whether a group uses or has used a state machine object. Copying the state
+/// machine does not copy the flag.
 struct use_mark {
     use_mark() = default;
     use_mark(const use_mark &) noexcept {}
@@ -83,31 +84,34 @@ void catching(Act act, [[maybe_unused]] Report report) noexcept
 }
 } // namespace detail
 
-/// The replicated part of a program. All members apply the same commands in the same order, so
-/// apply must depend on nothing else. The functions are called one at a time, on any thread of the
-/// host. Those of different groups can run at the same time, unless the host has single_thread.
+/// The replicated part of an application. All members apply the same commands in the same order, so
+/// `apply` must depend only on those commands. The host calls one function at a time, on any of its
+/// threads. State machines of different groups can run concurrently, unless the host option
+/// single_thread is set.
 ///
-/// The message of an exception is reported. An exception from `read` goes to the caller, as
-/// RAFTCORE_ERR_REJECTED. After an exception from `save`, `freeze` or the function that `freeze`
-/// returned, the snapshot is retried later. After an exception from `state_digest`, this member
-/// reports no digest. Any other exception stops this member.
+/// If a state machine function throws, the exception's message is reported. An exception from
+/// `read` goes to the caller, as RAFTCORE_ERR_REJECTED. After an exception from `save`, `freeze` or
+/// the function that `freeze` returned, the snapshot is retried later. After an exception from
+/// `state_digest`, this member reports no digest. Any other exception stops this member.
 ///
-/// Views and streams that a function gets are valid until it returns. Each opening of a group needs
-/// a new state machine: one that is used again gets a warning on standard error.
+/// Views and streams passed to a state machine function are valid until that function returns. Use
+/// a new state machine each time a group is opened. Reusing one prints a warning on standard error.
 class state_machine {
 public:
     virtual ~state_machine() = default;
     /// Applies a command.
     virtual applied apply(std::string_view command, position at) = 0;
-    /// Applies commands that were committed together, and appends a result for each, in order, to
-    /// the empty `results`. It may stop after one that has failed. Override it where a batch is
-    /// cheaper, such as one transaction; the host never calls `apply` itself.
+    /// Applies commands that were committed together. Appends one result per command, in order, to
+    /// `results`, which starts empty. It may stop after a command that failed. Override it if a
+    /// batch is cheaper, for example as one transaction. The host calls only this function, never
+    /// `apply` directly.
     ///
-    /// Append each result before the next command begins. After an exception, the results so far go
-    /// to their callers, and the first command without a result is reported as the failed command.
-    /// If all commands have a result, the batch has failed as a whole: all results are discarded,
-    /// and no command is reported as failed. The exception to that is a command with a session or a
-    /// request id, which is always a batch of its own.
+    /// `apply_many` must append each result before it starts the next command. If it throws, the
+    /// results appended so far go to their callers. The first command without a result is then
+    /// reported as failed. If it throws when every command already has a result, all results are
+    /// discarded. The whole batch then fails, and normally no single command is reported as failed.
+    /// However, a command with a session or a request id is always alone in its batch. That command
+    /// is reported as failed even in this case.
     virtual void apply_many(const std::vector<committed_command> &commands,
                             std::vector<applied> &results)
     {
@@ -124,22 +128,24 @@ public:
     /// Replaces the whole state by one that was saved, on this member or another.
     virtual void restore(std::istream &in) = 0;
 
-    /// Returns a point-in-time copy of the state: a function that writes what `save` would, on
-    /// another thread, while further commands are applied. Return an empty function if there is no
-    /// cheap copy.
+    /// Captures a point-in-time copy of the state, and returns a function that writes the copy in
+    /// the format of `save`. That function runs on another thread while further commands are
+    /// applied. Return an empty function if the state cannot be copied cheaply.
     virtual std::function<void(std::ostream &)> freeze() const { return {}; }
 
-    /// Returns the time since 1970 at which `on_deadline` is to be called next. It must depend on
-    /// the state alone.
+    /// Returns the time since 1970 at which the host should next call `on_deadline`. The result
+    /// must depend only on the replicated state.
     virtual std::optional<std::chrono::microseconds> next_deadline() const noexcept { return {}; }
-    /// Handles everything that is due at `at.time`, so that the next deadline is later. All members
-    /// call it at the same position in the command sequence, and it has an index of its own.
+    /// Handles everything that is due at `at.time`. Afterwards `next_deadline` should return a
+    /// later time. The host calls `on_deadline` at the same position in the command sequence on all
+    /// members. Like a command, each call has its own index.
     virtual void on_deadline([[maybe_unused]] position at) {}
 
     /// Whether the state machine has its own durable storage, and implements `persist` and
     /// `persisted`.
     virtual bool is_durable() const { return false; }
-    /// Makes everything that was applied durable, together with `mark`, in one transaction.
+    /// Makes all applied commands durable, together with `mark` (the host's record of how far it
+    /// has applied), in one transaction.
     virtual void persist([[maybe_unused]] std::string_view mark) {}
     /// Returns the `mark` argument of the last successful `persist`, or an empty string if there
     /// was none.
@@ -148,11 +154,13 @@ public:
     /// The latest version of the state machine that this program supports. The host calls this
     /// once.
     virtual uint32_t machine_version() const { return 1; }
-    /// Announces the version that applies to all later calls; see raftcore_on_version_fn. The
-    /// version is 1 until the first call, and the same version may be announced several times.
+    /// Announces the state machine version that is in effect for all later calls; see
+    /// raftcore_on_version_fn. The version is 1 until the first call, and the same version may be
+    /// announced several times.
     virtual void on_version([[maybe_unused]] uint32_t version) {}
-    /// Bytes that are equal for equal states, for group::verify. Without them the host hashes what
-    /// `save` writes, which is wrong for a state with an unordered container.
+    /// Returns a digest of the state for group::verify. Equal states must give equal digests. If
+    /// this method returns no value, the host hashes the output of `save` instead. That hash can
+    /// differ for equal states if the state has an unordered container.
     virtual std::optional<std::string> state_digest() const { return {}; }
 
 private:
@@ -161,8 +169,8 @@ private:
 };
 
 namespace detail {
-/// Runs an application callback. No caller could catch its exception, so that is written to
-/// standard error.
+/// Runs an application callback. Any exception from it is written to standard error, because no
+/// caller could catch it.
 template <class Act> void notify(const char *receiver, Act act) noexcept
 {
     catching(act, [receiver](const char *why) {
@@ -207,7 +215,8 @@ private:
     int_type underflow() override
     {
         size_t size = 0;
-        // After an error the size stays zero, and the library fails the restore.
+        // The status can be ignored. After an error, `size` stays zero, so the stream reports its
+        // end. The library itself then reports the restore as failed.
         raftcore_input_read(in_, room_, sizeof room_, &size, nullptr);
         setg(room_, room_, room_ + size);
         return size == 0 ? traits_type::eof() : traits_type::to_int_type(room_[0]);
@@ -277,19 +286,20 @@ private:
             output_buffer buffer(to);
             std::ostream out(&buffer);
             save(out);
-            if (!out.flush()) fail("it left its stream in a failed state");
+            if (!out.flush()) fail("the state machine left its stream in a failed state");
         });
     }
 
-    /// With a wrong number of results, a caller could get the result of another command.
+    /// Fails the batch if `apply_many` returned the wrong number of results, because a caller could
+    /// then get another command's result. Fewer results are allowed if a command failed.
     static void check_count(const std::vector<applied> &results, size_t commands)
     {
         const size_t count = results.size();
         if (count == commands) return;
         for (const applied &one : results)
             if (count < commands && one.status() == RAFTCORE_ERR_STORAGE) return;
-        const std::string why = "it gave " + std::to_string(count) + " results for " +
-                                std::to_string(commands) + " commands, so no result counts";
+        const std::string why = "it returned " + std::to_string(count) + " results for " +
+                                std::to_string(commands) + " commands, so no result is used";
         fail(why.c_str());
     }
     static void apply_many(void *it, const raftcore_commands *batch, raftcore_applied *out) noexcept
@@ -321,7 +331,8 @@ private:
     static uint64_t next_deadline(void *it) noexcept
     {
         const auto time = of(it).next_deadline();
-        // In C, 0 means no deadline, so an earlier time is raised to 1.
+        // In the C API, 0 means "no deadline". So if a deadline is set but its time is 0 or less,
+        // return 1.
         return !time ? 0 : time->count() < 1 ? 1 : static_cast<uint64_t>(time->count());
     }
     static status on_deadline(void *it, const raftcore_command *at) noexcept

@@ -1,4 +1,4 @@
-/// The log that a node reads: on disk, in memory, or one of the program's own. Part of
+/// The log that a node reads: on disk, in memory, or implemented by the application. Part of
 /// raftcore.hpp.
 #ifndef RAFTCORE_STORAGE_HPP
 #define RAFTCORE_STORAGE_HPP
@@ -23,13 +23,14 @@ struct stored_snapshot {
     std::string data;
 };
 
-/// The hard state and the membership that a storage begins with; all zero in a new one.
+/// The hard state and the membership that a node reads from its storage at startup. Both are empty
+/// if nothing has been stored yet.
 struct stored_state {
     raftcore_hard_state hard_state{};
     membership members;
 };
 
-/// A log that the program keeps itself; each function returns only durable data, as
+/// A log that the application implements itself. Each function returns only durable data, as
 /// raftcore_storage_callbacks in raftcore.h describes. Report a failure as a -4xx error, for
 /// example `return raftcore::error(RAFTCORE_ERR_COMPACTED)`. An exception becomes
 /// RAFTCORE_ERR_STORAGE with the text of its what(). The functions are called one at a time, and
@@ -47,8 +48,8 @@ public:
 };
 
 namespace detail {
-/// Implements the C callbacks for a stored_log. It keeps the last result alive, which the library
-/// copies before its next call.
+/// Implements the C callbacks for a stored_log. The adapter keeps each callback's result alive
+/// until the next callback, by which time the C library has copied it.
 class log_adapter {
 public:
     explicit log_adapter(std::shared_ptr<stored_log> log) : log_(std::move(log)) {}
@@ -170,7 +171,8 @@ struct folder_options {
     uint64_t memory_bytes = 0;
     log_function log;
 
-    /// Calls a C function that opens a folder, as F(path, options, arguments...).
+    /// Opens a data folder with these options, by calling the C function F as F(path, options,
+    /// arguments...).
     template <auto F, class Owner, class... A>
     result<Owner> open(const char *path, A... arguments) const
     {
@@ -199,9 +201,9 @@ public:
     explicit storage(raftcore_storage *raw) noexcept : raw_(raw) {}
     raftcore_storage *raw() const noexcept { return raw_.get(); }
 
-    /// Opens the durable storage of a program with one group, in a folder that is created if it
-    /// does not exist. `members` is the initial membership of a new group; leave it empty for a
-    /// joining member or for bootstrapping.
+    /// Opens the durable storage for an application with a single group. The data folder is created
+    /// if it does not exist. `members` is the initial membership of a new group; leave it empty for
+    /// a joining member or for bootstrapping.
     static result<storage> open(const std::string &path, const membership &members = {},
                                 const folder_options &options = {})
     {
@@ -216,8 +218,8 @@ public:
         const conf_state it = members.raw();
         return memory_of(&it);
     }
-    /// Wraps the program's own log. The pointer is released when neither the storage nor a node
-    /// uses it.
+    /// Wraps the application's own log. `log` is released when neither the storage nor a node uses
+    /// it.
     static result<storage> own(std::shared_ptr<stored_log> log)
     {
         if (log == nullptr) return error(RAFTCORE_ERR_NULL, "log is null");
@@ -228,7 +230,8 @@ public:
         return made;
     }
 
-    // Writes. A custom storage does not support them. raftcore.h documents when each is durable.
+    // Functions that write to the storage. A custom storage does not support them. raftcore.h
+    // documents when each write is durable.
 
     /// Appends entries; they replace the stored entries from their first index on.
     result<> append(view<entry> entries)
@@ -250,8 +253,10 @@ public:
     {
         return detail::act<raftcore_storage_apply_snapshot>(raw(), &from);
     }
-    /// Creates a snapshot of the application's state after `index`, with the stored members and the
-    /// later changes in the log. After a veto, pass the members or set them first.
+    /// Creates a snapshot of the application's state as of the entry at `index`. The snapshot's
+    /// membership is computed from the stored membership and the later changes in the log. The
+    /// computed membership is wrong if the application has vetoed one of those changes. In that
+    /// case, use the overload that takes `members`, or call set_membership first.
     result<owned_snapshot> create_snapshot(uint64_t index, bytes_view data)
     {
         return snapshot_of(index, nullptr, data);
@@ -266,20 +271,24 @@ public:
     }
     result<> compact(uint64_t index) { return detail::act<raftcore_storage_compact>(raw(), index); }
 
-    // Calls for a storage in a folder. Their writes are durable after the folder's next sync.
+    // The following functions are for an on-disk storage. Their writes become durable at the next
+    // sync of the data folder.
 
     /// Writes small application records atomically. An empty value deletes the record with its key.
     result<> write_records(const std::vector<record> &records)
     {
         return detail::act<raftcore_storage_write_records>(raw(), records.data(), records.size());
     }
-    /// The record with this key; empty when there is none.
+    /// Returns the value of the application record with this key; empty if there is none.
     result<buffer> stored_record(uint64_t key) const
     {
         return detail::fill<raftcore_storage_record>(raw(), key);
     }
-    /// Starts writing a snapshot of the application's state after `index`, with the stored members
-    /// and the later changes in the log. After a veto, pass a `snapshot` with the members instead.
+    /// Starts writing a snapshot of the application's state as of the entry at `index`. The
+    /// snapshot's membership is computed from the stored membership and the later changes in the
+    /// log. The computed membership is wrong if the application has vetoed one of those changes. In
+    /// that case, use the overload that takes a `snapshot`, and set the membership in that
+    /// argument.
     result<snapshot_writer> write_snapshot(uint64_t index)
     {
         snapshot about{};
@@ -287,7 +296,8 @@ public:
         about.index = index;
         return write_snapshot(about);
     }
-    /// Starts writing a snapshot that another member sends. `about` is the snapshot in its message.
+    /// Starts writing a snapshot that is being received from another member. `about` is the
+    /// snapshot from that member's snapshot message.
     result<snapshot_writer> write_snapshot(const snapshot &about)
     {
         return detail::make<raftcore_storage_write_snapshot, snapshot_writer>(raw(), &about);
@@ -297,21 +307,24 @@ public:
     {
         return detail::act<raftcore_storage_store_snapshot>(raw(), &finished);
     }
-    /// Opens the contents of a snapshot whose data is a reference.
+    /// Opens a reader for the contents of a streamed snapshot. The data field of such a snapshot
+    /// holds only a reference to the contents, which are stored on disk.
     result<snapshot_reader> open_snapshot(const snapshot &which) const
     {
         return detail::make<raftcore_storage_open_snapshot, snapshot_reader>(raw(), &which);
     }
-    /// Writes the membership after the entry at `index`, for a program whose own state is durable.
+    /// Stores the membership as of the entry at `index`. This is for applications that store their
+    /// own state durably.
     result<> write_membership(uint64_t index, const membership &members)
     {
         const conf_state it = members.raw();
         return detail::act<raftcore_storage_write_membership>(raw(), index, &it);
     }
 
-    // Calls for every kind of storage.
+    // The following methods work on every kind of storage.
 
-    /// Allows several nodes on this storage at a time. At most one of them may run.
+    /// Lets you create a node on this storage while an old, unused node still exists. Never use the
+    /// old node again: two active nodes would corrupt the log.
     result<> set_shared(bool shared)
     {
         return detail::act<raftcore_storage_set_shared>(raw(), shared ? 1U : 0U);

@@ -1,4 +1,4 @@
-/// Commands, results and reads with the program's own types. Part of raftcore_host.hpp.
+/// Commands, results and reads that use the application's own types. Part of raftcore_host.hpp.
 #ifndef RAFTCORE_TYPED_HPP
 #define RAFTCORE_TYPED_HPP
 
@@ -6,14 +6,15 @@
 
 namespace raftcore {
 
-/// A state machine whose commands and results are values. Result may be void. Codec has these two
-/// functions for both types, which must be default constructible:
+/// A state machine whose commands and results are typed values. Result may be void. Command and
+/// Result must be default constructible, and Codec must provide these two functions for each:
 ///
 ///     static std::string encode(const T &value);
 ///     static bool decode(std::string_view bytes, T &value);
 ///
-/// They may be templates on a library for serialization, and may throw. A committed command that
-/// cannot be decoded stops this member, because members with a newer program may have applied it.
+/// The codec's `encode` and `decode` may be templates built on a serialisation library, and may
+/// throw. This member stops if it cannot decode a committed command. It must not ignore the
+/// command, because members with a newer application version may have applied it.
 template <class Command, class Result, class Codec>
 class typed_state_machine : public state_machine {
 public:
@@ -21,8 +22,8 @@ public:
     using result_type = Result;
     using codec_type = Codec;
 
-    /// Applies a command. It returns `rejected(why)` to refuse the command before it has changed
-    /// anything. Any other error stops this member.
+    /// Applies a command. To refuse the command, return `rejected(why)` before changing any state.
+    /// Any other error stops this member.
     virtual result<Result> execute(const Command &command, position at) = 0;
 
     applied apply(std::string_view bytes, position at) final
@@ -32,8 +33,9 @@ public:
         std::string reason;
         detail::catching([&] { is_decoded = Codec::decode(bytes, command); },
                          [&](const char *why) { reason = std::string(": ") + why; });
-        // The host matches on this message, and then advises upgrading the program instead of
-        // skipping the command.
+        // Keep the words "command N cannot be decoded": the host matches them. For this error, the
+        // host advises the operator to run a program that knows the command, rather than to skip
+        // the command.
         if (!is_decoded)
             return applied::failed("command " + std::to_string(at.index) + " cannot be decoded" +
                                    reason + "; run a program that knows this command");
@@ -68,7 +70,7 @@ public:
         if (!opened) return opened.error();
         return std::move(opened->front());
     }
-    /// As host::open_groups.
+    /// Opens many typed groups at once, like host::open_groups.
     static result<std::vector<typed_group>>
     open_many(host &on, const std::vector<basic_new_group<Machine>> &wanted)
     {
@@ -156,14 +158,15 @@ private:
         : group(std::move(opened)), machine_(std::move(machine))
     {
     }
-    /// Returns a shared_ptr with its own reference count, for the host. It expires when the group
-    /// closes, even if the program keeps the state machine.
+    /// Returns a shared_ptr to `machine` that has its own reference count. The host holds this
+    /// pointer, so the count drops to zero when the group closes. Weak pointers made from it then
+    /// expire, even if the application still holds the state machine.
     static std::shared_ptr<Machine> lend(std::shared_ptr<Machine> machine)
     {
         return {machine.get(), [machine](Machine *) mutable { machine.reset(); }};
     }
 
-    /// Runs the codec. `act` returns whether it succeeded.
+    /// Runs a codec operation `act`, which returns whether it succeeded.
     template <class Act> static result<> coding(const char *failure, Act act)
     {
         bool is_done = false;
@@ -178,7 +181,7 @@ private:
     static answer encode(const command &it)
     {
         std::string bytes;
-        const result<> done = coding("the codec cannot encode this command and decode it", [&] {
+        const result<> done = coding("the codec cannot encode this command or decode it", [&] {
             command again{};
             bytes = codec::encode(it);
             return codec::decode(bytes, again);

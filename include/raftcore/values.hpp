@@ -9,8 +9,9 @@
 #include <memory>
 
 namespace raftcore {
-// ---- C++ names for the plain C structs. Access them by reference, because the structs of a later
-// library may be larger than this header declares.
+// ---- C++ names for the plain C structs.
+//
+// A later release of the library may add fields to these structs, so access them by reference.
 
 using entry = raftcore_entry;
 using message = raftcore_message;
@@ -35,11 +36,12 @@ using owned_conf_change =
 using owned_details = std::unique_ptr<raftcore_details, detail::deleter<raftcore_details_destroy>>;
 using owned_entries = std::unique_ptr<raftcore_entries, detail::deleter<raftcore_entries_destroy>>;
 
-/// Receives log lines. If it throws, the exception and the line are dropped.
+/// A callback that receives log lines. If the callback throws, the exception is ignored and the
+/// line is dropped.
 using log_function = std::function<void(raftcore_log_level, std::string_view)>;
 
 namespace detail {
-/// The C log callback: calls the log_function behind user_data.
+/// The log callback for the C API. It calls the `log_function` that its first argument points to.
 inline void call_log(void *it, raftcore_log_level level, const char *line, size_t size) noexcept
 {
 #ifndef RAFTCORE_NO_EXCEPTIONS
@@ -111,8 +113,8 @@ private:
     }
 };
 
-/// A membership change: `conf_change().add_learner(4).remove(2)`. A change without steps leaves a
-/// joint configuration.
+/// A membership change: `conf_change().add_learner(4).remove(2)`. A change without steps tells the
+/// group to leave its joint configuration.
 class conf_change {
 public:
     conf_change() = default;
@@ -135,7 +137,8 @@ public:
     conf_change &context(bytes_view bytes) { return context_ = bytes.copy(), *this; }
     conf_change &id(uint64_t number) { return id_ = number, *this; }
 
-    /// The steps, which a program that applies a change may alter.
+    /// The steps of this membership change. The application may modify them before it applies the
+    /// change.
     std::vector<raftcore_conf_change_step> &steps() noexcept { return steps_; }
     const std::string &context() const noexcept { return context_; }
     uint64_t id() const noexcept { return id_; }
@@ -193,8 +196,8 @@ public:
     {
         raw_.id = id;
     }
-    /// Whether the operating system supplied a random seed. If not, node::create fails with this
-    /// error.
+    /// The result of requesting a random seed from the operating system. If that request failed,
+    /// `node::create` fails with the same error.
     const result<> &drawn() const noexcept { return drawn_; }
     const raftcore_config &raw() const noexcept { return raw_; }
 
@@ -269,7 +272,7 @@ inline result<owned_snapshot> decode_snapshot(bytes_view from)
 {
     return detail::make<raftcore_snapshot_decode, owned_snapshot>(from.data(), from.size());
 }
-/// Decodes a message, for a program that wants to see its fields before it steps it.
+/// Decodes a message, so that the application can inspect its fields before passing it to `step`.
 inline result<owned_message> decode_message(bytes_view from)
 {
     return detail::make<raftcore_message_decode, owned_message>(from.data(), from.size());
@@ -281,7 +284,7 @@ inline result<raftcore_message_kind> kind_of(bytes_view from)
                                                  from.size());
 }
 
-// Descriptions, for logs and debugging.
+// Functions that describe values as text, for logs and debugging.
 
 /// Describes an encoded message in one line.
 inline result<buffer> describe_message(bytes_view from)

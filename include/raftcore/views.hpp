@@ -1,4 +1,4 @@
-/// Bytes, and ranges over the arrays of C. Part of raftcore.hpp.
+/// Types for byte strings, and ranges over the arrays that the C API returns. Part of raftcore.hpp.
 #ifndef RAFTCORE_VIEWS_HPP
 #define RAFTCORE_VIEWS_HPP
 
@@ -47,7 +47,7 @@ private:
     size_t size_ = 0;
 };
 
-/// A payload as text.
+/// Returns the bytes of a C slice, such as an entry's payload, as a string view.
 inline std::string_view text(raftcore_slice slice) noexcept { return bytes_view(slice).text(); }
 
 /// Converts a container of byte strings to C slices.
@@ -58,7 +58,7 @@ template <class C> std::vector<raftcore_slice> slices(const C &from)
     return list;
 }
 
-/// A random access range over a C array that has a stride.
+/// A random access range over a C array whose items are `stride` bytes apart.
 template <class T> class view {
 public:
     class iterator {
@@ -156,7 +156,8 @@ private:
 };
 
 namespace detail {
-/// Calls a function that fills a buffer.
+/// Calls the C function `F`, which fills a `raftcore_buffer`, and returns those bytes as an owning
+/// `buffer`.
 template <auto F, class... A> result<buffer> fill(A... arguments)
 {
     auto raw = get<F>(raftcore_buffer{}, arguments...);

@@ -1,8 +1,9 @@
 /* ------------------------------------------------------------------------------------------------
- * Initialisers and arrays of a host.
+ * Struct initialisers and array accessors of the host API.
  *
- * Initialisers for the host's structs, and the _at and _next functions of its arrays, as in
- * raftcore.h. They are macros and inline functions: the library does not export them.
+ * This section has the initialisers for the host's structs, and the _at and _next functions that
+ * iterate over the host's arrays, like those in raftcore.h. They are macros and inline functions:
+ * the library does not export them.
  * --------------------------------------------------------------------------------------------- */
 
 #define RAFTCORE_STATE_MACHINE_INIT \

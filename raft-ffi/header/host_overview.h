@@ -5,9 +5,9 @@
  *
  * OVERVIEW
  *
- * A program supplies a state machine, a folder, its id and the initial members. The host handles
- * the log on disk, the network, elections, snapshots and restarts. Programs that bring their own
- * storage and network use raftcore.h alone.
+ * The application supplies a state machine, a data folder, its member id and the initial members.
+ * The host handles the log on disk, the network, elections, snapshots and restarts. Applications
+ * that bring their own storage and network use raftcore.h alone.
  *
  *     const raftcore_address members[] = {{1, "a:7001"}, {2, "b:7001"}, {3, "c:7001"}};
  *     raftcore_host_options options = RAFTCORE_HOST_OPTIONS_INIT;
@@ -30,24 +30,27 @@
  *     raftcore_host_close(host, NULL);
  *     raftcore_group_destroy(group);
  *
- * The rules of raftcore.h for threads, ownership, errors, arguments and the ABI apply here too.
+ * The rules in raftcore.h for threads, ownership, errors, arguments and the ABI also apply to
+ * raftcore_host.h.
  *
  * THREADS. A host has a pool of at most 64 threads, named raftcore-host. They start when there is
  * work and exit when they are idle, at the latest in raftcore_host_close. Any of them may run any
  * callback of the program, so keep no state in thread-local variables.
  *
- * The functions of one state machine and the readers of its group run one at a time. The answer
- * callbacks of one group run one at a time, in the order of the answers. Everything else can run
- * concurrently: the state machines of different groups, a state machine and an answer callback, and
- * on_event. Data that they share needs a lock. A slow function delays only work that depends on it.
+ * Within one group, the state machine's functions and the readers (raftcore_reader_fn) run one at a
+ * time. The group's answer callbacks, which deliver the results of calls, also run one at a time,
+ * in the order of the results. Everything else can run concurrently: the state machines of
+ * different groups, a state machine and an answer callback, and on_event. Data that concurrent
+ * callbacks share needs a lock. A slow callback delays only the work that depends on it.
  *
- * With the option single_thread, one thread runs all of these except on_event, save_frozen and the
- * sink of a backup. They need no lock then, and may use thread-local variables; a slow one delays
- * all groups. Every thread that runs callbacks has the process's default stack size, but at least
- * 8 MiB.
+ * With the option single_thread, one thread runs all state machines, readers and answer callbacks.
+ * That thread does not run on_event, save_frozen or the sink (output callback) of a backup. The
+ * callbacks on that thread need no lock and may use thread-local variables, but a slow callback
+ * delays all groups. Every host thread that runs callbacks has the stack size of the main thread,
+ * but at least 8 MiB.
  *
- * A forked child keeps neither the port nor the folder, and its calls fail with
- * RAFTCORE_ERR_MISUSE.
+ * A forked child process does not hold the host's listening port or data folder open. The child's
+ * calls on the host fail with RAFTCORE_ERR_MISUSE.
  *
  * @CHAPTERS@
  */

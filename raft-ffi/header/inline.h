@@ -1,7 +1,7 @@
 /* ------------------------------------------------------------------------------------------------
  * Initialisers.
  *
- * These macros set struct_size and stride, and zero all other fields.
+ * The _INIT macros set struct_size and stride, and zero all other fields.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
  *     raftcore_conf_change change = RAFTCORE_CONF_CHANGE_INIT;
@@ -37,13 +37,14 @@
 /* ------------------------------------------------------------------------------------------------
  * Iterating over arrays.
  *
- * _at returns element i, which counts from 0 and must be below count. _next returns the element
- * after item: the first element if item is NULL, and NULL after the last.
+ * An array's _at function returns element i, which counts from 0 and must be below count. Its _next
+ * function returns the element after item: the first element if item is NULL, and NULL after the
+ * last element.
  *
  *     for (const raftcore_message *m = NULL; (m = raftcore_message_next(messages, m));)
  *
- * These functions are inline: the library does not export them. Through an FFI, compute the address
- * of element i as items + i * stride, counted in bytes.
+ * The _at and _next functions are inline: the library does not export them. From another language,
+ * compute the address of element i as items + i * stride, counted in bytes.
  * --------------------------------------------------------------------------------------------- */
 
 static inline const void *raftcore_array_at(const void *items, size_t stride, size_t i)

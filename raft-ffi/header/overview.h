@@ -5,11 +5,14 @@
  *
  * OVERVIEW
  *
- * A node decides what must be done. It does no I/O, reads no clock and starts no thread. The
- * application owns the network and the clock, and drives the node: it passes in messages and
- * ticks, takes a Ready, persists, sends and applies its contents, and advances it. The storage is
- * a folder on disk, memory, or the application's own log. The first chapter lists the ten functions
- * that most programs need, and the later chapters are reference.
+ * A node holds the Raft logic of one member. It does no I/O, reads no clock and starts no thread.
+ * The application owns the network and the clock, and passes messages and ticks to the node. The
+ * node returns its work in a batch called a Ready. The application stores the Ready's snapshot, new
+ * entries and hard state (term, vote and commit index). It also sends the Ready's messages and
+ * applies its committed entries. It then advances the Ready, which tells the node that the work is
+ * done. The storage can be a data folder on disk, memory, or the application's own log. The first
+ * chapter of this header lists the ten functions that most programs need. The later chapters are
+ * reference.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
  *     const uint64_t ids[] = {1, 2, 3};
@@ -54,21 +57,22 @@
  *
  * THREADING. Every object may be used from any thread, and has its own lock. The exception is
  * destroying an object: no other call on it may run at the same time or later. Two kinds of calls
- * block: raftcore_node_poll_ready, and calls that need the disk of a folder, such as
+ * block: raftcore_node_poll_ready, and calls that access a data folder on disk, such as
  * raftcore_node_persist and taking a Ready. Other calls on the same node can run meanwhile. A
  * storage callback must not call the node that invoked it (RAFTCORE_ERR_REENTRY), but may use other
- * nodes and any storage. A log function may also call its own node.
+ * nodes and any storage. A logging callback may also call the node that invoked it.
  *
- * PROCESS. The library installs no signal handler and no atexit function, and prints nothing except
- * where raftcore_host.h says so, as for a host's warnings. It starts threads only for a host
- * (raftcore_host.h), and for a folder, which may use a short-lived thread to fill its next log file
- * with zeros. If the process runs out of memory, the failing allocation prints a message to
+ * PROCESS. The library installs no signal handler and no atexit function. It prints only what
+ * raftcore_host.h documents, such as a host's warnings. It starts threads only for a host
+ * (raftcore_host.h) and for a data folder, which may use a short-lived thread to fill its next log
+ * file with zeros. If the process runs out of memory, the failing allocation prints a message to
  * standard error and calls abort(). A single length that is too large to allocate gives
  * RAFTCORE_ERR_TOO_LARGE instead. The calls are not async-signal-safe: let a signal handler write
- * to a descriptor of your own. After a fork, only one process may keep using a node; with a folder,
- * it must be the process that opened the folder. The other process may destroy or ignore the node,
- * and must not watch its descriptor, which both share. Fork only while no other thread is inside a
- * call, because its lock would stay locked in the child.
+ * to a file descriptor of your own. After a fork, only one process may keep using a node. If the
+ * node uses a data folder, that must be the process that opened the folder. The other process may
+ * destroy or ignore the node, and must not poll the node's file descriptor, which both processes
+ * share. Fork only while no other thread is inside a call, because that call's lock would stay
+ * locked in the child.
  *
  * OWNERSHIP. A function copies its arguments, unless its comment says otherwise. Results are of two
  * kinds. A Ready and everything it points to belongs to the node. It is valid until it is given
@@ -79,10 +83,10 @@
  * A debug build of the library returns RAFTCORE_ERR_MISUSE for such a call, and aborts on a second
  * destroy; a release build cannot detect either.
  *
- * ERRORS. A call returns RAFTCORE_OK or a negative status. Except for the -5xx group, a failed call
- * leaves the node unchanged; "Status codes" lists the two exceptions that Raft requires. A failed
- * call writes no output other than its error argument, unless its comment says so. A message from a
- * peer can never stop a node.
+ * ERRORS. A call returns RAFTCORE_OK or a negative status. A failed call leaves the node unchanged,
+ * unless its status is in the -5xx range; the chapter "Status codes" lists two further exceptions
+ * that Raft requires. A failed call writes no output other than its error argument, unless its
+ * comment says so. A message from a peer can never stop a node.
  *
  * ARGUMENTS. A pointer may be NULL only where its comment says so; otherwise the call returns
  * RAFTCORE_ERR_NULL. Two exceptions hold everywhere: error may be NULL, and (NULL, 0) is an empty
@@ -92,11 +96,12 @@
  * ABI. Programs need not be recompiled within a major version, which the soname contains. A minor
  * version may add functions, constants, and fields at the end of a struct, but never changes the
  * meaning of an existing one. A struct that may grow carries its size. If the caller provides the
- * struct, it sets the first field, struct_size, to the struct's sizeof. Fields that an older
- * program lacks take their defaults, and fields that only a newer program has must be zero. Arrays
- * carry their stride, the distance between elements in bytes: iterate over them with the _at and
- * _next functions. A struct whose comment says "never grows" has a fixed size. For bindings,
- * raftcore_layouts.txt beside this header lists the offsets of all fields.
+ * struct, it sets the first field, struct_size, to the struct's sizeof. If a program was built with
+ * an older header, the missing fields take their defaults. If it was built with a newer header, the
+ * fields unknown to the library must be zero. Arrays carry their stride, the distance between
+ * elements in bytes: iterate over them with the _at and _next functions. A struct whose comment
+ * says "never grows" has a fixed size. For bindings, raftcore_layouts.txt beside this header lists
+ * the offsets of all fields.
  *
  * @CHAPTERS@
  */
@@ -121,11 +126,13 @@ extern "C" {
 /* ------------------------------------------------------------------------------------------------
  * The ten functions that most programs need.
  *
- * Call the first three at startup, and the others in a loop like the one in the overview. The later
- * chapters declare them; raftcore_ready gives the order of the work in a Ready.
+ * Call the first three functions of the list below at startup, and the other seven in a loop like
+ * the example at the top of this header. Later chapters declare the functions. The comment on
+ * raftcore_ready gives the order in which to handle a Ready's contents.
  *
- * 1. raftcore_storage_open opens or creates the durable log in a folder. Give every founder the
- *    same list of voters; it is stored when the log is created, and ignored afterwards.
+ * 1. raftcore_storage_open opens or creates the durable log in a data folder. Give every initial
+ *    member the same list of voters. The list is stored when the log is created, and ignored
+ *    afterwards.
  * 2. raftcore_config_init fills a configuration with the defaults. Set its id afterwards.
  * 3. raftcore_node_create starts or restarts a node on the storage.
  * 4. raftcore_node_tick advances the node's clock. Call it at a regular interval.
@@ -134,13 +141,14 @@ extern "C" {
  * 7. raftcore_node_poll_ready waits for the next Ready: the work to persist, send and apply.
  * 8. raftcore_node_persist stores the Ready's snapshot, entries and hard state.
  * 9. raftcore_node_apply_conf_change_entry applies a committed membership change.
- * 10. raftcore_node_advance reports that the Ready is done.
+ * 10. raftcore_node_advance tells the node that the application has finished handling the Ready.
  *
  * At shutdown, call raftcore_node_destroy and raftcore_storage_destroy. A long-running program also
  * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact. At a
  * restart it must then restore its state from the stored snapshot and set raftcore_config.applied
  * before it creates the node: see raftcore_storage_open.
  *
- * The other forms of step and propose are for batches, for members in one process and for bindings.
- * A C program can skip every function whose comment begins with "For bindings only".
+ * The variants of raftcore_node_step and raftcore_node_propose are for batches, for members that
+ * share one process, and for language bindings. A C program can skip every function whose comment
+ * begins with "For bindings only".
  * --------------------------------------------------------------------------------------------- */

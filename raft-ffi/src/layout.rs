@@ -44,10 +44,10 @@ struct Layout {
     size: usize,
     #[cfg_attr(
         not(target_pointer_width = "64"),
-        allow(dead_code, reason = "a 64-bit test reads it")
+        allow(dead_code, reason = "only a test for 64-bit targets reads this field")
     )]
     align: usize,
-    /// Name, offset, size.
+    /// The name, offset and size of each field.
     fields: Vec<(&'static str, usize, usize)>,
 }
 
@@ -230,7 +230,7 @@ fn no_extensible_struct_ends_in_padding() {
     }
 }
 
-/// `make abi` compares the same file with the layouts that C compilers report for the header.
+/// `make abi` also compares `abi.txt` with the layouts that C compilers report for the header.
 #[test]
 #[cfg(target_pointer_width = "64")]
 fn layout_matches_the_committed_abi_file() {
@@ -250,13 +250,14 @@ fn layout_matches_the_committed_abi_file() {
         }
         names.push(layout.name);
     }
-    assert!(layouts.is_empty() && !names.is_empty(), "structs that abi.txt does not have");
+    assert!(layouts.is_empty() && !names.is_empty(), "some structs are missing from abi.txt");
 }
 
-/// `make header` computes that file from the text of the headers, without a compiler.
+/// `make header` generates `raftcore_layouts.txt` from the text of the C headers, without a
+/// compiler.
 #[test]
 #[cfg(target_pointer_width = "64")]
-fn layout_matches_the_installed_list() {
+fn layout_matches_the_generated_layouts_file() {
     let installed = include_str!("../../include/raftcore_layouts.txt");
     let mut listed: Vec<&str> = installed.split("\nstruct ").skip(1).collect();
     listed.sort_unstable();
@@ -292,7 +293,7 @@ fn every_struct_in_the_headers_has_a_layout_test() {
 }
 
 #[test]
-fn c_sees_the_same_layout() {
+fn c_compiler_and_rust_agree_on_struct_layouts() {
     let mut source = String::from("#include <stddef.h>\n#include \"raftcore_host.h\"\n");
     let mut number = 0;
     let mut claim = |claim: String| {

@@ -1,24 +1,28 @@
 //! libraftcore: the consensus core behind a stable C ABI.
 //!
-//! This crate converts between C and Rust, and contains no Raft logic. Its folders are layers: each
-//! imports only from itself and from those before it, which `tests/layers.rs` checks.
+//! This crate converts between C and Rust, and contains no Raft logic. Its top-level modules are
+//! layers: each imports only from itself and from the modules listed before it. `tests/layers.rs`
+//! checks this rule.
 //!
 //! 1. `abi`: status codes, errors, the panic guard, extensible structs, byte slices;
 //! 2. `values`: entries, messages, membership, snapshots and configuration in C's form;
-//! 3. `storage`: the log in memory, in a folder, or behind the program's callbacks;
-//! 4. `node`: a node behind its lock, and every call on it;
-//! 5. `host`: a replicated service, unless the feature of that name is off.
+//! 3. `storage`: the Raft log, stored in memory, in a data folder, or through the application's
+//!    callbacks;
+//! 4. `node`: the mutex-protected Raft node, and all C functions that operate on a node;
+//! 5. `host`: runs a state machine as a replicated service; compiled only with the `host` feature.
 //!
-//! Files that declare something for C are the chapters of a header, in the order in which
-//! `tools/header` lists them.
+//! Each source file that declares C items becomes one section of a generated C header.
+//! `tools/header` lists the files in the order of the sections.
 //!
 //! This crate contains the unsafe code, locks and file descriptors that the core avoids. Tests
 //! enforce these rules:
 //!
-//! - an export is `extern "C"`, begins with `raftcore_`, and its body is one `guard!`;
-//! - its arguments are raw pointers and integers, which it validates as far as it can; the header
-//!   states what the caller must guarantee;
-//! - outputs are checked before anything is done and written after everything succeeded.
+//! - every exported function is `extern "C"`, has the prefix `raftcore_`, and has a single `guard!`
+//!   call as its body;
+//! - an exported function takes only raw pointers and integers, and validates them as far as
+//!   possible; the C header states what the caller must guarantee;
+//! - an exported function checks its output pointers before it does any work, and writes to them
+//!   only after everything has succeeded.
 
 #![deny(unsafe_op_in_unsafe_fn, clippy::undocumented_unsafe_blocks)]
 #![allow(

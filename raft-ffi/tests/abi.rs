@@ -29,14 +29,15 @@ fn run(command: &mut Command) -> Output {
     output
 }
 
-/// Whether the test must be skipped because this tool is missing. Reports the skip on standard
-/// error, or panics if `RAFTCORE_TEST_NO_SKIP` is set.
+/// Returns true if `tool` cannot be run, so that `test` must be skipped, and reports the skip on
+/// standard error. If `RAFTCORE_TEST_NO_SKIP` is set, a missing tool causes a panic instead.
 #[cfg(target_os = "linux")]
 fn skips_without(test: &str, tool: &str) -> bool {
     use std::io::Write as _;
     let Err(error) = Command::new(tool).arg("--version").output() else { return false };
     assert!(std::env::var_os("RAFTCORE_TEST_NO_SKIP").is_none(), "{tool}: {error}");
-    // The test harness would capture `eprintln!`. One write keeps the line whole.
+    // Write to stderr directly, because the test harness would capture `eprintln!`. A single write
+    // keeps other output from splitting the line.
     let line = format!("skipped: {test}: {tool}: {error}\n");
     std::io::stderr().write_all(line.as_bytes()).unwrap();
     true
@@ -105,7 +106,8 @@ fn every_error_is_tested_in_c() {
     for kind in ["ERR", "REFUSAL", "DROP", "CONFIG"] {
         let prefix = format!("RAFTCORE_{kind}_");
         for name in names.iter().filter(|name| name.starts_with(&prefix)) {
-            // No test can provoke the catch-all _OTHER details.
+            // Skip the catch-all codes that end in _OTHER. They stand for reasons that have no code
+            // of their own yet.
             if !name.ends_with("_OTHER") {
                 assert!(words.contains(name), "{name} is checked by no test");
                 errors += 1;
@@ -115,8 +117,8 @@ fn every_error_is_tested_in_c() {
     assert!(errors > 60, "{errors}");
 }
 
-/// Every export is called by a C test, and one that can fail is called with NULL in `null.c`,
-/// `host_misuse.c` or `host_failures.c`.
+/// Every exported function must be called by a C test. Each one that can fail must also be called
+/// with NULL in `null.c`, `host_misuse.c`, `host_failures.c` or `simulation.c`.
 #[test]
 fn every_export_is_tested_in_c() {
     let all = tests_in_c();
@@ -127,11 +129,15 @@ fn every_export_is_tested_in_c() {
     for name in declared() {
         assert!(all.contains(&format!("{name}(")), "{name} is called by no test");
         let can_fail = header.contains(&format!("raftcore_status {name}("));
-        assert!(!can_fail || null.contains(&format!("{name}(")), "{name} is not called with NULL");
+        assert!(
+            !can_fail || null.contains(&format!("{name}(")),
+            "no C test calls {name} with a NULL argument"
+        );
     }
 }
 
-/// Each function that returns an object documents its owner, in the same words everywhere.
+/// The header comment of each function that returns an object must say who owns that object, in a
+/// standard wording.
 #[test]
 fn every_function_documents_the_owner_of_its_result() {
     let header = header();
@@ -143,9 +149,9 @@ fn every_function_documents_the_owner_of_its_result() {
         let words = if arguments.contains("raftcore_buffer *out") {
             "The caller owns the buffer and frees it with raftcore_buffer_free."
         } else if arguments.contains("raftcore_ready **") {
-            "belongs to the node and is valid until it is given back"
+            "is advanced or released, or the node is destroyed"
         } else if arguments.contains("const int32_t **") {
-            "belongs to the node, until that is destroyed"
+            "The node owns the int32_t, which is valid until the node is destroyed."
         } else if arguments.contains("**") {
             "owns"
         } else {
@@ -162,18 +168,18 @@ fn every_function_documents_the_owner_of_its_result() {
 
 /// The core's functions that C cannot call, with the reasons.
 const NOT_IN_C: [(&str, &str); 12] = [
-    ("node::fault_with", "for the boundary itself"),
-    ("node::give_back", "a Ready in C belongs to its node"),
-    ("node::lend", "a Ready in C belongs to its node"),
-    ("node::storage", "the program has the storage"),
-    ("node::storage_mut", "the program has the storage"),
-    ("node::randomized_election_timeout", "hidden: for invariant checks"),
+    ("node::fault_with", "only the C ABI layer calls it, after a panic"),
+    ("node::give_back", "not needed in C, where the node itself holds each Ready"),
+    ("node::lend", "not needed in C, where the node itself holds each Ready"),
+    ("node::storage", "not needed in C, where the application has a storage handle"),
+    ("node::storage_mut", "not needed in C, where the application has a storage handle"),
+    ("node::randomized_election_timeout", "not public API: tests use it to check invariants"),
     ("node::set_randomized_election_timeout", "hidden: for scenarios"),
-    ("node::last_position", "hidden: for invariant checks"),
-    ("node::renew_term", "hidden: for the leader tasks of the host"),
-    ("node::term_at", "hidden: for invariant checks"),
-    ("wire::encode_into", "a Ready's messages are encoded"),
-    ("wire::encoded_len", "a Ready's messages are encoded"),
+    ("node::last_position", "not public API: tests use it to check invariants"),
+    ("node::renew_term", "not public API: the host uses it to restart a leader-only task"),
+    ("node::term_at", "not public API: tests use it to check invariants"),
+    ("wire::encode_into", "not needed in C, where a Ready provides encoded messages"),
+    ("wire::encoded_len", "not needed in C, where a Ready provides encoded messages"),
 ];
 
 /// The core's functions whose C name differs from the usual pattern.
@@ -230,7 +236,8 @@ fn every_public_core_function_has_a_c_export() {
             let Some(rest) = line.strip_prefix("pub fn ") else { continue };
             let name = rest.split(['(', '<']).next().unwrap();
             let full = format!("{module}::{name}");
-            // decode_conf_state is raftcore_conf_state_decode.
+            // Derive the C name: for example, `decode_conf_state` is exported as
+            // `raftcore_conf_state_decode`.
             let export = match (module, name.split_once('_')) {
                 ("node", _) => format!("raftcore_node_{name}"),
                 ("memory", _) => format!("raftcore_storage_{name}"),
@@ -250,7 +257,8 @@ fn every_public_core_function_has_a_c_export() {
     }
 }
 
-/// This test is `target/<profile>/deps/abi-<hash>`.
+/// Returns `target/<profile>`, derived from this test's executable,
+/// `target/<profile>/deps/abi-<hash>`.
 fn profile_folder() -> PathBuf {
     std::env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned()
 }
@@ -260,13 +268,15 @@ fn library() -> PathBuf {
     build(&profile_folder(), &[])
 }
 
-/// Builds the library into a folder, `debug` or `release`, with the dependencies of this test.
+/// Builds the library into `folder`, whose name is `debug` or `release`. The build shares this
+/// test's build directory, so it reuses the compiled dependencies.
 fn build(folder: &Path, options: &[&str]) -> PathBuf {
     let mut build = Command::new(env!("CARGO"));
     build.args(["build", "--quiet", "--package", "raftcore-ffi"]).args(options);
     build.arg("--target-dir").arg(folder.parent().unwrap());
     build.env("CARGO_BUILD_BUILD_DIR", profile_folder().parent().unwrap());
-    // cargo sets these for a test. The build script of ring runs again when they change.
+    // Cargo sets these environment variables when it runs a test. Remove them, because the build
+    // script of the `ring` crate reruns when they change.
     let of_this_test = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"];
     for (name, _) in std::env::vars_os() {
         if of_this_test.iter().any(|start| name.to_string_lossy().starts_with(start)) {
@@ -289,9 +299,9 @@ fn exported(library: &Path) -> BTreeSet<String> {
 
 /// Builds the library without default features, as the guide describes.
 #[test]
-#[ignore = "it compiles the library once more: tests/releases/abi runs it"]
+#[ignore = "compiles the library a second time; run by tests/releases/abi"]
 #[cfg(target_os = "linux")]
-fn without_the_host_the_library_has_the_first_header_only() {
+fn library_built_without_host_exports_only_the_core_header_functions() {
     let folder = root().join("target/without-host/debug");
     let library = build(&folder, &["--no-default-features"]);
     assert_eq!(exported(&library), declared_in(&read("raftcore.h")));
@@ -299,12 +309,16 @@ fn without_the_host_the_library_has_the_first_header_only() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn exports_are_those_of_the_headers_and_of_the_list() {
-    if skips_without("exports_are_those_of_the_headers_and_of_the_list", "nm") {
+fn library_exports_match_the_headers_and_exports_txt() {
+    if skips_without("library_exports_match_the_headers_and_exports_txt", "nm") {
         return;
     }
     let declared = declared();
-    assert_eq!(exported(&library()), declared, "the library's exports and the headers' functions");
+    assert_eq!(
+        exported(&library()),
+        declared,
+        "the library's exports differ from the functions in the headers"
+    );
     let list = fs::read_to_string(root().join("raft-ffi/exports.txt")).unwrap();
     let listed: BTreeSet<String> = list.lines().map(str::to_owned).collect();
     let mut difference = String::new();
@@ -330,7 +344,7 @@ fn the_library_carries_its_abi_version_in_its_name() {
 }
 
 #[test]
-fn every_export_body_is_one_panic_guard() {
+fn every_exported_function_wraps_its_body_in_one_panic_guard() {
     let mut exports = 0;
     let folders = ["abi", "values", "storage", "node", "host"];
     let files =

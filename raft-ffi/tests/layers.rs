@@ -1,5 +1,5 @@
-//! The order of the crate's folders: a file imports from its own folder and from those before it,
-//! and no two files import each other, directly or through others.
+//! Checks the layering of the crate's source folders. A file may import only from its own folder
+//! and from lower layers. No two files may import each other, directly or indirectly.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,7 +9,7 @@ const LAYERS: [&str; 5] = ["abi", "values", "storage", "node", "host"];
 
 /// The `layer::file` names that a source file mentions after `crate::`.
 fn imports(source: &str, files: &BTreeSet<String>) -> BTreeSet<String> {
-    // `use crate::abi::{guard, sized}` names several.
+    // One statement can name several files, as in `use crate::abi::{guard, sized}`.
     let mut found = BTreeSet::new();
     for part in source.split("crate::").skip(1) {
         let Some((layer, rest)) = part.split_once("::") else { continue };
@@ -45,7 +45,8 @@ fn graph() -> BTreeMap<String, BTreeSet<String>> {
     };
     let mut graph: BTreeMap<_, _> =
         sources.iter().map(|(name, source)| (name.clone(), own(source))).collect();
-    // Ignore a file's references to itself, which come from its macros.
+    // The macros in a file can refer to that file's own module. Do not count such references as
+    // imports.
     for (name, imports) in &mut graph {
         imports.remove(name);
     }
@@ -53,7 +54,7 @@ fn graph() -> BTreeMap<String, BTreeSet<String>> {
 }
 
 #[test]
-fn imports_point_downwards() {
+fn files_import_only_from_their_own_or_lower_layers() {
     let level = |name: &str| LAYERS.iter().position(|layer| name.split("::").next() == Some(layer));
     let graph = graph();
     assert!(graph.values().map(BTreeSet::len).sum::<usize>() > 100, "{graph:#?}");
@@ -65,12 +66,12 @@ fn imports_point_downwards() {
 }
 
 #[test]
-fn no_file_imports_itself_through_others() {
+fn source_files_have_no_import_cycles() {
     let mut graph = graph();
     while !graph.is_empty() {
         let count = graph.len();
         let left: BTreeSet<String> = graph.keys().cloned().collect();
         graph.retain(|_, imports| !imports.is_disjoint(&left));
-        assert!(graph.len() < count, "these import each other: {graph:#?}");
+        assert!(graph.len() < count, "these files form an import cycle: {graph:#?}");
     }
 }

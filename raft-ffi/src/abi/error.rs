@@ -6,7 +6,7 @@
 //! thread can pass NULL and call raftcore_last_error afterwards. raftcore_last_error also returns
 //! the full message if it is too long for the struct.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::cell::{Cell, RefCell};
 use std::ffi::{CStr, CString, c_char};
@@ -18,17 +18,17 @@ use crate::abi::{guard, sized};
 
 /// Runs the body of an exported function and catches panics.
 ///
-/// `guard!(error, { .. })` is for the calls that return a status: the body returns
-/// `Result<(), Failure>`. `guard!(else value, { .. })` is for the few others; they return `value`
-/// if the body panics.
+/// Use `guard!(error, { .. })` in exported functions that return a status: the body returns
+/// `Result<(), Failure>`. Use `guard!(else value, { .. })` in the few that return no status: they
+/// return `value` if the body panics.
 macro_rules! guard {
     (else $fallback:expr, $body:block) => {
         $crate::abi::guard::run(|| $body).unwrap_or($fallback)
     };
     ($error:expr, $body:block) => {{
         let body = || $body;
-        // SAFETY: the caller of the export says that `error` is NULL or points to a
-        // raftcore_error whose struct_size is set.
+        // SAFETY: the caller of the exported function guarantees that `error` is NULL or points to
+        // a raftcore_error whose struct_size is set.
         unsafe { $crate::abi::error::report($error, body) }
     }};
 }
@@ -50,8 +50,9 @@ pub struct raftcore_error {
     pub struct_size: usize,
     /// The status that the call returned.
     pub status: raftcore_status,
-    /// Depending on the status: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_, RAFTCORE_MISUSE_ or
-    /// RAFTCORE_CONFIG_ constant, or an errno. Otherwise zero.
+    /// A more specific code, which depends on the status: a RAFTCORE_REFUSAL_, RAFTCORE_DROP_,
+    /// RAFTCORE_MISUSE_ or RAFTCORE_CONFIG_ constant, or an errno. Zero for a status that has no
+    /// such code.
     pub detail: i32,
     /// The error message, in UTF-8 and NUL-terminated. Its wording may change. A message that does
     /// not fit is truncated at a character boundary and ends with "[...]"; raftcore_last_error
@@ -90,8 +91,8 @@ pub unsafe extern "C" fn raftcore_error_set_message(
     guard!(else (), {
         // SAFETY: the caller guarantees that `error` is valid or NULL.
         if !error.is_null() && !text.is_null() && unsafe { check_argument(error) }.is_ok() {
-            // SAFETY: the caller guarantees that `text` is a C string. It is copied because it may
-            // point into the last error.
+            // SAFETY: the caller guarantees that `text` is a C string. The string is copied because
+            // it may point into this thread's last error message, which is about to be replaced.
             let text = unsafe { CStr::from_ptr(text) }.to_string_lossy().into_owned();
             // SAFETY: the size of `error` was checked above.
             unsafe { (*error).message = remember(&text) };
@@ -115,14 +116,16 @@ thread_local! {
 fn remember(text: &str) -> Message {
     let text = text::without_nul(text);
     let long = (text.len() >= TEXT_SIZE).then(|| CString::new(&*text).unwrap_or_default());
-    // A thread that is exiting keeps only the truncated message.
+    // `try_with` fails while the thread is exiting. In that case only the truncated message is
+    // kept.
     let _ = LONG.try_with(|kept| kept.replace(long));
     let message = text::fitted(&text);
     LAST.set(message);
     message
 }
 
-/// Runs `body` and reports its failure.
+/// Runs `body` and returns its status. If `body` fails or panics, writes the failure to `error` and
+/// to this thread's last error.
 ///
 /// # Safety
 /// `error` is NULL or points to a `raftcore_error` whose `struct_size` is set.
@@ -158,7 +161,7 @@ pub(crate) unsafe fn check_argument(error: *const raftcore_error) -> Result<(), 
 /// Writes a failure to the caller's `error` argument and to this thread's last error.
 ///
 /// # Safety
-/// As for [`check_argument`].
+/// The caller must pass either NULL or a pointer to a `raftcore_error` with `struct_size` set.
 pub(crate) unsafe fn deliver(error: *mut raftcore_error, failure: &Failure) {
     let message = remember(failure.text());
     // SAFETY: the caller upholds this function's safety contract.
@@ -178,7 +181,9 @@ impl raftcore_error {
         Self { struct_size, status: 0, detail: 0, message: [0; RAFTCORE_ERROR_MESSAGE_SIZE] }
     }
 
-    /// Returns the message, or its full version if this thread has just truncated it.
+    /// Returns the error's message. The `message` field has a fixed size, so a long text is
+    /// truncated in it. If this error is the last error on this thread, returns the untruncated
+    /// text.
     pub(crate) fn text(&self) -> String {
         if self.message == LAST.get()
             && let Ok(Some(long)) = LONG.try_with(|long| long.borrow().clone())

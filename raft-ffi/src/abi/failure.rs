@@ -28,25 +28,25 @@ impl Failure {
         self
     }
 
-    /// The required pointer `name` is NULL.
+    /// Creates the error for a required pointer, called `name`, that is NULL.
     #[cold]
     pub(crate) fn null(name: &str) -> Self {
         Self::new(status::RAFTCORE_ERR_NULL, format!("{name} is NULL"))
     }
 
-    /// The argument or field `name` has an invalid value.
+    /// Creates the error for an argument or field, called `name`, that has the invalid value `got`.
     #[cold]
     pub(crate) fn number(name: &str, got: impl fmt::Display) -> Self {
         Self::new(status::RAFTCORE_ERR_ENUM, format!("{name}: invalid value {got}"))
     }
 
-    /// The last system call failed: uses the current errno.
+    /// Creates the error for a system call that has just failed, from the current errno.
     #[cfg(unix)]
     pub(crate) fn os(what: &str) -> Self {
         Self::io(what, &io::Error::last_os_error())
     }
 
-    /// A system call failed with `error`.
+    /// Creates the error for a system call that failed with `error`.
     pub(crate) fn io(what: &str, error: &io::Error) -> Self {
         let errno = error.raw_os_error().unwrap_or_default();
         Self::new(status::RAFTCORE_ERR_OS, format!("{what}: {error}")).with_detail(errno)

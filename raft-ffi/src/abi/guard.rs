@@ -1,6 +1,7 @@
 //! Catches panics so that none unwinds into C, and keeps the panic message for the caller.
 //!
-//! If the call had locked a node, `locked_node` marks that node as faulted.
+//! If a call panics while it holds a node's lock, `locked_node` marks that node as faulted
+//! (permanently stopped).
 
 use std::cell::Cell;
 use std::panic::{self, AssertUnwindSafe};
@@ -33,7 +34,7 @@ pub(crate) fn panic_text() -> String {
 const BUG: &str = "a bug in raftcore, please report it";
 
 thread_local! {
-    /// Whether this thread is inside an export.
+    /// Whether this thread is inside an exported C function.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
     /// The message of the last panic inside an exported function.
     static PANIC_TEXT: Cell<String> = const { Cell::new(String::new()) };

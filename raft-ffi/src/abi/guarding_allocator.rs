@@ -1,8 +1,8 @@
 //! The allocator for test builds (`--features guarding-allocator`). It counts allocations, and
 //! aborts when memory is freed with the wrong function. C's `free` rejects these allocations,
-//! because `malloc` never returned their addresses. The library may only free its own allocations,
-//! with the original size and alignment and with the guard bytes at the end intact. Valgrind checks
-//! neither of the last two.
+//! because `malloc` never returned their addresses. When the library frees memory, the allocator
+//! checks that it made the allocation, that the size and alignment match, and that the trailing
+//! guard bytes are intact. Valgrind does not make the last two checks.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -34,7 +34,8 @@ const LIVING: u64 = 0x6c69_7669_6e67_2121;
 const DEAD: u64 = 0x6465_6164_6465_6164;
 const TAIL: usize = size_of::<u64>();
 
-/// Returns the offset of the allocation in its enclosing block, and the layout of that block.
+/// Each allocation lies inside a larger block, between a header and guard bytes. Returns the
+/// allocation's offset in that block, and the block's layout.
 fn around(layout: Layout) -> Option<(usize, Layout)> {
     let offset = size_of::<Header>().max(layout.align());
     let size = offset.checked_add(layout.size())?.checked_add(TAIL)?;
@@ -47,7 +48,8 @@ fn around(layout: Layout) -> Option<(usize, Layout)> {
 unsafe impl GlobalAlloc for Guarding {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         let Some((offset, block)) = around(layout) else { return std::ptr::null_mut() };
-        // SAFETY: the block is not empty; header and tail lie within it.
+        // SAFETY: `block` has a nonzero size, and the header and the trailing guard bytes lie
+        // within it.
         unsafe {
             let start = System.alloc(block);
             if start.is_null() {
@@ -64,8 +66,9 @@ unsafe impl GlobalAlloc for Guarding {
 
     unsafe fn dealloc(&self, piece: *mut u8, layout: Layout) {
         let Some((offset, block)) = around(layout) else { std::process::abort() };
-        // SAFETY: our allocations are preceded by a header. For a foreign pointer this reads bytes
-        // that are almost always mapped, and then aborts.
+        // SAFETY: each allocation of this allocator is preceded by a header. If `piece` wrongly
+        // comes from another allocator, it has no header. Even then the preceding bytes are almost
+        // always mapped, so the read succeeds and the check below aborts the process.
         unsafe {
             let header = piece.cast::<Header>().sub(1);
             let Header { size, align, mark, .. } = header.read();

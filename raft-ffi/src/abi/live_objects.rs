@@ -24,7 +24,7 @@ pub(crate) fn dies<T>(object: *mut T) {
     let _ = object;
 }
 
-/// Fails if the object is not live. Always succeeds in a release build.
+/// Fails if the object was already destroyed or never created. Always succeeds in a release build.
 pub(crate) fn check<T>(object: *const T, name: &str) -> Result<(), Failure> {
     #[cfg(debug_assertions)]
     if !object.is_null() && !LIVING.lock().contains(&object.addr()) {

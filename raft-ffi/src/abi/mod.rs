@@ -1,5 +1,5 @@
-//! Code that all calls share: status codes, errors, the panic guard, extensible structs, byte
-//! slices.
+//! Code that all exported C functions share: status codes, errors, the panic guard, extensible
+//! structs and byte slices.
 
 #[macro_use]
 pub(crate) mod sized;

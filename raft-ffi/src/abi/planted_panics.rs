@@ -1,5 +1,6 @@
-//! Injects panics in test builds (`--features planted-panics`), so that tests can check the
-//! header's promises about bugs in the library. Shipped builds do not contain it.
+//! Injects panics in test builds (`--features planted-panics`), so that tests can check that the
+//! library handles its own bugs as the C header documents. Shipped builds do not contain this
+//! module.
 
 use std::cell::Cell;
 
@@ -13,7 +14,7 @@ thread_local! {
 }
 
 /// Makes this thread panic the next time it reaches the injection point `place`. Returns the
-/// previous injection point if no call has reached it. For tests only.
+/// injection point that was set before, if its panic has not fired yet. For tests only.
 #[unsafe(export_name = "raftcore_planted_panic")]
 extern "C" fn plant(place: i32) -> i32 {
     NEXT.replace(place)

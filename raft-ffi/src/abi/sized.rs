@@ -1,31 +1,35 @@
-//! Reads and writes extensible structs, whose size in an older or newer program differs from the
-//! library's.
+//! Reads and writes extensible structs. Such a struct may be smaller or larger than the library's
+//! own version, if the application was built with an older or newer header.
 
 use crate::abi::failure::Failure;
 use crate::abi::status::RAFTCORE_ERR_STRUCT_SIZE;
 
-/// No struct comes near this size, so a larger struct_size must be uninitialised.
+/// The largest accepted struct_size. No struct comes near this size, so a larger value means that
+/// the field is uninitialised.
 const SIZE_MAX: usize = 4096;
 
 /// A struct that begins with its `struct_size`.
 ///
 /// # Safety
-/// The type is `repr(C)`, starts with a `usize`, is valid for any bytes in its fields, and has no
-/// padding after that field (`layout` asserts this). So a new field never occupies former padding.
+/// The implementing type must be `repr(C)`, start with a `usize`, and be valid for any bytes in its
+/// fields. It must have no padding after that `usize`, as the `layout` module asserts. With
+/// padding, a field added in a later release could occupy bytes that older programs treat as
+/// padding.
 pub(crate) unsafe trait Growing: Copy {
-    /// The name in the header.
+    /// The struct's name in the C header.
     const NAME: &'static str;
-    /// The size in the first release. When a field is added, this becomes the offset of the first
-    /// field that is new.
+    /// The struct's size in the library's first release, in bytes. Once fields are added, set this
+    /// to the offset of the first added field.
     const FIRST_SIZE: usize = size_of::<Self>();
 }
 
-/// Declares extensible structs. `since` names the first field added after the first release.
+/// Implements `Growing` for C structs that later releases may extend. If a struct has gained fields
+/// since its first release, `since` names the first of the added fields.
 macro_rules! sized {
     ($($name:ident $(since $field:ident)?),+ $(,)?) => {
         $(
-            // SAFETY: `repr(C)`, begins with struct_size, has numbers and pointers only, and no
-            // padding, as `layout` asserts.
+            // SAFETY: the struct is `repr(C)`, begins with struct_size, holds only numbers and
+            // pointers, and has no padding, as the `layout` module asserts.
             unsafe impl $crate::abi::sized::Growing for $name {
                 const NAME: &'static str = stringify!($name);
                 $(const FIRST_SIZE: usize = std::mem::offset_of!($name, $field);)?
@@ -34,8 +38,9 @@ macro_rules! sized {
     };
 }
 
-/// Reads a struct that the program filled. Fields that an older program lacks come from `defaults`.
-/// Fields that only a newer program has must be zero.
+/// Reads a struct that the application filled. If the struct comes from an older header, its
+/// missing fields are taken from `defaults`. If it comes from a newer header, the fields unknown to
+/// the library must be zero.
 ///
 /// # Safety
 /// `ptr` is NULL, or points to at least struct_size bytes.
@@ -54,7 +59,8 @@ pub(crate) unsafe fn read<T: Growing>(
         }
     }
     let mut value = defaults;
-    // SAFETY: both sides have `known` bytes, and every pattern of bytes is a `T`.
+    // SAFETY: the source and the destination both have at least `known` bytes, and every byte
+    // pattern is a valid `T`.
     unsafe { (&raw mut value).cast::<u8>().copy_from_nonoverlapping(ptr.cast(), known) };
     Ok(value)
 }
@@ -62,7 +68,7 @@ pub(crate) unsafe fn read<T: Growing>(
 /// Validates an output struct.
 ///
 /// # Safety
-/// As for [`read`], and the bytes may be written.
+/// `ptr` is NULL, or points to at least struct_size writable bytes.
 #[inline(never)]
 pub(crate) unsafe fn out<T: Growing>(ptr: *mut T, name: &str) -> Result<SizedOut<T>, Failure> {
     // SAFETY: the caller upholds this function's safety contract.
@@ -70,10 +76,11 @@ pub(crate) unsafe fn out<T: Growing>(ptr: *mut T, name: &str) -> Result<SizedOut
     Ok(SizedOut { ptr, size })
 }
 
-/// As [`out`], but NULL is allowed and means that the caller does not want the result.
+/// Validates an optional output struct. Unlike [`out`], accepts NULL, which means that the caller
+/// does not want the result.
 ///
 /// # Safety
-/// As for [`out`].
+/// `ptr` is NULL, or points to at least struct_size writable bytes.
 #[inline]
 pub(crate) unsafe fn optional_out<T: Growing>(
     ptr: *mut T,
@@ -98,8 +105,8 @@ impl<T: Growing> SizedOut<T> {
     pub(crate) fn write(self, value: T) {
         let first = size_of::<usize>();
         let known = self.size.min(size_of::<T>());
-        // SAFETY: the caller of `out` guaranteed `size` bytes, which cover the struct_size field,
-        // and the source has `known` bytes.
+        // SAFETY: the caller of `out` guaranteed that the destination has `size` bytes, which
+        // include the struct_size field. The source, `value`, has at least `known` bytes.
         unsafe {
             let from = (&raw const value).cast::<u8>().add(first);
             let to = self.ptr.cast::<u8>();
@@ -158,7 +165,7 @@ mod tests {
     use super::*;
     use crate::abi::status::RAFTCORE_OK;
 
-    /// A struct of two fields that had one in the first release.
+    /// A test struct with two fields, of which the first release had only one.
     #[repr(C)]
     #[derive(Clone, Copy, PartialEq, Debug)]
     struct grown {
@@ -167,7 +174,8 @@ mod tests {
         new: u64,
     }
 
-    // SAFETY: the struct meets the conditions that `sized!` lists.
+    // SAFETY: `grown` is `repr(C)`, begins with struct_size, holds only numbers, and has no
+    // padding.
     unsafe impl Growing for grown {
         const NAME: &'static str = "grown";
         const FIRST_SIZE: usize = std::mem::offset_of!(Self, new);
@@ -177,7 +185,8 @@ mod tests {
 
     fn read_from(words: &[u64]) -> Result<grown, i32> {
         let defaults = grown { struct_size: SIZE, old: 7, new: 8 };
-        // SAFETY: in each case the buffer has struct_size bytes, or that size is rejected.
+        // SAFETY: in each test case, either the buffer has struct_size bytes, or `read` rejects
+        // that struct_size.
         unsafe { read(words.as_ptr().cast(), "it", defaults) }.map_err(|f| f.status())
     }
 
@@ -202,7 +211,7 @@ mod tests {
         let value = grown { struct_size: 0, old: 1, new: 2 };
         for (size, expected) in [(16, [16, 1, 9, 9]), (24, [24, 1, 2, 9]), (32, [32, 1, 2, 0])] {
             let mut words = [size, 9, 9, 9u64];
-            // SAFETY: four words are at least `size` bytes.
+            // SAFETY: the buffer `words` (four words) has at least `size` bytes.
             unsafe { out(words.as_mut_ptr().cast::<grown>(), "it") }.unwrap().write(value);
             assert_eq!(words, expected);
         }

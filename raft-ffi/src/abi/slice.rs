@@ -1,6 +1,6 @@
 //! Bytes.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::borrow::Cow;
 use std::ffi::c_void;
@@ -51,7 +51,7 @@ pub struct raftcore_buffer {
 pub unsafe extern "C" fn raftcore_buffer_free(buffer: *mut raftcore_buffer) {
     guard!(else (), {
         if !buffer.is_null() {
-            // SAFETY: a buffer of the caller's, filled by `Buffer::write` or zero.
+            // SAFETY: the caller guarantees that `buffer` was filled by the library or is zeroed.
             unsafe {
                 let owner = (*buffer).owner.cast::<Vec<u8>>();
                 buffer.write(raftcore_buffer::EMPTY);
@@ -92,8 +92,8 @@ impl raftcore_buffer {
     }
 }
 
-/// Before copying this many bytes, check that the memory is available: a failed allocation aborts
-/// the process.
+/// The size in bytes above which a copy first checks that enough memory is available, because a
+/// failed allocation aborts the process.
 const LARGE: usize = 1 << 30;
 
 /// Checks that `bytes` bytes can be allocated.
@@ -109,7 +109,8 @@ fn find_room(bytes: usize, name: &str) -> Result<(), Failure> {
 /// Borrows the caller's array as a slice.
 ///
 /// # Safety
-/// `(NULL, 0)`, or `items` points to `count` valid elements that stay as they are for `'a`.
+/// Either `items` is NULL and `count` is 0, or `items` points to `count` valid elements that are
+/// not modified during `'a`.
 pub(crate) unsafe fn array<'a, T>(
     items: *const T,
     count: usize,
@@ -124,14 +125,16 @@ pub(crate) unsafe fn array<'a, T>(
     if count > LARGE / size_of::<T>().max(1) {
         find_room(count.saturating_mul(size_of::<T>()), name)?;
     }
-    // SAFETY: not NULL, not larger than memory, and the caller guarantees the rest.
+    // SAFETY: `items` is not NULL and the array's size fits in the address space, as checked above.
+    // The caller guarantees `count` valid elements.
     Ok(unsafe { std::slice::from_raw_parts(items, count) })
 }
 
 /// Borrows the caller's output array, which may be uninitialised.
 ///
 /// # Safety
-/// As for [`array`], and no other code accesses the array during `'a`.
+/// `items` and `count` meet the safety requirements of [`array`], and no other code accesses the
+/// array during `'a`.
 pub(crate) unsafe fn array_mut<'a, T: Copy>(
     items: *mut T,
     count: usize,
@@ -146,31 +149,36 @@ pub(crate) unsafe fn array_mut<'a, T: Copy>(
     if count > LARGE / size_of::<T>().max(1) {
         find_room(count.saturating_mul(size_of::<T>()), name)?;
     }
-    // SAFETY: not NULL, not larger than memory, and the caller guarantees the rest.
+    // SAFETY: `items` is not NULL and the array's size fits in the address space, as checked above.
+    // The caller guarantees `count` writable elements.
     unsafe {
         items.write_bytes(0, count);
         Ok(std::slice::from_raw_parts_mut(items, count))
     }
 }
 
-/// An element of an array that has a stride. Later releases may append fields to it.
+/// An element of a C array that carries its stride (the distance between elements in bytes). Later
+/// releases may append fields to the element type.
 ///
 /// # Safety
-/// `repr(C)`, valid for any bytes in its fields.
+/// The implementing type must be `repr(C)`, and valid for any bytes in its fields.
 pub(crate) unsafe trait Element: Copy {
-    /// The name in the header.
+    /// The element type's name in the C header.
     const NAME: &'static str;
-    /// The defaults for fields that an older program lacks.
+    /// Default values for the fields that are missing if the application was built with an older
+    /// header.
     const EMPTY: Self;
-    /// The size in the first release. When a field is added, this becomes its offset.
+    /// The element's size in the library's first release, in bytes. Once fields are added, set this
+    /// to the offset of the first added field.
     const FIRST_SIZE: usize = size_of::<Self>();
 }
 
-/// Reads the caller's array, whose elements may be shorter or longer than the library's.
+/// Reads an array from the caller. The caller's element struct may be smaller or larger than this
+/// library's `T`, so `stride` gives its size in bytes.
 ///
 /// # Safety
-/// `(NULL, 0)`, or `items` points to `count` valid elements, `stride` bytes apart, that stay as
-/// they are for `'a`.
+/// Either `items` is NULL and `count` is 0, or `items` points to `count` valid elements, `stride`
+/// bytes apart, that are not modified during `'a`.
 pub(crate) unsafe fn strided<'a, T: Element>(
     items: *const T,
     count: usize,
@@ -193,7 +201,8 @@ pub(crate) unsafe fn strided<'a, T: Element>(
     let known = stride.min(size_of::<T>());
     let element = |at: usize| {
         let mut element = T::EMPTY;
-        // SAFETY: `at` is below the count, and both sides have `known` bytes.
+        // SAFETY: `at` is below `count`, and the source and destination elements both have at least
+        // `known` bytes.
         unsafe {
             let from = bytes.as_ptr().add(at.saturating_mul(stride));
             (&raw mut element).cast::<u8>().copy_from_nonoverlapping(from, known);
@@ -206,7 +215,7 @@ pub(crate) unsafe fn strided<'a, T: Element>(
 /// Copies the caller's bytes.
 ///
 /// # Safety
-/// As for [`array`].
+/// `data` and `len` meet the safety requirements of [`array`].
 pub(crate) unsafe fn copy(data: *const c_void, len: usize, name: &str) -> Result<Bytes, Failure> {
     // SAFETY: the caller upholds this function's safety contract.
     unsafe { array(data.cast::<u8>(), len, name) }.map(Bytes::copy_from_slice)
@@ -215,7 +224,7 @@ pub(crate) unsafe fn copy(data: *const c_void, len: usize, name: &str) -> Result
 /// Copies the bytes of the caller's slice.
 ///
 /// # Safety
-/// As for [`array`].
+/// `slice.data` and `slice.len` meet the safety requirements of [`array`].
 pub(crate) unsafe fn copy_slice(slice: raftcore_slice, name: &str) -> Result<Bytes, Failure> {
     // SAFETY: the caller upholds this function's safety contract.
     unsafe { copy(slice.data.cast(), slice.len, name) }
@@ -224,7 +233,7 @@ pub(crate) unsafe fn copy_slice(slice: raftcore_slice, name: &str) -> Result<Byt
 /// Copies the caller's slices into one shared allocation.
 ///
 /// # Safety
-/// As for [`array`], for the array and for each slice in it.
+/// The array `slices`, and each slice in it, meet the safety requirements of [`array`].
 pub(crate) unsafe fn copy_many(
     slices: *const raftcore_slice,
     count: usize,
@@ -238,9 +247,10 @@ pub(crate) unsafe fn copy_many(
     Ok(cut(&mut block, slices.iter().map(|slice| slice.len)).collect())
 }
 
-/// Lazily splits a block into chunks of these lengths, which must add up to the block's length. The
-/// block is a `BytesMut`, because cloning a `Bytes` costs an indirect call. It is borrowed, because
-/// its fields were just written and a move would stall on those stores.
+/// Lazily splits `block` into chunks of the given `lengths`, which must add up to the block's
+/// length. `block` is a `&mut BytesMut` for speed. A `Bytes` would have to be cloned, which costs
+/// an indirect call. Passing a `BytesMut` by value would copy fields that were just written, which
+/// stalls the CPU until those writes complete.
 #[inline]
 pub(crate) fn cut(
     block: &mut BytesMut,
@@ -252,7 +262,7 @@ pub(crate) fn cut(
 /// Concatenates the caller's slices into one allocation.
 ///
 /// # Safety
-/// As for [`array`], for each slice.
+/// Each of the `slices` meets the safety requirements of [`array`].
 pub(crate) unsafe fn gather(
     slices: impl Iterator<Item = raftcore_slice> + Clone,
     name: &str,
@@ -261,10 +271,11 @@ pub(crate) unsafe fn gather(
     unsafe { gather_into(slices, name, BytesMut::with_capacity) }
 }
 
-/// As [`gather`], but `take` supplies the memory: an empty buffer with the requested capacity.
+/// Concatenates the caller's slices like [`gather`], but into memory from `take`, which returns an
+/// empty buffer with the requested capacity.
 ///
 /// # Safety
-/// As for [`array`], for each slice.
+/// Each of the `slices` meets the safety requirements of [`array`].
 #[inline]
 pub(crate) unsafe fn gather_into(
     slices: impl Iterator<Item = raftcore_slice> + Clone,
@@ -276,7 +287,8 @@ pub(crate) unsafe fn gather_into(
         if slice.data.is_null() || slice.len > isize::MAX as usize {
             check(slice, name)?;
         }
-        // The sum cannot overflow, because both lengths fit in memory.
+        // The addition cannot overflow, because `total` and `slice.len` are each at most
+        // `isize::MAX`.
         total += slice.len;
         if total > LARGE {
             find_room(total, name)?;
@@ -296,10 +308,11 @@ pub(crate) unsafe fn gather_into(
     Ok(block)
 }
 
-/// Validates an unusual slice, off the fast path.
+/// Validates a slice whose pointer is NULL or whose length is above `isize::MAX`. This is the slow
+/// path.
 #[cold]
 fn check(slice: raftcore_slice, name: &str) -> Result<(), Failure> {
-    // SAFETY: the bytes are not read.
+    // SAFETY: the result of `array` is dropped, so the slice's bytes are never read.
     unsafe { array(slice.data, slice.len, name) }.map(drop)
 }
 
@@ -310,7 +323,8 @@ pub(crate) struct Packed<'a> {
 }
 
 impl Packed<'_> {
-    /// Copies the payloads into the empty buffer that `take` returns for the requested capacity.
+    /// Calls `take` with the total size of the payloads to get an empty buffer, copies the payloads
+    /// into that buffer, and returns it.
     pub(crate) fn gather_into(&self, take: impl FnOnce(usize) -> BytesMut) -> BytesMut {
         let mut block = take(self.bytes.len());
         block.extend_from_slice(self.bytes);
@@ -329,7 +343,7 @@ impl Packed<'_> {
 }
 
 /// # Safety
-/// As for [`array`], for the bytes and for the lengths.
+/// Both arrays, `bytes` and `lengths`, meet the safety requirements of [`array`].
 pub(crate) unsafe fn packed<'a>(
     bytes: *const c_void,
     len: usize,
@@ -350,7 +364,7 @@ pub(crate) unsafe fn packed<'a>(
 /// Copies the caller's ids.
 ///
 /// # Safety
-/// As for [`array`].
+/// `ids.items` and `ids.count` meet the safety requirements of [`array`].
 pub(crate) unsafe fn copy_ids(ids: raftcore_ids, name: &str) -> Result<Vec<u64>, Failure> {
     // SAFETY: the caller upholds this function's safety contract.
     unsafe { array(ids.items, ids.count, name) }.map(<[u64]>::to_vec)
@@ -414,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn many_slices_share_one_block() {
+    fn copy_many_copies_all_slices_into_one_allocation() {
         let slices = [raftcore_slice::of(b"ab"), raftcore_slice::EMPTY, raftcore_slice::of(b"c")];
         // SAFETY: the slices are constants.
         let copies = unsafe { copy_many(slices.as_ptr(), 3, "it") }.unwrap();
@@ -424,7 +438,7 @@ mod tests {
         assert!(unsafe { copy_many(huge.as_ptr(), 2, "it") }.is_err());
     }
 
-    /// An element of two fields that had one in the first release.
+    /// A test array element with two fields, of which the first release had only one.
     #[repr(C)]
     #[derive(Clone, Copy, PartialEq, Debug)]
     struct grown {
@@ -432,7 +446,7 @@ mod tests {
         new: u64,
     }
 
-    // SAFETY: `repr(C)`, integers.
+    // SAFETY: `grown` is `repr(C)` and holds only integers.
     unsafe impl Element for grown {
         const NAME: &'static str = "grown";
         const EMPTY: Self = Self { old: 7, new: 8 };

@@ -12,12 +12,13 @@
 //!   -7xx  unknown outcome: a host's command may have been applied, or may still be
 //!   -8xx  the state machine: it rejected a command
 //!
-//! Except for -5xx, a failed call leaves the node unchanged. Two exceptions come from Raft: a
-//! message with a higher term still ends the current term, and a heartbeat still counts as contact
-//! with its leader. The codes are stable. Later releases may add codes: handle an unknown code by
-//! its hundreds digit.
+//! A failed call leaves the node unchanged, with three exceptions. First, a call that fails with
+//! -5xx may have changed the node. Second, a message with a higher term ends the node's current
+//! term even if the call fails. Third, a heartbeat counts as contact with the leader even if the
+//! call fails. Raft requires the second and third. The status codes are stable. Later releases may
+//! add codes: handle an unknown code by its hundreds digit.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::CStr;
 use std::io;
@@ -35,19 +36,21 @@ pub const RAFTCORE_OK: raftcore_status = 0;
 /// one of the RAFTCORE_REFUSAL_ numbers.
 pub const RAFTCORE_ERR_REFUSED: raftcore_status = -100;
 
-/// A proposal, a read or a transfer was not accepted; nothing was appended or sent. Try again later
-/// or elsewhere. The error's detail is one of the RAFTCORE_DROP_ numbers.
+/// A proposal, a read or a leadership transfer was not accepted; nothing was appended or sent. Try
+/// again later or on another node. The error's detail is one of the RAFTCORE_DROP_ numbers.
 pub const RAFTCORE_ERR_DROPPED: raftcore_status = -200;
-/// A host did not accept a call: nothing happened and nothing will. It can be repeated.
+/// A host did not accept the call. The call had no effect and will have none later, so it can be
+/// repeated.
 pub const RAFTCORE_ERR_NOT_ACCEPTED: raftcore_status = -201;
 
 /// A misuse of the API that has no specific status code.
 pub const RAFTCORE_ERR_MISUSE: raftcore_status = -300;
 /// A required pointer is NULL.
 pub const RAFTCORE_ERR_NULL: raftcore_status = -301;
-/// A struct_size or stride is smaller than in the first release, or is not a multiple of the
-/// struct's alignment. Or a struct_size is above 4096, which means that it was not set. Or the
-/// struct is larger than this library's and its extra bytes are not zero.
+/// A struct_size or stride is invalid. There are four causes. (1) The value is smaller than the
+/// struct was in the library's first release. (2) The value is not a multiple of the struct's
+/// alignment. (3) A struct_size is above 4096, which means that it was not set. (4) The caller's
+/// struct is larger than this library's, and the extra bytes are not all zero.
 pub const RAFTCORE_ERR_STRUCT_SIZE: raftcore_status = -302;
 /// A kind, flag or option has an invalid value, or a field that must be zero is not zero.
 pub const RAFTCORE_ERR_ENUM: raftcore_status = -303;
@@ -56,7 +59,8 @@ pub const RAFTCORE_ERR_ENUM: raftcore_status = -303;
 pub const RAFTCORE_ERR_CONFIG: raftcore_status = -304;
 /// A Ready was requested before the previous one was advanced.
 pub const RAFTCORE_ERR_READY_OUTSTANDING: raftcore_status = -305;
-/// The Ready is not the one that is outstanding.
+/// The Ready passed to the call is not the outstanding one (taken from the node and not yet
+/// advanced).
 pub const RAFTCORE_ERR_STALE_READY: raftcore_status = -306;
 /// The Ready cannot be advanced, because its entries or snapshot are not in the storage. It stays
 /// outstanding: store them and advance again.
@@ -71,27 +75,27 @@ pub const RAFTCORE_ERR_NOT_MEMORY: raftcore_status = -310;
 pub const RAFTCORE_ERR_BOOTSTRAPPED: raftcore_status = -311;
 /// The list of members for bootstrapping is empty or contains a duplicate.
 pub const RAFTCORE_ERR_PEERS: raftcore_status = -312;
-/// The node id is not that of a voter: only a voter can become leader.
+/// The given node id does not belong to a voter, and only a voter can become leader.
 pub const RAFTCORE_ERR_UNKNOWN_PEER: raftcore_status = -313;
 /// The member id is reserved: it is zero or one of the two highest values.
 pub const RAFTCORE_ERR_ID: raftcore_status = -314;
 /// A membership change that cannot be decoded or applied.
 pub const RAFTCORE_ERR_CONF_CHANGE: raftcore_status = -315;
-/// A proposal, a read's context or an array is larger than a message or the memory can hold, or a
-/// write or an index is larger than the durable log can store.
+/// A size limit was exceeded. Either a proposal, a read's context or an array does not fit in a
+/// message or in memory, or a write or an index is too large for the durable log.
 pub const RAFTCORE_ERR_TOO_LARGE: raftcore_status = -316;
 /// The call does not match this node's async_storage_writes setting.
 pub const RAFTCORE_ERR_ASYNC_STORAGE_WRITES: raftcore_status = -317;
 /// The node does not expect this storage response.
 pub const RAFTCORE_ERR_STORAGE_RESPONSE: raftcore_status = -318;
-/// The call must be the first one on a new node.
+/// The node was already used, but this function may only be the first call on a newly created node.
 pub const RAFTCORE_ERR_NOT_NEW: raftcore_status = -319;
 /// The storage contains no membership.
 pub const RAFTCORE_ERR_NO_GROUP: raftcore_status = -320;
-/// The call requires a storage in a folder.
+/// The call requires a durable storage, which keeps its log in a data folder on disk.
 pub const RAFTCORE_ERR_NOT_DURABLE: raftcore_status = -321;
 
-/// The storage itself failed. A storage callback that cannot read returns this.
+/// The storage itself failed. A storage callback returns this status when it cannot read its data.
 pub const RAFTCORE_ERR_STORAGE: raftcore_status = -400;
 /// The requested entries were compacted into a snapshot.
 pub const RAFTCORE_ERR_COMPACTED: raftcore_status = -401;
@@ -107,52 +111,55 @@ pub const RAFTCORE_ERR_GAP: raftcore_status = -405;
 pub const RAFTCORE_ERR_INCONSISTENT: raftcore_status = -406;
 /// The requested entries are being read from disk: try again later.
 pub const RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE: raftcore_status = -407;
-/// A write or a sync of the folder failed, so what the disk holds is unknown. The folder accepts
-/// nothing more: fix the cause, for example free some space, destroy its nodes and storages, and
-/// open it again. Nothing that was durable is lost.
+/// A write or a sync in the data folder failed, so the contents of the disk are unknown. The folder
+/// accepts no further writes. Fix the cause, for example by freeing some space. Then destroy the
+/// folder's nodes and storages, and open the folder again. Nothing that was durable is lost.
 pub const RAFTCORE_ERR_STOPPED: raftcore_status = -408;
 /// The disk is full and nothing was written. The pending data stays in memory: free some space, for
 /// example by compaction, and repeat the call.
 pub const RAFTCORE_ERR_DISK_FULL: raftcore_status = -409;
-/// Stored data is corrupt. Restore the folder from a copy or, if the group has other members,
+/// Stored data is corrupt. Restore the data folder from a copy or, if the group has other members,
 /// replace this member.
 pub const RAFTCORE_ERR_DAMAGED: raftcore_status = -410;
-/// A file of the folder is missing.
+/// A file is missing from the data folder.
 pub const RAFTCORE_ERR_MISSING_FILE: raftcore_status = -411;
-/// The folder is open already, in this process or in another.
+/// The data folder is already open, in this process or in another.
 pub const RAFTCORE_ERR_LOCKED: raftcore_status = -412;
-/// The folder belongs to another program.
+/// The data folder contains files that another program wrote, so it is not a raftcore log.
 pub const RAFTCORE_ERR_FOREIGN_FOLDER: raftcore_status = -413;
-/// A newer release wrote the folder in a format that this one does not know.
+/// A newer release of the library wrote the data folder in a format that this release does not
+/// know.
 pub const RAFTCORE_ERR_NEWER_FORMAT: raftcore_status = -414;
-/// The folder or a file in it cannot be written.
+/// The data folder or a file in it cannot be written.
 pub const RAFTCORE_ERR_READ_ONLY: raftcore_status = -415;
-/// The folder has no such group.
+/// The data folder contains no group with the given id.
 pub const RAFTCORE_ERR_UNKNOWN_GROUP: raftcore_status = -416;
-/// The group already exists in the folder.
+/// The group already exists in the data folder.
 pub const RAFTCORE_ERR_GROUP_EXISTS: raftcore_status = -417;
-/// The snapshot is not stored here: a newer one replaced it, or it never existed.
+/// The requested snapshot is not in the storage: a newer one replaced it, or it never existed.
 pub const RAFTCORE_ERR_UNKNOWN_SNAPSHOT: raftcore_status = -418;
-/// The folder was opened before this process was forked: only the parent may use it.
+/// The data folder was opened before this process was forked: only the parent process may use it.
 pub const RAFTCORE_ERR_FORKED: raftcore_status = -419;
 
 /// The node has stopped: its storage returned contradictory data or failed in the middle of a step,
 /// or the library detected an internal error. The stored state is intact: destroy the node and
-/// create one from it.
+/// create a new one from the same storage.
 pub const RAFTCORE_ERR_FAULTED: raftcore_status = -500;
-/// The call hit a bug in the library. Its node is faulted: every later call returns
-/// RAFTCORE_ERR_FAULTED. Please report the error message.
+/// The call hit a bug in the library. The call's node is faulted (permanently stopped): every later
+/// call on it returns RAFTCORE_ERR_FAULTED. Please report the error message.
 pub const RAFTCORE_ERR_PANIC: raftcore_status = -501;
-/// A host cannot continue, in this group or in all of them: restart the process when the cause is
-/// removed.
+/// A host cannot continue in one of its groups, or in all of them. Remove the cause, and then
+/// restart the process.
 pub const RAFTCORE_ERR_CANNOT_CONTINUE: raftcore_status = -502;
 
-/// A system call failed. The error's detail is its errno. With EMFILE, ENFILE or ENOMEM from a
-/// folder nothing is lost: repeat the call later, as after RAFTCORE_ERR_DISK_FULL.
+/// A system call failed. The error's detail is its errno. If an operation on a data folder fails
+/// with EMFILE, ENFILE or ENOMEM, no data is lost: repeat the call later, as after
+/// RAFTCORE_ERR_DISK_FULL.
 pub const RAFTCORE_ERR_OS: raftcore_status = -600;
 
-/// A host's command may have been applied, or may still be applied. Repeat it only if it was sent
-/// with a request id or in a session, and then with the same id or with raftcore_session_repeat.
+/// A command proposed to a host may have been applied, or may still be applied. Repeat the command
+/// only if it was sent with a request id (use the same id again) or in a session (call
+/// raftcore_session_repeat).
 pub const RAFTCORE_ERR_OUTCOME_UNKNOWN: raftcore_status = -700;
 
 /// A host's state machine rejected the command without changing its state.
@@ -184,7 +191,8 @@ pub const RAFTCORE_REFUSAL_ENTRY_GAP: i32 = 10;
 pub const RAFTCORE_REFUSAL_TERM_REGRESSION: i32 = 11;
 /// Detail of RAFTCORE_ERR_REFUSED: an entry's term is above the message's term.
 pub const RAFTCORE_REFUSAL_TERM_ABOVE_MESSAGE: i32 = 12;
-/// Detail of RAFTCORE_ERR_REFUSED: an entry contradicts one that is committed here.
+/// Detail of RAFTCORE_ERR_REFUSED: an entry in the message conflicts with an entry that this node
+/// has committed.
 pub const RAFTCORE_REFUSAL_CONFLICT_WITH_COMMITTED: i32 = 13;
 /// Detail of RAFTCORE_ERR_REFUSED: a heartbeat's commit index is beyond this node's log. The usual
 /// cause is that this member lost its disk: it must rejoin under a new id.
@@ -220,8 +228,9 @@ pub const RAFTCORE_DROP_TRANSFERRING: i32 = 2;
 pub const RAFTCORE_DROP_TOO_MUCH_UNCOMMITTED: i32 = 3;
 /// Detail of RAFTCORE_ERR_DROPPED: this node is the leader but was removed from the group.
 pub const RAFTCORE_DROP_NOT_A_MEMBER: i32 = 4;
-/// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and may not forward the proposal:
-/// forwarding is disabled, or the program keeps the payloads in its own memory.
+/// Detail of RAFTCORE_ERR_DROPPED: this node is not the leader, and cannot forward the proposal.
+/// Either forwarding is disabled, or the proposal came from raftcore_node_propose_kept. That
+/// function gives the node only the length of each payload, so there are no bytes to forward.
 pub const RAFTCORE_DROP_FORWARDING_DISABLED: i32 = 5;
 /// Detail of RAFTCORE_ERR_DROPPED: too many reads are pending.
 pub const RAFTCORE_DROP_TOO_MANY_READS: i32 = 6;
@@ -257,9 +266,10 @@ pub const RAFTCORE_CONFIG_APPLIED: i32 = 10;
 pub const RAFTCORE_CONFIG_STORED_LOG: i32 = 11;
 /// Detail of RAFTCORE_ERR_CONFIG: membership_index is outside the stored log.
 pub const RAFTCORE_CONFIG_MEMBERSHIP_INDEX: i32 = 12;
-/// Detail of RAFTCORE_ERR_CONFIG: the stored membership lacks a change up to applied, because it is
-/// outdated or the application vetoed the change. Store the membership after that entry, and its
-/// index.
+/// Detail of RAFTCORE_ERR_CONFIG: the log has a membership change at or below the applied index,
+/// but the stored membership does not include it. Either the stored membership is outdated, or the
+/// application vetoed the change. Store the membership as of the applied entry, and pass that
+/// entry's index as membership_index.
 pub const RAFTCORE_CONFIG_MEMBERSHIP_OUTDATED: i32 = 13;
 
 /// Returns the description that `raftcore_status_text` gives for a status.
@@ -290,7 +300,7 @@ pub(crate) const fn text(status: raftcore_status) -> Option<&'static CStr> {
         RAFTCORE_ERR_STORAGE_RESPONSE => c"unknown storage response",
         RAFTCORE_ERR_NOT_NEW => c"not the first call on a new node",
         RAFTCORE_ERR_NO_GROUP => c"the storage has no membership",
-        RAFTCORE_ERR_NOT_DURABLE => c"not a storage in a folder",
+        RAFTCORE_ERR_NOT_DURABLE => c"not a durable storage",
         RAFTCORE_ERR_STORAGE => c"the storage failed",
         RAFTCORE_ERR_COMPACTED => c"entries were compacted",
         RAFTCORE_ERR_UNAVAILABLE => c"entries are not available",
@@ -324,7 +334,8 @@ pub(crate) const fn text(status: raftcore_status) -> Option<&'static CStr> {
 /// Maps an error of the core to a status and a detail.
 pub(crate) fn of(error: &Error) -> (raftcore_status, i32) {
     match error {
-        // Add one: detail zero means "other", and the core's reasons also count from zero.
+        // Add one to the core's refusal kind: those kinds count from zero, but detail zero is
+        // reserved for RAFTCORE_REFUSAL_OTHER.
         Error::Refused(refusal) => (RAFTCORE_ERR_REFUSED, refusal.kind() as i32 + 1),
         Error::Dropped(reason) => (RAFTCORE_ERR_DROPPED, of_drop(reason)),
         Error::Misuse(Misuse::Config(error)) => (RAFTCORE_ERR_CONFIG, of_config(error)),
@@ -441,7 +452,8 @@ mod tests {
     fn refusal_details_equal_the_core_codes_plus_one() {
         let source = include_str!("status.rs");
         for kind in raftcore::RefusalKind::ALL {
-            // LocalKind -> LOCAL_KIND
+            // Convert the variant name to the style of the C constant, for example `LocalKind` to
+            // `LOCAL_KIND`.
             let mut name = String::new();
             for c in format!("{kind:?}").chars() {
                 if c.is_uppercase() && !name.is_empty() {

@@ -9,7 +9,8 @@ pub(crate) const TEXT_SIZE: usize = 256;
 /// The suffix of a truncated message. The bindings check for it.
 const MARK: &str = "[...]";
 
-/// Replaces each NUL, which would end the string early in C.
+/// Replaces each NUL in `text` with the escape `\x00`, because a NUL would end the string early in
+/// C.
 pub(crate) fn without_nul(text: &str) -> Cow<'_, str> {
     if text.contains('\0') { text.replace('\0', "\\x00").into() } else { text.into() }
 }

@@ -2,11 +2,11 @@
 
 use std::ffi::{CStr, c_char};
 
-/// Major version; raised for incompatible changes.
+/// The major version of this header; raised for incompatible changes.
 pub const RAFTCORE_VERSION_MAJOR: u32 = 0;
-/// Minor version; raised for compatible additions.
+/// The minor version of this header; raised for compatible additions.
 pub const RAFTCORE_VERSION_MINOR: u32 = 1;
-/// Patch version; raised for other compatible releases.
+/// The patch version of this header; raised for compatible releases that keep the minor version.
 pub const RAFTCORE_VERSION_PATCH: u32 = 3;
 
 const TEXT: &CStr = c"0.1.3";

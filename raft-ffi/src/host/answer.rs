@@ -1,7 +1,7 @@
 //! Answers.
 //!
-//! RAFTCORE_OK means that the command is durable on a quorum and applied on this member. Otherwise
-//! the status gives the outcome:
+//! For a proposed command, RAFTCORE_OK means that the command is durable on a quorum and applied on
+//! this member. Any other status gives one of these outcomes:
 //!
 //!   RAFTCORE_ERR_NOT_ACCEPTED     the command was not and will not be applied: repeat it
 //!   RAFTCORE_ERR_OUTCOME_UNKNOWN  the command may or may not be applied: repeat it only with its
@@ -9,9 +9,9 @@
 //!   RAFTCORE_ERR_REJECTED         the state machine rejected the command
 //!   RAFTCORE_ERR_CANNOT_CONTINUE  remove the cause, then restart this process
 //!
-//! The error message gives the reason, and names the hosts that did not respond.
+//! When a call fails, its error message gives the reason, and names the hosts that did not respond.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{CString, c_char, c_void};
 
@@ -44,7 +44,7 @@ pub struct raftcore_answer {
     pub message: *const c_char,
     /// The hosts that did not respond, if the call failed for that reason.
     pub silent: raftcore_ids,
-    /// The detail of the error, as in raftcore_error.
+    /// A more specific code for the error, with the same meaning as raftcore_error.detail.
     pub detail: i32,
     /// Reserved; always zero.
     pub reserved2: u32,
@@ -52,13 +52,14 @@ pub struct raftcore_answer {
 
 sized!(raftcore_answer since detail);
 
-/// Receives the result of an _async call, exactly once: on a thread of the host, or inside the call
-/// itself if the host rejects it immediately. The callback cannot make blocking calls, and a slow
-/// callback delays the later callbacks of its group.
+/// Receives the result of an _async call, exactly once. The callback runs on a thread of the host,
+/// or inside the _async call if the host rejects that call immediately. The callback cannot make
+/// blocking calls, and a slow callback delays the later callbacks of its group.
 pub type raftcore_answer_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, answer: *const raftcore_answer)>;
 
-/// As raftcore_answer_fn, with the index, term or version that the call returns; 0 after an error.
+/// Like raftcore_answer_fn, for _async calls whose result is a number: an index, a term or a
+/// version. The argument number holds that result, or 0 after an error.
 pub type raftcore_number_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -106,7 +107,8 @@ impl From<Error> for Unanswered {
     }
 }
 
-/// Decodes the result of a read, in which the state machine may have failed.
+/// Decodes the outcome of a read: the result bytes, or the error from the host or from the state
+/// machine's read callback.
 pub(super) fn of_read(answer: Answer) -> Result<Vec<u8>, Unanswered> {
     unpack_read(answer?).map_err(|rejection| {
         let message = String::from_utf8_lossy(&rejection).into_owned();
@@ -115,7 +117,8 @@ pub(super) fn of_read(answer: Answer) -> Result<Vec<u8>, Unanswered> {
     })
 }
 
-/// Returns the result of a blocking call to its caller.
+/// Writes the result of a blocking call to `out`, or returns the call's error. For a rejected call,
+/// `out` receives the state machine's reason.
 pub(super) fn give(
     answer: Result<Vec<u8>, impl Into<Unanswered>>,
     out: Out<raftcore_buffer>,
@@ -146,11 +149,13 @@ pub(super) fn to_c(text: &str) -> CString {
 /// The `user_data` argument of a C callback.
 struct UserData(*mut c_void);
 
-// SAFETY: the header says that the function is called on a thread of the host.
+// SAFETY: the C header documents that the callback is called with this pointer on a thread of the
+// host.
 unsafe impl Send for UserData {}
 
 impl UserData {
-    /// Calls a C callback with this `user_data` and the outcome as a `raftcore_answer`.
+    /// Hands the result of an asynchronous operation to the closure `call`. The closure receives
+    /// the application's pointer from `self`, and the result as a `raftcore_answer`.
     fn pass(
         &self,
         answer: Result<&[u8], &Unanswered>,
@@ -205,7 +210,8 @@ fn converting_callback(
     let function = function.ok_or_else(|| Failure::null("callback"))?;
     let user_data = UserData(user_data);
     Ok(Box::new(move |answer| {
-        // SAFETY: the program supplied the callback and its user_data, and we own the answer.
+        // SAFETY: the application supplied the callback and its user_data, and the
+        // `raftcore_answer` stays valid during the call.
         user_data.pass(convert(answer).as_deref(), |it, view| unsafe { function(it, view) });
     }))
 }
@@ -227,7 +233,8 @@ pub(super) fn number_callback(
     callback_with_value(function, user_data, Option::unwrap_or_default)
 }
 
-/// Wraps a C callback that also takes a value. `convert` gets `None` after an error.
+/// Wraps a C callback that takes a value in addition to the `raftcore_answer`. `convert` produces
+/// that value from the call's result, and gets `None` after an error.
 pub(super) fn callback_with_value<T: 'static, V: 'static>(
     function: Option<unsafe extern "C-unwind" fn(*mut c_void, *const raftcore_answer, V)>,
     user_data: *mut c_void,
@@ -238,12 +245,14 @@ pub(super) fn callback_with_value<T: 'static, V: 'static>(
     Ok(Box::new(move |answer| {
         let error = answer.as_ref().err().cloned().map(Unanswered::from);
         let (outcome, value) = (error.as_ref().map_or(Ok(&[][..]), Err), convert(answer.ok()));
-        // SAFETY: the program supplied the callback and its user_data, and we own the answer.
+        // SAFETY: the application supplied the callback and its user_data, and the
+        // `raftcore_answer` stays valid during the call.
         user_data.pass(outcome, |it, view| unsafe { function(it, view, value) });
     }))
 }
 
-/// Wraps a C callback that borrows a struct during its call. It gets NULL after an error.
+/// Wraps a C callback that takes a pointer to a result struct, which is valid only while the
+/// callback runs. The pointer is NULL after an error.
 pub(super) fn callback_with_view<T: 'static, V: 'static>(
     function: Option<unsafe extern "C-unwind" fn(*mut c_void, *const raftcore_answer, *const V)>,
     user_data: *mut c_void,

@@ -1,11 +1,12 @@
 //! Backups.
 //!
-//! A running group streams a consistent backup with checksums to a sink callback, and a new cluster
-//! starts from that backup. Both directions work in blocks, so the state may be larger than memory.
-//! Sinks and sources follow the rules for state machine functions: they cannot make blocking calls
-//! to a host, and may report an error with raftcore_state_machine_fail.
+//! A running group streams a consistent backup with checksums to a sink callback. A new cluster
+//! starts from that backup, which it reads from a source callback. Backup and restore work in
+//! blocks, so the state may be larger than memory. Sinks and sources follow the rules for state
+//! machine functions: they cannot make blocking calls to a host, and may report an error with
+//! raftcore_state_machine_fail.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{c_char, c_void};
 use std::io::{self, Read, Write};
@@ -23,8 +24,9 @@ use crate::host::group::{self, raftcore_group};
 use crate::host::lifecycle::folder_path;
 use crate::host::options::{addresses, raftcore_address};
 
-/// Consumes the next chunk of a backup completely. The chunk is not empty, and is valid only during
-/// the call. Any status other than RAFTCORE_OK aborts the backup.
+/// A callback that receives the next chunk of a backup, and must consume all of it. The chunk is
+/// not empty, and is valid only during the call. Any status other than RAFTCORE_OK aborts the
+/// backup.
 pub type raftcore_sink_fn = Option<
     unsafe extern "C-unwind" fn(user_data: *mut c_void, data: raftcore_slice) -> raftcore_status,
 >;
@@ -40,18 +42,19 @@ pub type raftcore_source_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Streams a backup of the group to sink, and writes the index of its last command to out, which
-/// may be NULL. The backup contains every command that was acknowledged before this call. On a
-/// handle from raftcore_group_local the call needs no quorum, and the backup contains the commands
-/// that this member has applied.
+/// Streams a backup of the group to sink, and writes the index of the backup's last command to out,
+/// which may be NULL. The backup contains every command that was acknowledged before this call. On
+/// a handle from raftcore_group_local the call needs no quorum, and the backup contains the
+/// commands that this member has applied.
 ///
-/// The member stores a snapshot, and this thread copies it while the group keeps running. sink is
-/// never called after this call has returned. timeout_ms limits the wait for the quorum, but not
-/// the snapshot or the copy; 0 selects the host's default timeout. Closing the host aborts the
-/// backup with an error.
+/// The member stores a snapshot, and the calling thread copies the snapshot to sink while the group
+/// keeps running. sink is never called after this call has returned. timeout_ms limits the wait for
+/// the quorum, but not the time to store or copy the snapshot; 0 selects the host's default
+/// timeout. Closing the host aborts the backup with an error.
 ///
-/// RAFTCORE_ERR_NOT_ACCEPTED without a quorum, or when save, the disk or sink fails. After an
-/// error, discard what was written. The call can always be repeated.
+/// Fails with RAFTCORE_ERR_NOT_ACCEPTED if there is no quorum, or if the state machine's save
+/// function, the disk or sink fails. After an error, discard the data that sink has received. The
+/// call can always be repeated.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_backup(
     group: *mut raftcore_group,
@@ -70,10 +73,10 @@ pub unsafe extern "C" fn raftcore_group_backup(
     })
 }
 
-/// As raftcore_group_backup, but returns immediately. A dedicated thread calls sink, and the answer
-/// goes to callback, which may run concurrently with other callbacks of the group. sink is never
-/// called once callback has begun, so callback can free sink_data. If this call fails, neither is
-/// called.
+/// As raftcore_group_backup, but returns immediately. A dedicated thread calls sink, and the result
+/// is passed to callback, which may run concurrently with other callbacks of the group. sink is
+/// never called once callback has begun, so callback can free sink_data. If this call fails,
+/// neither sink nor callback is called.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_backup_async(
     group: *mut raftcore_group,
@@ -107,21 +110,23 @@ pub struct raftcore_restored {
 
 sized!(raftcore_restored);
 
-/// Initialises the folder at path as the first member of a new cluster, from a backup. It reads
-/// source to its end on this thread, and fills out, which may be NULL. The group gets a new
-/// identity and a much higher term.
+/// Restores a backup into the data folder at path, which then holds the first member of a new
+/// cluster. The call reads source to its end on the calling thread, and fills out, which may be
+/// NULL. The restored group gets a new identity and a much higher term than the original group.
 ///
-/// Call it only on the host with the lowest id in members, while that host does not run; for more
-/// groups, repeat it on the same folder. Then start this host, and the others on empty folders:
-/// they join by themselves. A durable state machine starts with an empty database on every host.
+/// Restore the backup only on the host with the lowest id in members, while that host is not
+/// running. For more groups, repeat the call on the same data folder. Then start that host, and
+/// start the other hosts on empty data folders: they join automatically. A state machine with its
+/// own durable storage starts with an empty database on every host.
 ///
-/// After a crash in this call, repeat it. That succeeds also if the first call was complete, as
-/// long as the group has not run. With several groups, start the host only after the last call.
+/// If the process crashes during the restore, repeat the call. The repeated call succeeds even if
+/// the first call had completed, provided that the group has not run since. When restoring several
+/// groups, start the host only after all of them are restored.
 ///
-/// RAFTCORE_ERR_MISUSE when the backup is damaged or truncated, when id or members are wrong, and
-/// when the folder already has the group or belongs to another host. RAFTCORE_ERR_NOT_ACCEPTED when
-/// source fails. These errors change nothing. RAFTCORE_ERR_CANNOT_CONTINUE when the folder is in
-/// use or its disk fails.
+/// Fails with RAFTCORE_ERR_MISUSE if the backup is damaged or truncated, if id or members are
+/// wrong, or if the data folder already has the group or belongs to another host. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if source fails. Neither of these errors changes anything. Fails with
+/// RAFTCORE_ERR_CANNOT_CONTINUE if the data folder is in use or its disk fails.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_restore_backup(
     source: raftcore_source_fn,
@@ -154,13 +159,13 @@ pub unsafe extern "C" fn raftcore_host_restore_backup(
     })
 }
 
-/// A `raftcore_sink_fn` as a writer.
+/// Adapts a `raftcore_sink_fn` callback to `std::io::Write`.
 struct Sink {
     function: unsafe extern "C-unwind" fn(*mut c_void, raftcore_slice) -> raftcore_status,
     user_data: *mut c_void,
 }
 
-// SAFETY: the header says that the function may be called on another thread.
+// SAFETY: the C header documents that the sink callback may be called on another thread.
 unsafe impl Send for Sink {}
 
 impl Sink {
@@ -184,7 +189,7 @@ impl Write for Sink {
     }
 }
 
-/// A `raftcore_source_fn` as a reader.
+/// Adapts a `raftcore_source_fn` callback to `std::io::Read`.
 struct Source {
     function:
         unsafe extern "C-unwind" fn(*mut c_void, *mut c_void, usize, *mut usize) -> raftcore_status,

@@ -1,6 +1,7 @@
 //! Calls for bindings.
 //!
-//! The C++ headers and the Go module use these calls. A C program does not need them.
+//! The C++ headers and the Go module use the raftcore_binding_ functions. A C program does not need
+//! them.
 
 use ::raftcore_host::binding;
 
@@ -9,7 +10,7 @@ use crate::host::last_call;
 
 /// For bindings only. Returns the id of the call that this thread has just started with the _async
 /// form of read, read_fn, barrier, wait_for_newer, watch_leadership, wait_until_voter or
-/// wait_until_safe_to_stop. Each id is returned once; 0 means that there is none.
+/// wait_until_safe_to_stop. Each id is returned only once; 0 means that there is no such call.
 #[unsafe(no_mangle)]
 pub extern "C" fn raftcore_binding_take_call() -> u64 {
     guard!(else 0, { last_call::take() })
@@ -27,9 +28,9 @@ pub unsafe extern "C" fn raftcore_binding_cancel(group: *mut raftcore_group, cal
     });
 }
 
-/// For bindings only. Reports that the leader task of this term has failed. The member emits a
-/// warning, and hands leadership over or starts a new term. It never blocks. Does nothing if group
-/// is NULL.
+/// For bindings only. Reports that the application's leader-only task has failed in the given term.
+/// The member emits a warning, and transfers leadership or starts a new term. The call never
+/// blocks. Does nothing if group is NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_binding_report_failed_task(
     group: *mut raftcore_group,

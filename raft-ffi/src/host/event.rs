@@ -1,6 +1,6 @@
 //! Events.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{c_char, c_void};
 
@@ -15,8 +15,8 @@ use crate::storage::callbacks::raftcore_finalizer_fn;
 pub type raftcore_event_kind = i32;
 /// An event that has no specific kind.
 pub const RAFTCORE_EVENT_OTHER: raftcore_event_kind = 0;
-/// The group's leader has changed; host is zero if no leader is known. The leader itself gets this
-/// event once its state is up to date.
+/// The group's leader has changed. The event's host field is the new leader, or zero if no leader
+/// is known. The leader itself gets this event once its state is up to date.
 pub const RAFTCORE_EVENT_LEADER: raftcore_event_kind = 1;
 /// The members of a group have changed.
 pub const RAFTCORE_EVENT_MEMBERS: raftcore_event_kind = 2;
@@ -28,7 +28,7 @@ pub const RAFTCORE_EVENT_WAITS_FOR_FOUNDERS: raftcore_event_kind = 4;
 pub const RAFTCORE_EVENT_CONNECTION: raftcore_event_kind = 5;
 /// A problem occurred that does not stop the host.
 pub const RAFTCORE_EVENT_WARNING: raftcore_event_kind = 6;
-/// This process cannot continue in a group.
+/// This host has stopped running a group, because of an error that it cannot recover from.
 pub const RAFTCORE_EVENT_STOPPED: raftcore_event_kind = 7;
 
 /// An event for operators. It is valid only during the callback.
@@ -45,11 +45,13 @@ pub struct raftcore_event {
     pub group: u64,
     /// The id of the host that the event concerns, if any.
     pub host: u64,
-    /// The leader's term, or the index of the last entry in a snapshot.
+    /// For RAFTCORE_EVENT_LEADER, the leader's term. For RAFTCORE_EVENT_SNAPSHOT, the index of the
+    /// last entry in the snapshot.
     pub number: u64,
-    /// The voters, or the founders that the group is waiting for.
+    /// For RAFTCORE_EVENT_MEMBERS, the voters. For RAFTCORE_EVENT_WAITS_FOR_FOUNDERS, the initial
+    /// members that the group is waiting for.
     pub hosts: raftcore_ids,
-    /// The hosts that are catching up.
+    /// For RAFTCORE_EVENT_MEMBERS, the hosts that are learners (non-voting members).
     pub learners: raftcore_ids,
     /// The event as a line for a log, in UTF-8.
     pub text: *const c_char,
@@ -73,9 +75,10 @@ pub(super) struct Receiver {
     pub(super) finalizer: raftcore_finalizer_fn,
 }
 
-// SAFETY: the header says that the function is called on a thread of the host.
+// SAFETY: the C header documents that the event callback is called on a thread of the host.
 unsafe impl Send for Receiver {}
-// SAFETY: as above; one thread calls it.
+// SAFETY: the C header documents that the event callback runs on a thread of the host, and only one
+// thread calls it at a time.
 unsafe impl Sync for Receiver {}
 
 impl Receiver {
@@ -132,8 +135,8 @@ impl Receiver {
 impl Drop for Receiver {
     fn drop(&mut self) {
         if let Some(finalizer) = self.finalizer {
-            // SAFETY: no more events follow, and this is the finalizer's only call, as the header
-            // promises.
+            // SAFETY: the C header promises that the finalizer is called once, after the last
+            // event. This is its only call, and no more events follow.
             call_back(|| unsafe { finalizer(self.user_data) });
         }
     }

@@ -1,7 +1,8 @@
 //! Failures of a state machine.
 //!
-//! A state machine function can give a message for its failure. The message goes to the caller of a
-//! read, or into the event and the errors that report a failed snapshot or a stopped member.
+//! A state machine callback that fails can supply an error message. For a failed read, the read's
+//! caller gets the message. For a failed snapshot or a stopped member, the message appears in the
+//! event and in the errors that report the failure.
 
 use std::cell::RefCell;
 use std::ffi::{CStr, c_char};
@@ -15,7 +16,7 @@ use crate::host::threads::call_back;
 
 /// Whether this thread is inside a callback that may call `raftcore_state_machine_fail`.
 enum Call {
-    /// The thread is not inside such a callback.
+    /// The thread is not inside a callback that may call `raftcore_state_machine_fail`.
     Outside,
     Running,
     Failed(String),
@@ -25,16 +26,17 @@ thread_local! {
     static CALL: RefCell<Call> = const { RefCell::new(Call::Outside) };
 }
 
-/// Marks the running function of a state machine as failed, whatever it returns, and gives the
-/// reason, which is copied. Call it on the thread of that function, in apply_many, read, save,
-/// restore, freeze, save_frozen, persist, persisted, on_deadline, on_version or state_digest, or in
-/// a raftcore_reader_fn, a raftcore_sink_fn or a raftcore_source_fn. Anywhere else it fails with
-/// RAFTCORE_ERR_MISUSE: apply writes its reason to its answer.
+/// Marks the running state machine function as failed, regardless of its return value. reason is
+/// the error message, and is copied. Call this from inside the failing function, on the same
+/// thread. It is allowed in apply_many, read, save, restore, freeze, save_frozen, persist,
+/// persisted, on_deadline, on_version and state_digest, and in a raftcore_reader_fn, a
+/// raftcore_sink_fn or a raftcore_source_fn. Anywhere else the call fails with RAFTCORE_ERR_MISUSE.
+/// In particular, apply cannot use it: apply must write its error message to its `answer` argument.
 ///
-/// A failed read ends with RAFTCORE_ERR_REJECTED and the reason, and the member keeps running. A
-/// failed freeze is reported as a warning, and save writes the next snapshot. A failed apply_many
-/// stops this member, and all its results are discarded. The other functions fail as if they had
-/// returned an error.
+/// If read fails, the read call ends with RAFTCORE_ERR_REJECTED and the reason, and the member
+/// keeps running. If freeze fails, the host reports a warning and uses save for the next snapshot.
+/// If apply_many fails, this member stops, and all results of the batch are discarded. The other
+/// state machine functions fail as if they had returned an error.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_state_machine_fail(
     reason: *const c_char,
@@ -48,7 +50,8 @@ pub unsafe extern "C" fn raftcore_state_machine_fail(
         let reason = unsafe { CStr::from_ptr(reason) }.to_string_lossy().into_owned();
         if CALL.with_borrow(|call| matches!(call, Call::Outside)) {
             let text = "this thread is not in a state machine or backup callback that supports \
-                        this call; apply must write its reason to its answer";
+                        this call; in apply, write the reason for the failure to the command's \
+                        answer instead";
             return Err(Failure::new(RAFTCORE_ERR_MISUSE, text));
         }
         CALL.set(Call::Failed(reason));
@@ -72,12 +75,14 @@ pub(super) fn call_fallible(name: &str, act: impl FnOnce() -> raftcore_status) -
     }
 }
 
-/// The host passes only bytes from a read to its caller, and never to another member. A trailing
-/// tag byte distinguishes a result from an error message.
+/// The host passes the output of a read to the caller as plain bytes. One of these tags is appended
+/// to the output, to mark it as a result or as an error message. The tags are never sent to another
+/// member.
 const READ_ANSWERED: u8 = 0;
 const READ_FAILED: u8 = 1;
 
-/// Runs a C read callback, and returns its result or error message, followed by the tag byte.
+/// Runs a C read callback, and returns its result or error message, followed by a tag byte
+/// (`READ_ANSWERED` or `READ_FAILED`).
 pub(super) fn run_read(read: impl FnOnce(*mut raftcore_output)) -> Vec<u8> {
     let mut answer = Vec::new();
     let outcome = with_output(&mut answer, |output| {
@@ -94,7 +99,8 @@ pub(super) fn run_read(read: impl FnOnce(*mut raftcore_output)) -> Vec<u8> {
     bytes
 }
 
-/// Decodes the bytes from [`run_read`] into the result or the error message.
+/// Decodes the output of [`run_read`]. Its last byte tells whether the preceding bytes are the
+/// read's result or an error message.
 pub(super) fn unpack_read(mut bytes: Vec<u8>) -> Result<Vec<u8>, Vec<u8>> {
     if bytes.pop() == Some(READ_FAILED) { Err(bytes) } else { Ok(bytes) }
 }

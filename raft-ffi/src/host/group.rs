@@ -4,7 +4,7 @@
 //! blocks until it has a result; its _async form returns immediately and passes the result to a
 //! callback.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 use std::time::Duration;
@@ -28,18 +28,20 @@ pub struct raftcore_group {
 }
 
 impl raftcore_group {
-    /// Returns a handle that the program owns.
+    /// Moves `group` to the heap, and returns it as a handle that the C caller owns.
     pub(super) fn handle(group: Group) -> *mut Self {
         live_objects::born(Box::into_raw(Box::new(Self { group })))
     }
 
-    /// Returns the group for a blocking call. Fails inside a callback of the host.
+    /// Returns the group handle to use for a blocking call, with the timeout `timeout_ms`. Fails if
+    /// called from one of the host's callbacks.
     pub(super) fn to_wait(&self, timeout_ms: u32) -> Result<Group, Failure> {
         check_not_in_callback()?;
         Ok(self.within(timeout_ms))
     }
 
-    /// Returns a group handle that uses the call's timeout.
+    /// Returns a copy of the group handle whose calls time out after `timeout_ms`; 0 keeps the
+    /// default timeout.
     pub(super) fn within(&self, timeout_ms: u32) -> Group {
         if timeout_ms == 0 {
             return self.group.clone();
@@ -48,13 +50,13 @@ impl raftcore_group {
     }
 }
 
-/// Opens a group with its state machine, and writes its address to out. id must be above zero. The
-/// call blocks until the state is restored, but does not wait for a leader. The caller owns the
-/// handle and frees it with raftcore_group_destroy.
+/// Opens a group with its state machine, and writes a handle for the group to out. id must be above
+/// zero. The call blocks until the state is restored, but does not wait for a leader. The caller
+/// owns the handle and frees it with raftcore_group_destroy.
 ///
-/// The state machine's finalizer is called also when this fails, except when host or machine is
-/// NULL, or with RAFTCORE_ERR_STRUCT_SIZE. RAFTCORE_ERR_CANNOT_CONTINUE when the stored data cannot
-/// be used, RAFTCORE_ERR_MISUSE when the group is open already.
+/// The state machine's finalizer is called even if opening the group fails, unless host or machine
+/// is NULL or the error is RAFTCORE_ERR_STRUCT_SIZE. Fails with RAFTCORE_ERR_CANNOT_CONTINUE if the
+/// stored data cannot be used, and with RAFTCORE_ERR_MISUSE if the group is already open.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_open(
     host: *mut raftcore_host,
@@ -90,13 +92,13 @@ pub unsafe extern "C" fn raftcore_group_destroy(group: *mut raftcore_group) {
     });
 }
 
-/// Replicates a command, and writes the result of this member's state machine to out. On success
-/// the command is durable on a quorum. It waits for timeout_ms at most; 0 selects the host's
-/// default timeout. out may be NULL. The caller owns the buffer and frees it with
+/// Replicates a command, and writes the result from this member's state machine to out, which may
+/// be NULL. On success the command is durable on a quorum. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout. The caller owns the buffer and frees it with
 /// raftcore_buffer_free.
 ///
-/// The status gives the command's outcome (see "Answers"). With RAFTCORE_ERR_REJECTED, out receives
-/// the state machine's reason.
+/// The returned status gives the command's outcome (see the chapter "Answers"). With
+/// RAFTCORE_ERR_REJECTED, out receives the state machine's reason for rejecting the command.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_propose(
     group: *mut raftcore_group,
@@ -137,15 +139,15 @@ pub unsafe extern "C" fn raftcore_group_propose_async(
     })
 }
 
-/// As raftcore_group_propose, but the command is applied exactly once for a request id of 1 to 128
-/// bytes that the client chose. A repetition on any member returns the first result, for
-/// request_window_ms after the command was applied. So repeat the call after
-/// RAFTCORE_ERR_OUTCOME_UNKNOWN.
-/// The caller owns the buffer and frees it with raftcore_buffer_free.
+/// As raftcore_group_propose, but the command is applied exactly once per request id. The client
+/// chooses the id, of 1 to 128 bytes. For request_window_ms after the command was applied,
+/// repeating the call on any member returns the first result. Within that time, it is therefore
+/// safe to repeat the call after RAFTCORE_ERR_OUTCOME_UNKNOWN. The caller owns the buffer and frees
+/// it with raftcore_buffer_free.
 ///
-/// RAFTCORE_ERR_MISUSE with the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED when the id was used with
-/// another command. RAFTCORE_ERR_NOT_ACCEPTED for a new id while the table of ids is full
-/// (max_request_bytes).
+/// Fails with RAFTCORE_ERR_MISUSE and the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED if the request
+/// id was used with another command. Fails with RAFTCORE_ERR_NOT_ACCEPTED for a new request id
+/// while the group's table of request ids is full (max_request_bytes).
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_propose_once(
     group: *mut raftcore_group,
@@ -205,8 +207,8 @@ pub unsafe extern "C" fn raftcore_group_propose_once_async(
 /// most; 0 selects the host's default timeout. The caller owns the buffer and frees it with
 /// raftcore_buffer_free. A read can always be repeated.
 ///
-/// RAFTCORE_ERR_REJECTED when the state machine called raftcore_state_machine_fail. In that case
-/// out receives the reason.
+/// Fails with RAFTCORE_ERR_REJECTED if the state machine called raftcore_state_machine_fail during
+/// the read. In that case out receives the state machine's reason.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_read(
     group: *mut raftcore_group,
@@ -252,7 +254,7 @@ pub unsafe extern "C" fn raftcore_group_read_async(
 }
 
 /// # Safety
-/// `group` is NULL or a handle that is not destroyed before the result is last used.
+/// `group` is NULL, or a handle that is not destroyed while the returned reference is in use.
 pub(super) unsafe fn of<'a>(group: *const raftcore_group) -> Result<&'a raftcore_group, Failure> {
     live_objects::check(group, "group")?;
     // SAFETY: the caller upholds this function's safety contract.

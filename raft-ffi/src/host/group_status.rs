@@ -1,6 +1,6 @@
 //! Status of a group.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{CString, c_char};
 
@@ -15,15 +15,17 @@ use crate::host::group::{self, raftcore_group};
 
 /// The health of a member. If several states apply, the worst is reported.
 pub type raftcore_health = i32;
-/// Only the leader knows the health of the members.
+/// The member's health is unknown, because only the leader tracks the health of members.
 pub const RAFTCORE_HEALTH_UNKNOWN: raftcore_health = 0;
 /// The member applies committed entries within an election timeout.
 pub const RAFTCORE_HEALTH_HEALTHY: raftcore_health = 1;
-/// The member keeps up, but a sync takes more than a third of an election timeout.
+/// The member keeps up with the leader, but a disk sync takes more than a third of an election
+/// timeout.
 pub const RAFTCORE_HEALTH_SLOW_DISK: raftcore_health = 2;
-/// The member lacks entries, or its state machine has a backlog.
+/// The member is missing log entries, or its state machine has a backlog of entries to apply.
 pub const RAFTCORE_HEALTH_BEHIND: raftcore_health = 3;
-/// The member's disk has only the reserved space (reserve_bytes) and the space for a snapshot left.
+/// The member's disk is nearly full. Its free space covers only the reserve (reserve_bytes) and the
+/// room needed for a snapshot.
 pub const RAFTCORE_HEALTH_DISK_FULL: raftcore_health = 4;
 /// The member's host is connected, but the group is not open there or has stopped.
 pub const RAFTCORE_HEALTH_NOT_RUNNING: raftcore_health = 5;
@@ -38,12 +40,13 @@ pub const RAFTCORE_HEALTH_LOST: raftcore_health = 7;
 pub struct raftcore_member {
     /// The id of the member's host.
     pub host: u64,
-    /// The member's number in the group. Numbers are never reused.
+    /// The number that the group assigned to the member, which is distinct from the host id. Member
+    /// numbers are never reused.
     pub number: u64,
-    /// The member's address, as replicated in the group.
+    /// The member's network address, as stored in the group's replicated state.
     pub address: *const c_char,
-    /// On the leader: the number of entries that the member is behind. -1 if that is unknown here,
-    /// or if the member is lost.
+    /// On the leader: the number of entries by which the member lags behind. -1 if this host does
+    /// not know the lag, or if the member has lost its data.
     pub lag: i64,
     /// Milliseconds since this host last received a message from the member. -1 if it never has, or
     /// if the member is this host.
@@ -52,12 +55,12 @@ pub struct raftcore_member {
     pub is_voter: u32,
     /// Reserved; always zero.
     pub reserved: u32,
-    /// 1 if the member's host has lost its disk and runs on a different folder. The member does not
-    /// count until it is added again.
+    /// 1 if the member's host has lost its disk and runs on a different data folder. The member
+    /// casts no vote until it is added again.
     pub is_lost: u32,
     /// Reserved; always zero.
     pub reserved2: u32,
-    /// The metadata from the options of the member's host.
+    /// The metadata that the member's host set in raftcore_host_options.metadata.
     pub metadata: raftcore_slice,
     /// 1 if raftcore_group_add_learner added the member, so it is not promoted automatically.
     pub never_votes: u32,
@@ -69,7 +72,7 @@ pub struct raftcore_member {
     pub reserved4: u32,
 }
 
-/// The members of a group, sorted by member number.
+/// The members of a group, sorted by raftcore_member.number.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_members {
@@ -91,11 +94,12 @@ pub struct raftcore_group_state {
     pub group: u64,
     /// This host's id.
     pub host: u64,
-    /// This host's member number in the group; zero before it is a member.
+    /// The number that the group assigned to this host's member (see raftcore_member.number); zero
+    /// until this host is a member.
     pub number: u64,
     /// The id of the leader's host, or zero if this host knows no leader.
     pub leader: u64,
-    /// The term.
+    /// This member's current Raft term.
     pub term: u64,
     /// The commit index.
     pub commit: u64,
@@ -105,30 +109,31 @@ pub struct raftcore_group_state {
     pub last: u64,
     /// The number of commands applied since the group was created.
     pub commands: u64,
-    /// The members.
+    /// The group's members.
     pub members: raftcore_members,
-    /// Before the first start: the founders that have not answered yet.
+    /// Before the group's first start: the initial members that have not responded yet.
     pub waits_for: raftcore_ids,
     /// The reason why the group has stopped on this host; NULL if it has not stopped.
     pub stopped: *const c_char,
     /// 1: this member has caught up and sees a leader, so it can serve clients.
     pub is_ready: u32,
-    /// 1: the group has nothing to do, and sends nothing until a call or a fault wakes it.
+    /// 1 if the group is resting (idle): it sends no messages until a call or a failure wakes it.
     pub is_resting: u32,
     /// The state machine version that the group uses; zero before this host is a member.
     pub machine_version: u32,
     /// Reserved; always zero.
     pub reserved: u32,
-    /// The index of the command at which this member has stopped; zero: none.
+    /// The index of the command whose failure stopped this member; zero if there is none.
     pub failed_command: u64,
-    /// The indexes of the commands that an operator has skipped.
+    /// The indexes of the failing commands that an operator has skipped with
+    /// raftcore_group_skip_command.
     pub skipped_commands: raftcore_ids,
 }
 
 sized!(raftcore_group_state since is_ready);
 
-/// Writes the address of the state of a group to out. It never blocks. The caller owns it and frees
-/// it with raftcore_group_state_destroy.
+/// Writes a pointer to the group's current status to out. The call never blocks. The caller owns
+/// the status and frees it with raftcore_group_state_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_status(
     group: *const raftcore_group,
@@ -150,8 +155,8 @@ pub unsafe extern "C" fn raftcore_group_state_destroy(state: *mut raftcore_group
     guard!(else (), { unsafe { owned::take_back::<_, Backing>(state) } });
 }
 
-/// Writes the state of a group to out as a JSON object. It never blocks. The caller owns the buffer
-/// and frees it with raftcore_buffer_free.
+/// Writes the status of a group to out as a JSON object. The call never blocks. The caller owns the
+/// buffer and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_status_json(
     group: *const raftcore_group,

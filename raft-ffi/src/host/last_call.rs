@@ -1,4 +1,5 @@
-//! The id of the last call that a thread has started, for bindings that cancel calls.
+//! Lets a binding cancel a call that only reads or waits. Cancelling needs the call's id. Each
+//! thread therefore remembers the id of its latest such call, for the binding to fetch.
 
 use std::cell::Cell;
 
@@ -8,7 +9,8 @@ thread_local! {
     static LAST_CALL: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Starts a call that only reads or waits, and records its id.
+/// Runs `start`, which starts a call that only reads or waits, and records the call's id so that a
+/// binding can cancel it.
 pub(super) fn cancellable(start: impl FnOnce()) {
     LAST_CALL.set(binding::number_of(start));
 }

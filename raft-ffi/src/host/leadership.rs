@@ -1,7 +1,8 @@
 //! Work that only the leader does.
 //!
-//! A thread of the program watches the leadership, and works in steps while this member is the
-//! leader. The timeout of the watch is the pause between two steps:
+//! To do leader-only work, run a thread that calls raftcore_group_watch_leadership in a loop, and
+//! does one step of work per iteration while this member is the leader. The call's timeout is the
+//! pause between two steps:
 //!
 //!     uint64_t term = 0;
 //!     for (;;) {
@@ -11,9 +12,9 @@
 //!         if (term != 0) do_one_step(term);
 //!     }
 //!
-//! The loop ends when the group or its host is closed. A member notices only after a delay that it
-//! has lost leadership, so two members can work at the same time for a moment. Pass the term to
-//! other systems as a fencing token: a later leader has a higher one.
+//! The loop in the example above ends when the group or its host is closed. A member notices only
+//! after a delay that it has lost leadership, so two members can briefly do leader-only work at the
+//! same time. Pass the term to other systems as a fencing token: a later leader has a higher term.
 
 use std::ffi::c_void;
 
@@ -26,11 +27,11 @@ use crate::host::answer::{
 use crate::host::group::{self, raftcore_group};
 use crate::host::last_call::cancellable;
 
-/// Waits until this member's leader term differs from known_term, and writes it to out. The leader
-/// term is the current term while this member is the leader and its state is up to date, and 0
-/// otherwise. It waits for timeout_ms at most; 0 selects the host's default timeout.
-/// RAFTCORE_ERR_NOT_ACCEPTED when nothing changed in time: out stays as it is, and the call can be
-/// repeated.
+/// Waits until this member's leader term differs from known_term, and writes the leader term to
+/// out. The leader term is the current term while this member is the leader and its state is up to
+/// date, and 0 otherwise. The call waits for timeout_ms at most; 0 selects the host's default
+/// timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if nothing changed before the timeout: out is then
+/// unchanged, and the call can be repeated.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_watch_leadership(
     group: *mut raftcore_group,
@@ -67,9 +68,10 @@ pub unsafe extern "C" fn raftcore_group_watch_leadership_async(
     })
 }
 
-/// Passes this member's leadership to another member that the host chooses, and returns when
-/// another member is the leader. It waits for timeout_ms at most; 0 selects the host's default
-/// timeout. RAFTCORE_ERR_NOT_ACCEPTED when no member has taken over in time.
+/// Transfers this member's leadership to another member, which the host chooses, and returns when
+/// another member is the leader. The call waits for timeout_ms at most; 0 selects the host's
+/// default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if no member has taken over before the
+/// timeout.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_hand_over(
     group: *mut raftcore_group,

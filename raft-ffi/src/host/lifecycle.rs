@@ -1,8 +1,9 @@
 //! Hosts.
 //!
-//! A host is a process of a replicated service: one folder, one address, any number of groups.
+//! A host is one process of a replicated service. It has one data folder and one network address,
+//! and runs any number of groups.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{CStr, c_char};
 use std::path::{Path, PathBuf};
@@ -18,15 +19,15 @@ use crate::host::options::{self, raftcore_host_options};
 use crate::host::threads::{adopt_stack_size, check_not_in_callback};
 use crate::storage::folder::to_path;
 
-/// A process of a replicated service.
+/// A handle to a host: one process of a replicated service, which runs any number of groups.
 pub struct raftcore_host {
     pub(super) host: Host,
 }
 
-/// Opens a host on the folder at path, which is created if it does not exist, starts its threads,
-/// and writes its address to out. The caller owns the host and frees it with raftcore_host_close.
-/// RAFTCORE_ERR_CANNOT_CONTINUE when the folder cannot be used or the network address is taken,
-/// RAFTCORE_ERR_MISUSE when the options are invalid.
+/// Opens a host on the data folder at path, starts the host's threads, and writes a pointer to the
+/// host to out. The folder is created if it does not exist. The caller owns the host and frees it
+/// with raftcore_host_close. Fails with RAFTCORE_ERR_CANNOT_CONTINUE if the folder cannot be used
+/// or the network address is taken, and with RAFTCORE_ERR_MISUSE if the options are invalid.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_open(
     path: *const c_char,
@@ -46,17 +47,18 @@ pub unsafe extern "C" fn raftcore_host_open(
     })
 }
 
-/// Hands leadership over to other members, for two election timeouts at most, and closes the host.
-/// Pending calls fail, and so do later calls on its groups. The group handles must still be freed.
-/// After RAFTCORE_OK no callback is running or will run, all finalizers were called, and the folder
-/// and the port are free.
+/// Transfers leadership to other members, waiting two election timeouts at most, and then closes
+/// the host. Pending calls fail, and so do later calls on the host's groups. The group handles must
+/// still be freed. After RAFTCORE_OK no callback is running or will run, all finalizers were
+/// called, and the data folder and the port are free.
 ///
-/// RAFTCORE_ERR_CANNOT_CONTINUE when a callback, or the disk, hangs for five seconds. The host
-/// finishes closing when that call returns: keep the callbacks' data alive until their finalizers
-/// are called. After either result the pointer must not be used any more.
+/// Fails with RAFTCORE_ERR_CANNOT_CONTINUE if a callback or a disk operation hangs for five
+/// seconds. The host then finishes closing when the hung operation returns, so keep the callbacks'
+/// data alive until their finalizers are called. After this error, as after success, the host
+/// pointer must not be used any more.
 ///
-/// Inside a callback of the host, the call fails with RAFTCORE_ERR_REENTRY, even for NULL, and the
-/// host stays open. In a forked process it only frees the handle.
+/// Inside a callback of the host, raftcore_host_close fails with RAFTCORE_ERR_REENTRY, even if host
+/// is NULL, and the host stays open. In a forked child process, the call only frees the handle.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_close(
     host: *mut raftcore_host,
@@ -69,8 +71,8 @@ pub unsafe extern "C" fn raftcore_host_close(
     })
 }
 
-/// For bindings only. Closes a host as raftcore_host_close does, for destructors, which cannot
-/// report an error. Inside a callback of the host it returns immediately, and the host closes in
+/// For bindings only. Closes a host as raftcore_host_close does, but reports no error, so it suits
+/// destructors. Inside a callback of the host the call returns immediately, and the host closes in
 /// the background. NULL is allowed; the pointer must not be used afterwards.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_destroy(host: *mut raftcore_host) {
@@ -86,8 +88,8 @@ pub unsafe extern "C" fn raftcore_host_destroy(host: *mut raftcore_host) {
         live_objects::dies(host);
         // SAFETY: the pointer came from `raftcore_host_open`, and the caller does not use it again.
         let raftcore_host { host } = *unsafe { Box::from_raw(host) };
-        // If the thread cannot be spawned, the host is dropped, which closes it without a
-        // hand-over.
+        // If the thread cannot be spawned, the host is dropped, which closes it without
+        // transferring leadership.
         let thread = std::thread::Builder::new().name("raftcore-close".to_owned());
         let _ = thread.spawn(move || host.close());
     });
@@ -96,7 +98,7 @@ pub unsafe extern "C" fn raftcore_host_destroy(host: *mut raftcore_host) {
 /// Closes a host and frees it.
 ///
 /// # Safety
-/// `host` is NULL or came from `raftcore_host_open`, and is not used after this has returned.
+/// `host` is NULL or came from `raftcore_host_open`, and is not used after this function returns.
 unsafe fn close(host: *mut raftcore_host) -> Result<(), Failure> {
     // SAFETY: the caller upholds this function's safety contract. Callbacks may use the handle
     // until the host is closed.
@@ -146,21 +148,22 @@ pub unsafe extern "C" fn raftcore_host_metrics(
 pub struct raftcore_metric_values {
     /// sizeof(raftcore_metric_values), set by the caller.
     pub struct_size: usize,
-    /// Calls that were answered with a result.
+    /// The number of calls that completed with a result.
     pub answered: u64,
-    /// Calls that were not accepted.
+    /// The number of calls that the host did not accept.
     pub not_accepted: u64,
-    /// Calls that ended with an unknown outcome.
+    /// The number of calls that ended with an unknown outcome.
     pub unknown: u64,
-    /// Commands that state machines have rejected.
+    /// The number of commands that state machines have rejected.
     pub rejected: u64,
     /// The number of other hosts that are connected.
     pub connections: u64,
-    /// Batches that the log has written and synced.
+    /// The number of batches that the log has written and synced to disk.
     pub log_syncs: u64,
-    /// The bytes that the log has written in those batches.
+    /// The number of bytes that the log has written to disk, in the batches that log_syncs counts.
     pub log_bytes_written: u64,
-    /// Torn writes that were truncated when the folder was opened.
+    /// The number of torn (incomplete) writes that were truncated from the log when the data folder
+    /// was opened.
     pub log_unfinished_writes: u64,
     /// The number of log files in use.
     pub log_segments: u64,
@@ -173,14 +176,15 @@ pub struct raftcore_metric_values {
     /// Days until this host's certificate or an intermediate certificate expires; negative after
     /// expiry. Zero without TLS.
     pub certificate_days: f64,
-    /// Days until the earliest expiry among the certificates in the authority's file.
+    /// Days until the earliest expiry among the CA certificates in the tls_authority file; negative
+    /// after expiry. Zero without TLS.
     pub authority_days: f64,
 }
 
 sized!(raftcore_metric_values since certificate_days);
 
-/// Writes the host's counters to out, as numbers. raftcore_group_status returns a group's values.
-/// It never blocks.
+/// Writes the host's counters to out, as numbers. The call never blocks. For the values of a single
+/// group, use raftcore_group_status.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_metric_values(
     host: *const raftcore_host,
@@ -212,19 +216,21 @@ pub unsafe extern "C" fn raftcore_host_metric_values(
     })
 }
 
-/// A group that was recovered with a single member.
+/// A group that was recovered after losing its quorum. The recovery reduces the group to one
+/// member.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_recovered {
     /// The group's id.
     pub group: u64,
-    /// The index in folders of the surviving member's folder, counted from zero.
+    /// The position of the surviving member's data folder in the folders argument, counted from
+    /// zero.
     pub folder: u64,
-    /// The index of the last entry that is kept. Later entries are lost.
+    /// The index of the last log entry that the recovered group keeps. Later entries are lost.
     pub last: u64,
 }
 
-/// Groups that were recovered.
+/// The list of groups that were recovered after losing their quorum.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_recoveries {
@@ -240,15 +246,18 @@ pub struct raftcore_recoveries {
 /// list of recovered groups to out. The surviving hosts must be stopped, and the lost hosts must
 /// never run again.
 ///
-/// Each group that still has a quorum among the folders stays as it is. In every other group, the
-/// intact member with the newest log becomes the only member, with a new identity. Entries that it
-/// lacks are lost, even if they were acknowledged. The group is removed from each other folder,
-/// after that folder was copied into its subfolder set-aside-1, or the next free number. Start the
-/// hosts again, add them to the group by raftcore_group_add_member, and then delete those copies. A
-/// group that no survivor can continue is left out, and named on standard error.
+/// A group that still has a quorum among the given data folders is left unchanged. In every other
+/// group, the undamaged member with the newest log becomes the only member. The group also gets a
+/// new identity. Entries missing from that member's log are lost, even if they were acknowledged.
+/// The group is removed from the remaining folders. Before that, each of those folders is copied
+/// into its subfolder set-aside-1 (or the next free number). Start the hosts again, add them to the
+/// group with raftcore_group_add_member, and then delete the set-aside copies. A group cannot be
+/// recovered if every survivor has an empty log or an unusable snapshot. The call skips such a
+/// group, and reports it on standard error.
 ///
-/// The caller owns the list and frees it with raftcore_recoveries_destroy. After an error or an
-/// interruption, repeat the call: until then no host starts on a folder that is partly recovered.
+/// The caller owns the list of recovered groups and frees it with raftcore_recoveries_destroy. If
+/// the call fails or is interrupted, repeat it. A host refuses to start on a data folder whose
+/// recovery is unfinished.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_recover_lost_quorum(
     folders: *const *const c_char,
@@ -262,7 +271,7 @@ pub unsafe extern "C" fn raftcore_host_recover_lost_quorum(
             unsafe { (slice::array(folders, count, "folders")?, Out::required(out, "out")?) };
         let mut paths = Vec::with_capacity(folders.len());
         for folder in folders {
-            // SAFETY: the caller guarantees that `folders` is valid or NULL.
+            // SAFETY: the caller guarantees that each element of `folders` is valid or NULL.
             paths.push(unsafe { folder_path(*folder, "folders") }?);
         }
         let paths: Vec<&Path> = paths.iter().map(AsRef::as_ref).collect();
@@ -275,11 +284,11 @@ pub unsafe extern "C" fn raftcore_host_recover_lost_quorum(
 /// allowed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_recoveries_destroy(recoveries: *mut raftcore_recoveries) {
-    // SAFETY: the pointer is NULL or came from `recoveries`.
+    // SAFETY: the pointer is NULL or came from the function `recoveries` in this module.
     guard!(else (), { unsafe { owned::take_back::<_, Vec<raftcore_recovered>>(recoveries) } });
 }
 
-/// Returns a list that the program owns.
+/// Converts the recovered groups to a `raftcore_recoveries` list that the C caller owns.
 pub(super) fn recoveries(recovered: &[Recovered], folders: &[&Path]) -> *mut raftcore_recoveries {
     let place = |folder: &Path| folders.iter().position(|path| *path == folder);
     let items = recovered.iter().map(|recovered| raftcore_recovered {
@@ -305,7 +314,7 @@ pub(super) unsafe fn folder_path(path: *const c_char, name: &str) -> Result<Path
 }
 
 /// # Safety
-/// `host` is NULL or a host that is not closed before the result is last used.
+/// `host` is NULL, or a host that is not closed while the returned reference is in use.
 pub(super) unsafe fn of<'a>(host: *const raftcore_host) -> Result<&'a raftcore_host, Failure> {
     live_objects::check(host, "host")?;
     // SAFETY: the caller upholds this function's safety contract.

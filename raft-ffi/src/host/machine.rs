@@ -1,14 +1,15 @@
 //! State machines.
 //!
-//! The replicated part of a program. All members apply the same commands in the same order, so
-//! apply must depend on nothing else: no clock, no randomness, no files that other members lack.
+//! A state machine is the replicated part of an application. All members apply the same commands in
+//! the same order, so apply must depend only on the state and the command. It must not use a clock,
+//! randomness, or files that other members do not have.
 //!
-//! The host calls the functions of one raftcore_state_machine one at a time, on its own threads.
-//! Inside them, blocking calls to the host fail with RAFTCORE_ERR_REENTRY: use the _async forms.
-//! The functions must not longjmp; a C++ exception that escapes from them aborts the process. A
-//! function that fails gives its reason to raftcore_state_machine_fail.
+//! The host calls the functions of one raftcore_state_machine one at a time, on the host's own
+//! threads. Inside these functions, blocking calls to the host fail with RAFTCORE_ERR_REENTRY: use
+//! the _async forms. The functions must not longjmp; a C++ exception that escapes from them aborts
+//! the process. A function that fails passes its error message to raftcore_state_machine_fail.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::cell::Cell;
 use std::ffi::c_void;
@@ -41,7 +42,7 @@ pub struct raftcore_command {
     pub data: raftcore_slice,
 }
 
-/// Commands that were committed together, at least one.
+/// A batch of one or more commands that were committed together.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_commands {
@@ -61,15 +62,16 @@ pub struct raftcore_applied {
     /// RAFTCORE_OK or RAFTCORE_ERR_REJECTED; any other status stops this member. It is preset to
     /// RAFTCORE_OK.
     pub status: raftcore_status,
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     pub reserved: u32,
     /// The command's result, or the reason for rejecting it. It is preset to empty.
     pub data: raftcore_slice,
 }
 
-/// Applies a command. The bytes that it writes to answer go to the caller of the proposal, on
-/// whichever member that is. It returns RAFTCORE_OK, or RAFTCORE_ERR_REJECTED before it has changed
-/// anything, with the reason in answer. Any other status stops this member.
+/// Applies a command. The bytes that the callback writes to answer are returned to the caller that
+/// proposed the command, on whichever member that caller is. Return RAFTCORE_OK, or return
+/// RAFTCORE_ERR_REJECTED without having changed any state and write the reason to answer. Any other
+/// status stops this member.
 pub type raftcore_apply_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -78,11 +80,12 @@ pub type raftcore_apply_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Applies commands in order, and fills applied, which has one element for each command. The data
-/// that an element points to must stay valid until the next call of any function of this state
-/// machine. If a command stops this member, the later commands need not be applied. The host
-/// reports that command as the failed one, so set the error status on no other element. If the
-/// batch fails as a whole, call raftcore_state_machine_fail, which discards all results.
+/// Applies the commands in order, and writes each command's result to the corresponding element of
+/// the array named applied. The data that an element points to must stay valid until the next call
+/// of any function of this state machine. A failed command stops this member, so the commands after
+/// it need not be applied. Set the error status only on the failed command's element, because the
+/// host uses that status to report which command failed. If the batch fails as a whole, call
+/// raftcore_state_machine_fail, which discards all results.
 pub type raftcore_apply_many_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -91,7 +94,8 @@ pub type raftcore_apply_many_fn = Option<
     ),
 >;
 
-/// Answers a query. It sees everything that was acknowledged before the query was asked.
+/// Answers a query from the state machine's state. That state includes every command that was
+/// acknowledged before the query was made.
 pub type raftcore_read_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -100,8 +104,8 @@ pub type raftcore_read_fn = Option<
     ),
 >;
 
-/// Writes the whole state, or the copy that freeze returned, to output. Any status other than
-/// RAFTCORE_OK means failure, and the host tries again later.
+/// Writes the state machine's whole state, or the copy that its freeze callback returned, to
+/// output. Any status other than RAFTCORE_OK means failure, and the host tries again later.
 pub type raftcore_save_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -118,26 +122,28 @@ pub type raftcore_restore_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Returns a point-in-time copy of the state, which is written while further commands are applied;
-/// NULL when there is no cheap copy now.
+/// Returns a point-in-time copy of the state, which save_frozen writes to a snapshot while further
+/// commands are applied. Returns NULL if no cheap copy can be made at the moment.
 pub type raftcore_freeze_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> *mut c_void>;
 
-/// Makes everything that was applied durable, together with mark, in one transaction. Any status
-/// other than RAFTCORE_OK stops this member.
+/// Makes the effects of all applied commands durable in one transaction, together with mark, the
+/// host's record of how far commands were applied. Any status other than RAFTCORE_OK stops this
+/// member.
 pub type raftcore_persist_fn = Option<
     unsafe extern "C-unwind" fn(user_data: *mut c_void, mark: raftcore_slice) -> raftcore_status,
 >;
 
-/// Returns the time at which on_deadline is to be called next, in microseconds since 1970; 0:
-/// never. The result must depend on the state alone. The host asks after each batch of commands,
-/// and after restore.
+/// Returns the time at which the host should next call on_deadline, in microseconds since 1970, or
+/// 0 for never. The result must depend on the state alone. The host calls this function after each
+/// batch of commands, and after restore.
 pub type raftcore_next_deadline_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> u64>;
 
-/// Handles everything that is due at at->time_us, so that next_deadline then returns a later time
-/// or 0. All members call it at the same position in the command sequence. It counts as a command:
-/// at has an index of its own, and no data. Any status other than RAFTCORE_OK stops this member.
+/// Handles all timers that are due at at->time_us, so that next_deadline then returns a later time
+/// or 0. All members call this function at the same position in the command sequence. The call
+/// counts as a command: the argument at has an index of its own, and no data. Any status other than
+/// RAFTCORE_OK stops this member.
 pub type raftcore_on_deadline_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -145,11 +151,12 @@ pub type raftcore_on_deadline_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Announces the state machine version that applies to all later calls. The version is 1 until the
-/// first call, and only increases. The host calls this function at the log position where the
-/// version increases, before it uses a stored state of a version above 1, and again after restore.
-/// So convert the state only if it has not been converted yet. Any status other than RAFTCORE_OK
-/// stops this member.
+/// Tells the state machine which version it must behave as in all later callbacks. The version is 1
+/// until this function is first called, and only increases. The host calls this function in three
+/// cases: at the log position where the version increases, before using a stored state whose
+/// version is above 1, and after the restore callback. The function may thus receive the same
+/// version more than once, so convert the state only if it has not been converted yet. Any status
+/// other than RAFTCORE_OK stops this member.
 pub type raftcore_on_version_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, version: u32) -> raftcore_status>;
 
@@ -160,49 +167,56 @@ pub type raftcore_on_version_fn =
 pub struct raftcore_state_machine {
     /// sizeof(raftcore_state_machine), set by the caller.
     pub struct_size: usize,
-    /// Passed to every function.
+    /// An application pointer that is passed to the state machine's callbacks.
     pub user_data: *mut c_void,
     /// Applies one command.
     pub apply: raftcore_apply_fn,
-    /// Answers queries. NULL: the answer is empty.
+    /// Answers read queries. If NULL, every query returns an empty result.
     pub read: raftcore_read_fn,
-    /// Writes the whole state, for members that are behind and for a restart. No commands are
-    /// applied meanwhile.
+    /// Writes the whole state as a snapshot, which is used to catch up lagging members and to
+    /// restart. No commands are applied while it runs.
     pub save: raftcore_save_fn,
-    /// Replaces the whole state. It is not called on a first start.
+    /// Replaces the whole state with the contents of a snapshot. It is not called when the member
+    /// starts for the first time.
     pub restore: raftcore_restore_fn,
-    /// Called exactly once with user_data, when the host does not need it any more.
+    /// Called exactly once with user_data, when the host no longer needs the state machine.
     pub finalizer: raftcore_finalizer_fn,
-    /// Applies commands in batches, for languages in which a callback is expensive. The host
-    /// prefers it to apply.
+    /// Applies commands in batches, for languages in which a callback is expensive. If both are
+    /// set, the host calls apply_many instead of apply.
     pub apply_many: raftcore_apply_many_fn,
     /// Returns a point-in-time copy of the state, which save_frozen writes.
     pub freeze: raftcore_freeze_fn,
     /// Writes a state copy that freeze returned, on another thread and concurrently with the other
     /// functions. Its user_data is that copy.
     pub save_frozen: raftcore_save_fn,
-    /// Frees a copy that freeze returned. Its user_data is the copy.
+    /// Frees a copy of the state that freeze returned. The callback receives that copy as its
+    /// user_data.
     pub free_frozen: raftcore_finalizer_fn,
-    /// Commits the changes of a state machine that has its own durable storage. Commands applied
-    /// since the last call must not survive a crash unless this function has committed them.
+    /// Commits the changes of a state machine that has its own durable storage. Only this function
+    /// may make changes durable: after a crash, the stored state must not include any command
+    /// applied since the last commit.
     pub persist: raftcore_persist_fn,
-    /// Writes the mark of the last persist that succeeded, or nothing. It is called once at
-    /// startup, and the commands after the mark are applied again. Any status other than
-    /// RAFTCORE_OK stops this member.
+    /// Reports which commands the state machine's own storage already contains. Each persist call
+    /// receives a mark: bytes that record how far commands were applied. This callback outputs the
+    /// mark of the last successful persist call, or nothing if there was no such call. The host
+    /// calls this callback once at startup, and then reapplies the commands after the mark. Any
+    /// status other than RAFTCORE_OK stops this member.
     pub persisted: raftcore_save_fn,
-    /// Returns the next deadline, for a state machine with timers. It requires on_deadline.
+    /// Returns the next deadline, for a state machine with timers. If this callback is set,
+    /// on_deadline must be set too.
     pub next_deadline: raftcore_next_deadline_fn,
-    /// Called when that deadline has come.
+    /// Called when the deadline that next_deadline returned is reached.
     pub on_deadline: raftcore_on_deadline_fn,
     /// Called with the state machine version that the group uses.
     pub on_version: raftcore_on_version_fn,
-    /// Writes bytes that are equal for equal states, for raftcore_group_verify. If it is NULL or
-    /// returns RAFTCORE_ERR_UNAVAILABLE, the host hashes what save writes. After another error this
-    /// member reports no digest, and keeps running.
+    /// Writes a digest of the state for raftcore_group_verify: equal states must give equal bytes.
+    /// If this callback is NULL or returns RAFTCORE_ERR_UNAVAILABLE, the host hashes the output of
+    /// save instead. If it returns any other error, this member reports no digest, and keeps
+    /// running.
     pub state_digest: raftcore_save_fn,
     /// The latest version of the state machine that this program supports. 0 counts as 1.
     pub machine_version: u32,
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     pub reserved: u32,
 }
 
@@ -235,11 +249,13 @@ impl raftcore_state_machine {
 /// Adapts the program's C callbacks to the host's state machine trait.
 pub(super) struct Machine {
     table: raftcore_state_machine,
-    /// Whether the last call of freeze failed: then save writes the next snapshot.
+    /// Whether the last call of `freeze` failed. If so, the next snapshot is written by `save`
+    /// instead.
     has_freeze_failed: Cell<bool>,
 }
 
-// SAFETY: the header says that the functions are called on the host's threads, one at a time.
+// SAFETY: the C header documents that the state machine's callbacks are called on the host's
+// threads, one at a time.
 unsafe impl Send for Machine {}
 
 impl Machine {
@@ -288,13 +304,15 @@ impl Machine {
             RAFTCORE_OK
         });
         if let Err(error) = outcome {
-            // An error after the last result fails the whole batch: the host discards the results.
+            // Fail the whole batch. To signal that, push an empty result for each command, followed
+            // by one extra error. When the host sees the extra error, it discards the results.
             results.extend(commands.iter().map(|_| Ok(Vec::new())));
             results.push(Err(ApplyError::Failed(error.to_string())));
             return;
         }
         for one in applied {
-            // SAFETY: the header requires the data to stay valid until the next callback.
+            // SAFETY: the C header requires each result's data to stay valid until the next call of
+            // a state machine callback.
             let data = unsafe { slice::array(one.data.data, one.data.len, "applied->data") };
             let result = match data {
                 Ok(data) => result_of(one.status, data.to_vec()),
@@ -332,7 +350,8 @@ fn result_of(status: raftcore_status, answer: Vec<u8>) -> Result<Vec<u8>, ApplyE
 /// Calls the C callback `name` with an output that writes to `out`.
 ///
 /// # Safety
-/// `function` is the program's, and `user_data` is what it expects.
+/// `function` is a callback that the application supplied, and `user_data` is the pointer that this
+/// callback expects.
 pub(super) unsafe fn write_with(
     name: &str,
     function: raftcore_save_fn,
@@ -340,7 +359,8 @@ pub(super) unsafe fn write_with(
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let Some(function) = function else { return Ok(()) };
-    // SAFETY: the caller upholds this function's safety contract; the output is ours.
+    // SAFETY: the caller upholds this function's safety contract, and `output` stays valid during
+    // the callback.
     with_output(out, |output| call_fallible(name, || unsafe { function(user_data, output) }))
 }
 
@@ -391,7 +411,8 @@ impl StateMachine for Machine {
     fn read(&self, query: &[u8]) -> Vec<u8> {
         run_read(|output| {
             if let Some(read) = self.table.read {
-                // SAFETY: as in `apply`.
+                // SAFETY: the application supplied the callback and its user_data, and any other
+                // arguments stay valid during the call.
                 unsafe { read(self.table.user_data, raftcore_slice::of(query), output) };
             }
         })
@@ -399,7 +420,7 @@ impl StateMachine for Machine {
 
     fn next_deadline(&self) -> Option<Duration> {
         let next_deadline = self.table.next_deadline?;
-        // SAFETY: as in `apply`.
+        // SAFETY: the application supplied the callback and its user_data.
         let time_us = call_back(|| unsafe { next_deadline(self.table.user_data) });
         (time_us != 0).then(|| Duration::from_micros(time_us))
     }
@@ -407,7 +428,8 @@ impl StateMachine for Machine {
     fn on_deadline(&mut self, at: At) -> io::Result<()> {
         let Some(on_deadline) = self.table.on_deadline else { return Ok(()) };
         let at = to_command(&[], at);
-        // SAFETY: as in `apply`.
+        // SAFETY: the application supplied the callback and its user_data, and any other arguments
+        // stay valid during the call.
         call_fallible("on_deadline", || unsafe { on_deadline(self.table.user_data, &raw const at) })
     }
 
@@ -417,7 +439,7 @@ impl StateMachine for Machine {
 
     fn on_version(&mut self, version: u32) -> io::Result<()> {
         let Some(on_version) = self.table.on_version else { return Ok(()) };
-        // SAFETY: as in `apply`.
+        // SAFETY: the application supplied the callback and its user_data.
         call_fallible("on_version", || unsafe { on_version(self.table.user_data, version) })
     }
 
@@ -426,7 +448,8 @@ impl StateMachine for Machine {
         let (mut digest, mut has_none) = (Vec::new(), false);
         with_output(&mut digest, |output| {
             call_fallible("state_digest", || {
-                // SAFETY: as in `apply`.
+                // SAFETY: the application supplied the callback and its user_data, and any other
+                // arguments stay valid during the call.
                 let status = unsafe { state_digest(self.table.user_data, output) };
                 has_none = status == RAFTCORE_ERR_UNAVAILABLE;
                 if has_none { RAFTCORE_OK } else { status }
@@ -436,14 +459,16 @@ impl StateMachine for Machine {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        // SAFETY: the callback and its user_data are both from the program's table.
+        // SAFETY: the callback and its user_data both come from the application's
+        // `raftcore_state_machine`.
         unsafe { write_with("save", self.table.save, self.table.user_data, out) }
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
         let Some(restore) = self.table.restore else { return Ok(()) };
         with_input(from, |input| {
-            // SAFETY: as in `apply`.
+            // SAFETY: the application supplied the callback and its user_data, and any other
+            // arguments stay valid during the call.
             call_fallible("restore", || unsafe { restore(self.table.user_data, input) })
         })
     }
@@ -452,14 +477,15 @@ impl StateMachine for Machine {
         let freeze = self.table.freeze.filter(|_| !self.has_freeze_failed.take())?;
         let mut taken = std::ptr::null_mut();
         let outcome = call_fallible("freeze", || {
-            // SAFETY: as in `apply`.
+            // SAFETY: the application supplied the callback and its user_data.
             taken = unsafe { freeze(self.table.user_data) };
             RAFTCORE_OK
         });
         let (save, free) = (self.table.save_frozen, self.table.free_frozen);
         let frozen = (!taken.is_null()).then(|| FrozenState { pointer: taken, save, free });
         if let Err(error) = outcome {
-            // The host reports a snapshot that fails, and tries again.
+            // Return a snapshot writer that fails with the error from `freeze`. The host then
+            // reports the failed snapshot and tries again.
             self.has_freeze_failed.set(true);
             return Some(Box::new(move |_| Err(error)));
         }
@@ -470,13 +496,15 @@ impl StateMachine for Machine {
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
         let Some(persist) = self.table.persist else { return Ok(false) };
         let mark = raftcore_slice::of(mark);
-        // SAFETY: as in `apply`.
+        // SAFETY: the application supplied the callback and its user_data, and any other arguments
+        // stay valid during the call.
         call_fallible("persist", || unsafe { persist(self.table.user_data, mark) }).map(|()| true)
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
         let mut mark = Vec::new();
-        // SAFETY: the callback and its user_data are both from the program's table.
+        // SAFETY: the callback and its user_data both come from the application's
+        // `raftcore_state_machine`.
         unsafe { write_with("persisted", self.table.persisted, self.table.user_data, &mut mark) }?;
         Ok(Some(mark).filter(|mark| !mark.is_empty()))
     }

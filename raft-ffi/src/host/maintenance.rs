@@ -11,10 +11,10 @@ use crate::host::answer::{
 use crate::host::group::{self, raftcore_group};
 use crate::host::last_call::cancellable;
 
-/// Stores a snapshot of this member's state, and writes the index of the last command in it to out,
-/// which may be NULL. It waits for timeout_ms at most; 0 selects the host's default timeout.
-/// RAFTCORE_ERR_NOT_ACCEPTED when save or the disk fails, RAFTCORE_ERR_OUTCOME_UNKNOWN at the
-/// timeout.
+/// Stores a snapshot of this member's state, and writes the index of the snapshot's last command to
+/// out, which may be NULL. The call waits for timeout_ms at most; 0 selects the host's default
+/// timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if the state machine's save function or the disk
+/// fails, and with RAFTCORE_ERR_OUTCOME_UNKNOWN at the timeout.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_snapshot(
     group: *mut raftcore_group,
@@ -48,9 +48,9 @@ pub unsafe extern "C" fn raftcore_group_snapshot_async(
     })
 }
 
-/// Waits until the other voters that are live and up to date form a majority, so that this member
-/// can stop without costing the group its quorum. It waits for timeout_ms at most; 0 selects the
-/// host's default timeout. RAFTCORE_ERR_NOT_ACCEPTED at the timeout.
+/// Waits until this member can stop without the group losing its quorum, that is, until the other
+/// live and up-to-date voters form a majority. The call waits for timeout_ms at most; 0 selects the
+/// host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED at the timeout.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_wait_until_safe_to_stop(
     group: *mut raftcore_group,

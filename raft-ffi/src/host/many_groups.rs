@@ -1,9 +1,9 @@
-//! Many groups.
+//! Functions for a host that runs several Raft groups.
 //!
-//! A host opens many groups with one call, and closes or deletes each group while the others keep
-//! running.
+//! A host can open many groups with one call, and can close or delete one group while its other
+//! groups keep running.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 use std::ptr;
@@ -33,13 +33,13 @@ pub struct raftcore_new_group {
     pub members: *const raftcore_address,
     /// The number of members. If it is 0, the group uses the members from the host's options.
     pub member_count: usize,
-    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
-    /// size.
+    /// Explicit trailing padding on 32-bit ARM. Without it, a field added later could fit into the
+    /// implicit padding and leave the struct's size unchanged.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
 }
 
-// SAFETY: `repr(C)`, integers and pointers.
+// SAFETY: `raftcore_new_group` is `repr(C)` and holds only integers and pointers.
 unsafe impl Element for raftcore_new_group {
     const NAME: &'static str = "raftcore_new_group";
     const EMPTY: Self = Self {
@@ -64,13 +64,15 @@ pub struct raftcore_new_groups {
     pub stride: usize,
 }
 
-/// Opens groups as raftcore_group_open does, all or none. They share their syncs, so this is much
-/// faster than one call for each. out has room for groups->count handles, and gets them in the same
-/// order. The caller owns each and frees it with raftcore_group_destroy.
+/// Opens several groups as raftcore_group_open does; either all of them are opened or none. The
+/// groups share their disk syncs, so this is much faster than opening them one by one. out must
+/// have room for groups->count handles, and receives them in the order of groups. The caller owns
+/// each handle and frees it with raftcore_group_destroy.
 ///
-/// The finalizer of each state machine is called also when this fails, except when host, groups or
-/// its items are NULL or the stride is wrong, and except for a machine that is NULL or has a wrong
-/// struct_size.
+/// Even if opening the groups fails, the call runs the finalizer of every state machine. There are
+/// two exceptions. First, no finalizer runs if host, groups or groups->items is NULL, or if
+/// groups->stride is wrong. Second, a state machine that is NULL or has a wrong struct_size is not
+/// finalized.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_open_many(
     host: *mut raftcore_host,
@@ -85,8 +87,9 @@ pub unsafe extern "C" fn raftcore_group_open_many(
             let groups = groups.as_ref().ok_or_else(|| Failure::null("groups"))?;
             (host, slice::strided(groups.items, groups.count, groups.stride, "groups")?)
         };
-        // Take every state machine before the first error returns, so that each is finalized.
-        // SAFETY: the caller guarantees that the elements are valid.
+        // Take ownership of all state machines before returning any error, so that each one's
+        // finalizer is called.
+        // SAFETY: the caller guarantees that the elements of `given` are valid.
         let taken: Vec<_> = given.iter().map(|group| unsafe { take(group) }).collect();
         let groups = taken.into_iter().collect::<Result<Vec<_>, _>>()?;
         if out.is_null() && !groups.is_empty() {
@@ -101,13 +104,13 @@ pub unsafe extern "C" fn raftcore_group_open_many(
     })
 }
 
-/// Closes a group on this host, for all its handles, which must still be freed. It hands leadership
-/// over, persists, and calls the finalizer of the state machine. Pending and later calls fail. The
-/// host stays a member, and can open the group again.
+/// Closes a group on this host. This affects all handles of the group, which must still be freed.
+/// The member transfers leadership, persists its state, and calls the state machine's finalizer.
+/// Pending and later calls fail. The host stays a member, and can open the group again.
 ///
-/// It waits for timeout_ms at most; 0 selects the host's default timeout. After
-/// RAFTCORE_ERR_OUTCOME_UNKNOWN the group closes when the running function of its state machine
-/// returns, and the call can be repeated.
+/// The call waits for timeout_ms at most; 0 selects the host's default timeout. If it fails with
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN, a state machine function may still be running, and the group
+/// closes as soon as that function returns. You can repeat the call after this error.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_close(
     group: *mut raftcore_group,
@@ -138,9 +141,10 @@ pub unsafe extern "C" fn raftcore_group_close_async(
     })
 }
 
-/// As raftcore_group_close, and deletes this host's log and snapshot of the group permanently. If
-/// the other members are to continue, remove this host first. This host never founds a group with
-/// this id again: if it opens one, it waits to be added.
+/// Closes a group as raftcore_group_close does, and permanently deletes this host's log and
+/// snapshot of the group. If the other members should keep running the group, remove this host from
+/// it first. This host never bootstraps a group with this id again: if it opens such a group, it
+/// waits to be added.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_delete(
     group: *mut raftcore_group,

@@ -1,6 +1,6 @@
 //! Members of a group.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{c_char, c_void};
 
@@ -16,13 +16,14 @@ use crate::host::last_call::cancellable;
 use crate::host::options;
 
 /// Adds a host to a group. The new member receives the state, and becomes a voter as soon as it has
-/// caught up; until then it does not count towards the quorum. Its program must be running, or be
-/// started, with a members option that does not include it. Writes its member number to out, which
-/// may be NULL. It waits for timeout_ms at most; 0 selects the host's default timeout. Fails as
-/// raftcore_group_propose does.
+/// caught up; until then it does not count towards the quorum. The new host must be running, or be
+/// started later, and must not list itself in raftcore_host_options.members. Writes the number that
+/// the group assigns to the new member to out, which may be NULL. The call waits for timeout_ms at
+/// most; 0 selects the host's default timeout. Fails as raftcore_group_propose does.
 ///
-/// For a host that is a member, the call corrects the address. If that host runs on an empty folder
-/// because its disk was lost, the group replaces the member, under a new number.
+/// If the host is already a member, the call updates its address. If that host runs on an empty
+/// data folder because its disk was lost, the group replaces the old member with a new one, which
+/// gets a new member number.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_add_member(
     group: *mut raftcore_group,
@@ -42,7 +43,8 @@ pub unsafe extern "C" fn raftcore_group_add_member(
     })
 }
 
-/// As raftcore_answer_fn, with the number of a new member; 0 after an error.
+/// A callback like raftcore_answer_fn that also receives the number that the group assigned to the
+/// new member. The number is 0 after an error.
 pub type raftcore_member_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -73,9 +75,9 @@ pub unsafe extern "C" fn raftcore_group_add_member_async(
     })
 }
 
-/// As raftcore_group_add_member, for a member that has the whole state, takes all calls and never
-/// votes. raftcore_group_add_member makes it a voter later. RAFTCORE_ERR_REJECTED for a host that
-/// was added as a voter.
+/// As raftcore_group_add_member, but adds a learner: a member that has the whole state and serves
+/// all calls, but never votes. A later raftcore_group_add_member promotes the learner to a voter.
+/// Fails with RAFTCORE_ERR_REJECTED for a host that was added as a voter.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_add_learner(
     group: *mut raftcore_group,
@@ -117,10 +119,10 @@ pub unsafe extern "C" fn raftcore_group_add_learner_async(
     })
 }
 
-/// Removes a host from a group, also one that is permanently lost. After RAFTCORE_OK the host may
-/// be switched off. RAFTCORE_ERR_REJECTED when it is not a member, or when the live voters would
-/// not be a majority without it. It waits for timeout_ms at most; 0 selects the host's default
-/// timeout. Otherwise it fails as raftcore_group_propose does.
+/// Removes a host from a group, even if that host is permanently lost. After RAFTCORE_OK the host
+/// may be switched off. The call waits for timeout_ms at most; 0 selects the host's default
+/// timeout. Fails with RAFTCORE_ERR_REJECTED if the host is not a member, or if the live voters
+/// would not be a majority without it. Its other errors are those of raftcore_group_propose.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_remove_member(
     group: *mut raftcore_group,
@@ -154,7 +156,8 @@ pub unsafe extern "C" fn raftcore_group_remove_member_async(
 }
 
 /// Waits until an added host is a voter, for timeout_ms at most; 0 selects the host's default
-/// timeout. RAFTCORE_ERR_OUTCOME_UNKNOWN when it is not a voter by then. The call can be repeated.
+/// timeout. Fails with RAFTCORE_ERR_OUTCOME_UNKNOWN if the host is not a voter by the timeout. The
+/// call can be repeated.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_wait_until_voter(
     group: *mut raftcore_group,
@@ -189,9 +192,9 @@ pub unsafe extern "C" fn raftcore_group_wait_until_voter_async(
 }
 
 /// Replaces the member old_host with new_host: adds new_host, waits until it is a voter, and
-/// removes old_host. If new_host takes over the address of old_host, the removal comes first. Both
-/// may be the same host, after its disk was lost. timeout_ms covers all steps, so allow time to
-/// transfer a large state; 0 selects the host's default timeout.
+/// removes old_host. If new_host takes over the address of old_host, the removal comes first.
+/// old_host and new_host may be the same id, to replace a host that has lost its disk. timeout_ms
+/// covers all steps, so allow time to transfer a large state; 0 selects the host's default timeout.
 ///
 /// Fails as raftcore_group_add_member and raftcore_group_remove_member do. After
 /// RAFTCORE_ERR_OUTCOME_UNKNOWN the call can be repeated; it resumes at the step that it had
@@ -236,9 +239,9 @@ pub unsafe extern "C" fn raftcore_group_replace_member_async(
     })
 }
 
-/// Transfers leadership to a host, and returns when that host is the leader.
-/// RAFTCORE_ERR_NOT_ACCEPTED when the host is not a voter, or has not taken over in time. It waits
-/// for timeout_ms at most; 0 selects the host's default timeout.
+/// Transfers leadership to a host, and returns when that host is the leader. The call waits for
+/// timeout_ms at most; 0 selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED
+/// if the host is not a voter, or has not taken over before the timeout.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_transfer_leadership(
     group: *mut raftcore_group,

@@ -1,4 +1,4 @@
-//! The host: a replicated service from a state machine.
+//! The C API of the host, which turns a state machine into a replicated service.
 
 pub mod answer;
 pub mod backups;

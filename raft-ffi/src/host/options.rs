@@ -1,6 +1,6 @@
 //! Options of a host.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{CStr, c_char, c_void};
 use std::ptr;
@@ -27,18 +27,21 @@ pub struct raftcore_address {
     pub address: *const c_char,
 }
 
-/// Selects whether a host founds or joins a group of which its folder has never been a member.
-/// Later starts ignore it.
+/// Selects whether a host bootstraps (founds) a new group or waits to join an existing one. It
+/// applies only if the host's data folder has never held a member of that group; later starts
+/// ignore it.
 pub type raftcore_first_start = i32;
-/// The host founds the group if it is listed in members, and otherwise waits to be added. A founder
-/// first waits 2.5 election timeouts for members of an existing group to connect, because it may
-/// have lost its disk.
+/// The host bootstraps the group if the host is listed in the members option, and otherwise waits
+/// to be added. An empty data folder can also mean that the group already exists and this host has
+/// lost its disk. So before bootstrapping, the host waits 2.5 election timeouts for members of an
+/// existing group to connect.
 pub const RAFTCORE_FIRST_START_AUTO: raftcore_first_start = 0;
-/// The host founds the group without waiting for an existing one. Use this only for the cluster's
-/// very first start.
+/// The host founds (bootstraps) a new group without the wait of RAFTCORE_FIRST_START_AUTO. That
+/// wait protects a host that has lost its disk from creating its group a second time. So use this
+/// value only for the cluster's very first start.
 pub const RAFTCORE_FIRST_START_FOUND: raftcore_first_start = 1;
-/// The host never founds a group, and waits to be added. This is the safe choice for every start
-/// after the cluster's first.
+/// The host never bootstraps a group, and waits to be added. This is the safe choice for every
+/// start after the cluster's first.
 pub const RAFTCORE_FIRST_START_JOIN: raftcore_first_start = 2;
 
 /// The options of a host. A field that is 0 or NULL takes its default. Strings are UTF-8.
@@ -52,12 +55,13 @@ pub struct raftcore_host_options {
     /// The initial members, which must be the same on all hosts. A host that is not among them
     /// waits until a member adds it.
     pub members: *const raftcore_address,
-    /// The number of elements.
+    /// The number of elements in members.
     pub member_count: usize,
     /// The address to listen on. Default: this host's address in members.
     pub listen: *const c_char,
-    /// The address that other hosts use to reach this host. Default: the listen address; if that is
-    /// a wildcard, this host's address in members or the address that it was added with.
+    /// The address that other hosts use to reach this host. Defaults to the listen address. If the
+    /// listen address is a wildcard, defaults to this host's address in members, or to the address
+    /// with which it was added to a group.
     pub address: *const c_char,
     /// The default timeout of calls, in milliseconds. Default 10,000.
     pub timeout_ms: u32,
@@ -80,38 +84,42 @@ pub struct raftcore_host_options {
     pub reserve_bytes: u64,
     /// The memory limit for recent log entries, in bytes. Default 64 MiB.
     pub memory_bytes: u64,
-    /// A PEM file with the certificates of the authority that all hosts trust. It enables
-    /// encryption and authentication. Default none: this host then talks only to its own machine.
+    /// A PEM file with the certificates of the certificate authority that all hosts trust. Setting
+    /// it enables encryption and authentication. Default none: this host then communicates only
+    /// with hosts on the same machine, unless allow_unencrypted_network is 1.
     pub tls_authority: *const c_char,
-    /// A file with the certificate of this host, for the name or the IP address in its address.
+    /// A file with this host's TLS certificate, issued for the host name or IP address in this
+    /// host's network address.
     pub tls_certificate: *const c_char,
     /// A file with the private key for tls_certificate.
     pub tls_key: *const c_char,
     /// 1 allows connections to other machines without encryption or authentication.
     pub allow_unencrypted_network: u32,
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     pub reserved: u32,
-    /// Receives events about leaders, members, snapshots and faults. Default: warnings, stops and
-    /// waits for founders are written to standard error.
+    /// Receives events about leaders, members, snapshots and faults. Without this callback, the
+    /// host writes to standard error when there is a warning, when a group stops, and when a new
+    /// group waits for its initial members.
     pub on_event: raftcore_event_fn,
     /// Passed to on_event.
     pub event_user_data: *mut c_void,
     /// Called once with event_user_data after the last event, also when opening the host fails. May
     /// be NULL.
     pub event_finalizer: raftcore_finalizer_fn,
-    /// Whether this host founds its groups or joins them.
+    /// Whether this host bootstraps its groups on their first start, or waits to be added to them.
     pub first_start: raftcore_first_start,
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     pub reserved2: u32,
-    /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other; a
-    /// host without a name accepts all. The name is not stored. Default none.
+    /// The name of the cluster, 1 to 255 bytes. Hosts with different cluster names refuse each
+    /// other's connections; a host without a name accepts any name. The name is not stored on disk.
+    /// Default none.
     pub cluster: *const c_char,
-    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
-    /// size.
+    /// Explicit padding on 32-bit ARM. It ensures that a field added later increases the struct's
+    /// size, rather than occupying implicit padding.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
-    /// Up to 1,024 bytes that every member shows in its status for this host, such as the address
-    /// of its HTTP server. Default none.
+    /// Up to 1,024 bytes of application data about this host, such as the address of its HTTP
+    /// server. Every member shows them in its group status. Default none.
     pub metadata: raftcore_slice,
     /// How long a group remembers a request id of raftcore_group_propose_once, in milliseconds.
     /// Default 600,000.
@@ -119,22 +127,24 @@ pub struct raftcore_host_options {
     /// The memory limit for request ids and their results in each group, in bytes. Default 64 MiB,
     /// at most 1 GiB.
     pub max_request_bytes: u64,
-    /// The interval in milliseconds at which the host calls a state machine's persist function.
-    /// Default: only with snapshots, and when the group is closed.
+    /// The maximum time in milliseconds between applying a command and the next call of the state
+    /// machine's persist function. By default the host calls persist only when it takes a snapshot
+    /// or closes the group.
     pub persist_interval_ms: u32,
-    /// 1: spread the leaders of the groups evenly over the hosts that are up and have this option.
+    /// If 1, group leaders are spread evenly over the running hosts that have set this option.
     pub balance_leaders: u32,
-    /// 1: the tool raftcore cannot reach this host. By default it can, through a local socket, for
-    /// users who may write the folder.
+    /// If 1, the raftcore command-line tool cannot connect to this host. By default the tool
+    /// connects through a local socket, which is open to users with write access to the data
+    /// folder.
     pub disable_control: u32,
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     pub reserved3: u32,
-    /// 1: one thread runs all state machines, readers, their finalizers and the answer callbacks,
-    /// so a slow one delays all groups. This is the default for programs compiled with the header
-    /// of 0.1.1. 2 is for bindings only: as 1, but answer callbacks stay in the thread pool, so
-    /// they must not run application code.
+    /// If 1, a single thread runs all state machines and read callbacks, their finalizers, and the
+    /// answer callbacks. A slow callback then delays all groups. Programs compiled with the header
+    /// of release 0.1.1 get 1 by default. The value 2 is for bindings only. It is like 1, except
+    /// that answer callbacks run in the thread pool and must not run application code.
     pub single_thread: u32,
-    /// Reserved; always zero.
+    /// Reserved; must be zero.
     pub reserved4: u32,
 }
 
@@ -305,7 +315,9 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
 
 fn choose_threads(given: &raftcore_host_options, options: &mut Options) -> Result<(), Failure> {
     options.single_thread = match given.single_thread {
-        // The options had this size in 0.1.1, whose header promises a single thread.
+        // An options struct of `FIRST_SIZE` bytes comes from an application built with the header
+        // of release 0.1.1. That header promised a single thread, so such an application gets one
+        // by default.
         0 => given.struct_size == raftcore_host_options::FIRST_SIZE,
         1 => true,
         2 => {

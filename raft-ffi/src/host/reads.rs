@@ -1,9 +1,11 @@
-//! Reads by function, local reads and waits.
+//! Reads that run a callback, reads of this member's local state, and calls that wait for commands
+//! to be applied.
 //!
-//! An index is the number of a command, as in raftcore_command. It is the same on all members, so a
-//! client can take an index from one member and give it to another.
+//! In these functions, an index is the sequence number of a command, as in raftcore_command. A
+//! command has the same index on all members, so a client can take an index from one member and
+//! pass it to another.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -21,20 +23,22 @@ use crate::host::streams::raftcore_output;
 use crate::host::threads::call_back;
 use crate::storage::callbacks::raftcore_finalizer_fn;
 
-/// Reads the program's state, which it finds through user_data, and must not change it. The bytes
-/// that it writes to answer go to the caller. It may call raftcore_state_machine_fail.
+/// A callback that reads the application's state, which it reaches through user_data. It must not
+/// change the state. The bytes that it writes to answer are returned to the caller of the read. It
+/// may call raftcore_state_machine_fail.
 pub type raftcore_reader_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, answer: *mut raftcore_output)>;
 
-/// As raftcore_group_read, with a function instead of a query. The host calls reader at most once,
-/// on one of its threads, while no function of the group's state machine runs. out may be NULL.
-/// The caller owns the buffer and frees it with raftcore_buffer_free.
+/// As raftcore_group_read, but runs the callback reader instead of passing a query to the state
+/// machine. The host calls reader at most once, on one of the host's threads, while no function of
+/// the group's state machine runs. out may be NULL. The caller owns the buffer and frees it with
+/// raftcore_buffer_free.
 ///
-/// The read owns reader_data, because reader may still run after this call has timed out. So
-/// reader_data must not point to the caller's stack. finalizer, which may be NULL, is called with
-/// it exactly once, on any thread: after reader has returned, or when it is certain that reader
-/// never runs. That includes every failure of this call. After RAFTCORE_OK reader and finalizer
-/// have both returned.
+/// The call takes ownership of reader_data, because reader may still run after the call has timed
+/// out. So reader_data must not point to the caller's stack. finalizer, which may be NULL, is
+/// called with reader_data exactly once, on any thread: after reader has returned, or when it is
+/// certain that reader will never run. The finalizer is called even if this call fails. After
+/// RAFTCORE_OK, reader and finalizer have both returned.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_read_fn(
     group: *mut raftcore_group,
@@ -54,8 +58,8 @@ pub unsafe extern "C" fn raftcore_group_read_fn(
 }
 
 /// As raftcore_group_read_fn, but returns immediately and passes the result to callback. If this
-/// call fails, callback is not called, but the finalizer is. After a timeout the callback can come
-/// before the finalizer.
+/// function returns an error, it still calls finalizer, but never calls callback. If the read times
+/// out, callback may be called before finalizer.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_read_fn_async(
     group: *mut raftcore_group,
@@ -77,11 +81,11 @@ pub unsafe extern "C" fn raftcore_group_read_fn_async(
     })
 }
 
-/// Writes to out another handle of the group, whose reads need no quorum and no message. Those
-/// reads see this member's state, which may be stale. They wait until this member has applied the
-/// command min_index; with 0 they do not wait. All other calls behave as on the original handle.
-/// The caller owns the handle and frees it with raftcore_group_destroy, which is allowed while an
-/// _async read is pending.
+/// Writes to out a new handle of the group for local reads, which need no quorum and send no
+/// messages. Local reads see this member's state, which may be stale. They wait until this member
+/// has applied the command with index min_index; if min_index is 0 they do not wait. All other
+/// calls behave as on the original handle. The caller owns the handle and frees it with
+/// raftcore_group_destroy, which may be called even while an _async read is pending.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_local(
     group: *const raftcore_group,
@@ -97,8 +101,8 @@ pub unsafe extern "C" fn raftcore_group_local(
     })
 }
 
-/// Writes to out the index of the last command that this member has applied. It is never below the
-/// index of a command whose result this member has returned. It never blocks.
+/// Writes to out the index of the last command that this member has applied. If this member has
+/// returned a command's result, the index is at least that command's index. The call never blocks.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_index(
     group: *const raftcore_group,
@@ -113,10 +117,10 @@ pub unsafe extern "C" fn raftcore_group_index(
     })
 }
 
-/// Waits until this member has applied every command that any member acknowledged before this call,
-/// and writes its index to out, which may be NULL. A program that reads its own database calls this
-/// first. It waits for timeout_ms at most; 0 selects the host's default timeout. Fails as
-/// raftcore_group_read does.
+/// Waits until this member has applied every command that any member acknowledged before this call.
+/// Writes the index of the last applied command to out, which may be NULL. An application that
+/// reads its own database directly calls this first. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout. Fails as raftcore_group_read does.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_barrier(
     group: *mut raftcore_group,
@@ -151,10 +155,10 @@ pub unsafe extern "C" fn raftcore_group_barrier_async(
     })
 }
 
-/// Waits until this member has applied a command above index, and writes its index to out, which
-/// may be NULL. It waits for timeout_ms at most; 0 selects the host's default timeout.
-/// RAFTCORE_ERR_NOT_ACCEPTED at the timeout, or when 65,536 such calls are already pending in the
-/// group.
+/// Waits until this member has applied a command whose index is above index. Writes the index of
+/// the last applied command to out, which may be NULL. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED at the timeout, or if
+/// 65,536 such calls are already pending in the group.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_wait_for_newer(
     group: *mut raftcore_group,
@@ -197,7 +201,7 @@ struct ReaderData {
     finalizer: raftcore_finalizer_fn,
 }
 
-// SAFETY: the header says that the reader and the finalizer run on any thread.
+// SAFETY: the C header documents that the reader callback and its finalizer may run on any thread.
 unsafe impl Send for ReaderData {}
 
 impl Drop for ReaderData {
@@ -210,7 +214,9 @@ impl Drop for ReaderData {
     }
 }
 
-/// Returns a read that owns `pointer`. After an error the finalizer has been called.
+/// Returns a closure that calls `reader` with `pointer`, the reader's user data. The closure owns
+/// that data. If `reader` is NULL, this function calls `finalizer` on the data and returns an
+/// error.
 fn owning_read(
     reader: raftcore_reader_fn,
     pointer: *mut c_void,

@@ -1,10 +1,11 @@
-//! Comparing states, and skipping a command.
+//! Comparing the members' states, and skipping a command that fails on every member.
 //!
-//! Members whose state machine is not deterministic diverge, which raftcore_group_verify detects. A
-//! command that fails on every member stops them all, also after a restart. failed_command in
-//! raftcore_group_state gives its index, and the calls below fetch and skip it.
+//! If a state machine is not deterministic, the members' states diverge, which
+//! raftcore_group_verify detects. A command that fails on every member stops them all, and stops
+//! them again after a restart. raftcore_group_state.failed_command gives the command's index,
+//! raftcore_group_failed_command fetches it, and raftcore_group_skip_command skips it.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -19,7 +20,8 @@ use crate::host::answer::{
 };
 use crate::host::group::{self, raftcore_group};
 
-/// The result of raftcore_group_verify. All states are equal if both lists are empty.
+/// The result of raftcore_group_verify. All members have the same state if the lists differing and
+/// silent are both empty.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_verification {
@@ -27,8 +29,8 @@ pub struct raftcore_verification {
     pub struct_size: usize,
     /// The index of the last command in the states that were compared.
     pub index: u64,
-    /// The hosts whose digest is not the most common one. In a tie, all hosts that reported a
-    /// digest.
+    /// The hosts whose state digest differs from the most common digest. If several digests are
+    /// equally common, all hosts that reported a digest.
     pub differing: raftcore_ids,
     /// The hosts that reported no digest: they are down, stopped or behind, or state_digest has
     /// failed.
@@ -48,8 +50,8 @@ impl raftcore_verification {
     }
 }
 
-/// As raftcore_answer_fn, with the verification result, which is valid only during the call; NULL
-/// after an error.
+/// A callback like raftcore_answer_fn that also receives the verification result, which is valid
+/// only during the callback. The result is NULL after an error.
 pub type raftcore_verification_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -58,13 +60,14 @@ pub type raftcore_verification_fn = Option<
     ),
 >;
 
-/// Compares the members' states at the same log index, by their state_digest, and writes the
-/// address of the result to out. The caller owns it and frees it with
-/// raftcore_verification_destroy. Commands wait while a member computes its digest.
+/// Compares the members' states at the same log index, using their state_digest callbacks, and
+/// writes a pointer to the result to out. The caller owns the result and frees it with
+/// raftcore_verification_destroy. A member applies no commands while it computes its digest.
 ///
-/// It waits for timeout_ms at most; 0 selects the host's default timeout. Members without a digest
-/// by then count as silent. RAFTCORE_ERR_NOT_ACCEPTED when there is no leader, or this member's
-/// digest is late.
+/// The call waits for timeout_ms at most; 0 selects the host's default timeout. Members that have
+/// reported no digest by then are listed in raftcore_verification.silent. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if there is no leader, or if this member's own digest is not ready in
+/// time.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_verify(
     group: *mut raftcore_group,
@@ -105,10 +108,10 @@ pub unsafe extern "C" fn raftcore_verification_destroy(found: *mut raftcore_veri
     guard!(else (), { unsafe { owned::take_back::<_, Verification>(found) } });
 }
 
-/// Writes to out the command at which this member has stopped; out is empty if it stopped in
-/// on_deadline. It waits for timeout_ms at most; 0 selects the host's default timeout. The caller
-/// owns the buffer and frees it with raftcore_buffer_free. RAFTCORE_ERR_NOT_ACCEPTED when there is
-/// no such command.
+/// Writes to out the command whose failure stopped this member; out is empty if the member stopped
+/// in on_deadline. The call waits for timeout_ms at most; 0 selects the host's default timeout. The
+/// caller owns the buffer and frees it with raftcore_buffer_free. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if no command has stopped this member.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_failed_command(
     group: *mut raftcore_group,
@@ -141,14 +144,15 @@ pub unsafe extern "C" fn raftcore_group_failed_command_async(
     })
 }
 
-/// Skips the command at which this member has stopped, permanently and on all members. The command
-/// keeps its index, and counts as rejected with a message about the skip. Afterwards restart the
-/// members that have stopped, or close and open their groups. Members that cannot be reached learn
-/// of the skip when they reconnect. It waits for timeout_ms at most; 0 selects the host's default
-/// timeout.
+/// Skips the command whose failure stopped this member, permanently and on all members. The command
+/// keeps its index, and counts as rejected, with a message that says it was skipped. Afterwards
+/// restart the members that have stopped, or close and reopen their groups. Unreachable members
+/// learn that the command was skipped when they reconnect. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout.
 ///
-/// RAFTCORE_ERR_REJECTED when another member has applied the command. RAFTCORE_ERR_NOT_ACCEPTED
-/// when this member has not stopped at index, or a connected member has not answered.
+/// Fails with RAFTCORE_ERR_REJECTED if another member has already applied the command. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if this member has not stopped at the given index, or if a connected
+/// member has not responded.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_skip_command(
     group: *mut raftcore_group,

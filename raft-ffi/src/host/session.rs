@@ -1,13 +1,13 @@
 //! Sessions.
 //!
-//! The commands of a session are applied once, however often they are sent. The host resends a
+//! Each command of a client session is applied once, however often it is sent. The host resends a
 //! command until it has the result or the timeout expires. After RAFTCORE_ERR_OUTCOME_UNKNOWN,
 //! raftcore_session_repeat safely sends the command again. The group expires a session that was not
-//! used for about a million entries. Its commands then fail with a misuse status and are not
-//! applied: stop repeating them. Most programs use request ids instead
-//! (raftcore_group_propose_once), which any member accepts.
+//! used for about a million log entries. The commands of an expired session fail with a misuse
+//! status and are not applied: stop repeating them. Most programs use request ids instead of
+//! sessions (raftcore_group_propose_once), because any member accepts a request id.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -24,14 +24,14 @@ use crate::host::answer::{
 use crate::host::group::{self, raftcore_group};
 use crate::host::threads::check_not_in_callback;
 
-/// A client session, whose commands are applied once.
+/// A client session. A command sent in a session is applied only once, even if it is repeated.
 pub struct raftcore_session {
     session: Session,
 }
 
-/// Opens a session and writes its address to out. Each of its calls waits for timeout_ms at most; 0
-/// selects the host's default timeout. The caller owns the session and frees it with
-/// raftcore_session_destroy. Fails as raftcore_group_propose does.
+/// Opens a client session and writes a pointer to it to out. Each call on the session waits for
+/// timeout_ms at most; 0 selects the host's default timeout. The caller owns the session and frees
+/// it with raftcore_session_destroy. Fails as raftcore_group_propose does.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_open_session(
     group: *mut raftcore_group,
@@ -48,8 +48,8 @@ pub unsafe extern "C" fn raftcore_group_open_session(
     })
 }
 
-/// As raftcore_answer_fn, with a new session; NULL after an error. The program owns the session and
-/// frees it with raftcore_session_destroy.
+/// A callback like raftcore_answer_fn that also receives the new session, or NULL after an error.
+/// The application owns the session and frees it with raftcore_session_destroy.
 pub type raftcore_session_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -90,9 +90,10 @@ pub unsafe extern "C" fn raftcore_session_destroy(session: *mut raftcore_session
     });
 }
 
-/// As raftcore_group_propose, in a session. Writes the command's sequence number, which
-/// raftcore_session_repeat needs, to number, which may be NULL. It does so also when the call fails
-/// after the command was sent. The caller owns the buffer and frees it with raftcore_buffer_free.
+/// As raftcore_group_propose, but within a session. Writes the command's sequence number to number,
+/// which may be NULL; raftcore_session_repeat needs that number. The number is written even if the
+/// call fails after the command was sent. The caller owns the buffer and frees it with
+/// raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_session_propose(
     session: *mut raftcore_session,
@@ -138,9 +139,9 @@ pub unsafe extern "C" fn raftcore_session_propose_async(
     })
 }
 
-/// Resends a command whose outcome was unknown. It must be the same command. After 100,000 new
-/// commands of the session it is too late: the outcome stays unknown. The caller owns the buffer
-/// and frees it with raftcore_buffer_free.
+/// Resends a command whose outcome was unknown. The command must be identical to the original one.
+/// Once the session has sent 100,000 newer commands, the original can no longer be repeated, and
+/// its outcome stays unknown. The caller owns the buffer and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_session_repeat(
     session: *mut raftcore_session,
@@ -187,7 +188,7 @@ fn handle(session: Session) -> *mut raftcore_session {
 }
 
 /// # Safety
-/// `session` is NULL or a session that is not destroyed before the result is last used.
+/// `session` is NULL, or a session that is not destroyed while the returned reference is in use.
 unsafe fn of<'a>(session: *const raftcore_session) -> Result<&'a Session, Failure> {
     live_objects::check(session, "session")?;
     // SAFETY: the caller upholds this function's safety contract.

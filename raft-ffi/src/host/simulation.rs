@@ -1,18 +1,20 @@
 //! Testing a state machine.
 //!
-//! A simulation runs a state machine on simulated hosts: the real engine with a simulated disk and
-//! network, in virtual time. After each command and each restore it compares the result, the state
-//! and the next deadline with those of the member that applied the command first.
+//! A simulation runs a state machine on simulated hosts, which use the real host code with a
+//! simulated disk and network, in virtual time. Each time a member applies a command or restores a
+//! snapshot, the simulation compares it with the member that first applied the same command. The
+//! comparison covers the command's result, the state and the next deadline.
 //!
-//! Virtual time advances only in these functions, and in calls on the simulation's groups. Each
-//! call completes before the next one begins, so the same seed with the same calls gives the same
-//! run. raftcore_group_wait_for_newer and raftcore_group_watch_leadership do not advance the time:
-//! use their asynchronous forms.
+//! Virtual time advances only in the raftcore_simulation_ functions, and in calls on the
+//! simulation's groups. Each call completes before the next one begins, so the same seed and the
+//! same calls always give the same execution. raftcore_group_wait_for_newer and
+//! raftcore_group_watch_leadership do not advance the time: use their asynchronous forms.
 //!
-//! One thread at a time may use a simulation. Its functions fail with RAFTCORE_ERR_MISUSE for a
-//! member that does not exist, and with RAFTCORE_ERR_REENTRY in a function that the host calls.
+//! Only one thread at a time may use a simulation. The raftcore_simulation_ functions fail with
+//! RAFTCORE_ERR_MISUSE for a member that does not exist, and with RAFTCORE_ERR_REENTRY when called
+//! from inside a callback of the host.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 use std::io;
@@ -30,9 +32,10 @@ use crate::host::group::{raftcore_group, raftcore_group_destroy};
 use crate::host::machine::{Machine, raftcore_save_fn, raftcore_state_machine, write_with};
 use crate::host::threads::{adopt_stack_size, call_back, check_not_in_callback};
 
-/// Returns the state machine of a member in the initial state of a new process, or NULL on failure.
-/// It is called at each start of the member, on the thread of the test, after the finalizer of the
-/// member's previous state machine. The table is copied at once, so it can be a static variable.
+/// Creates a member's state machine, in the state that it would have in a newly started process.
+/// Returns NULL on failure. The simulation calls this on the test's thread each time the member
+/// starts, after the finalizer of the member's previous state machine. The returned struct is
+/// copied immediately, so it can be a static variable.
 pub type raftcore_make_machine_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -40,8 +43,9 @@ pub type raftcore_make_machine_fn = Option<
     ) -> *const raftcore_state_machine,
 >;
 
-/// Issues one or a few calls on group, which is valid until the function returns. number is a
-/// random value for choosing the calls. Calls may fail, because the simulation injects faults.
+/// A callback that acts as the simulation's client: it makes one or a few calls on group, which is
+/// valid until the callback returns. number is a random value for choosing the calls. Calls may
+/// fail, because the simulation injects faults.
 pub type raftcore_client_fn = Option<
     unsafe extern "C-unwind" fn(user_data: *mut c_void, group: *mut raftcore_group, number: u64),
 >;
@@ -56,14 +60,16 @@ pub struct raftcore_simulation_options {
     pub user_data: *mut c_void,
     /// Creates the state machines. Required.
     pub make_machine: raftcore_make_machine_fn,
-    /// Writes bytes that are equal for equal states, preferably readable text. It gets the
-    /// user_data of a state machine. NULL: the members are compared by the output of save.
+    /// Writes a digest of a state machine's state, preferably as readable text: equal states must
+    /// give equal bytes. The callback receives that state machine's user_data. If NULL, the members
+    /// are compared by the output of save.
     pub digest: raftcore_save_fn,
     /// The random seed, which determines the timing, the elections and the faults.
     pub seed: u64,
-    /// The number of members, at most 9. Their ids count from one. 0: three.
+    /// The number of members, at most 9; 0 selects the default of three. Member ids count from one.
     pub members: u32,
-    /// 1: the bytes of results and rejections are not compared.
+    /// If 1, the simulation does not compare the bytes of command results and rejection reasons
+    /// between members.
     pub ignore_results: u32,
 }
 
@@ -87,8 +93,9 @@ pub struct raftcore_simulation {
     failure: Option<testing::Failure>,
 }
 
-/// Starts the members of a simulation, runs until they have a leader, and writes its address to
-/// out. The caller owns it and frees it with raftcore_simulation_destroy.
+/// Creates a simulation, starts its members, runs until they have a leader, and writes a pointer to
+/// the simulation to out. The caller owns the simulation and frees it with
+/// raftcore_simulation_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_create(
     options: *const raftcore_simulation_options,
@@ -131,9 +138,9 @@ pub unsafe extern "C" fn raftcore_simulation_destroy(simulation: *mut raftcore_s
     });
 }
 
-/// Runs the given number of random steps (see raftcore_simulation_step), calls client after each,
-/// and ends with raftcore_simulation_check. RAFTCORE_ERR_CANNOT_CONTINUE when the members differ or
-/// one has stopped: raftcore_simulation_report has the details.
+/// Runs the given number of random steps (see raftcore_simulation_step), calls client after each
+/// step, and ends with raftcore_simulation_check. Fails with RAFTCORE_ERR_CANNOT_CONTINUE if the
+/// members have diverged or one has stopped: raftcore_simulation_report has the details.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_run(
     simulation: *mut raftcore_simulation,
@@ -161,9 +168,10 @@ pub unsafe extern "C" fn raftcore_simulation_run(
     })
 }
 
-/// Performs one random action (cut off, reconnect, crash, snapshot or restart a member, or
-/// nothing), and advances the virtual time. It writes the id of a running member to member, and a
-/// random value for choosing the next command to number. It fails as raftcore_simulation_run does.
+/// Performs one random action, and advances the virtual time. The action is to partition the
+/// network, heal it, crash a member, take a snapshot, restart a member, or do nothing. Writes the
+/// id of a running member to member. Writes a random value to number, which the test can use to
+/// choose its next command. Fails as raftcore_simulation_run does.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_step(
     simulation: *mut raftcore_simulation,
@@ -184,8 +192,9 @@ pub unsafe extern "C" fn raftcore_simulation_step(
 }
 
 /// Heals all partitions, restarts the members that are down, and lets all members catch up. Then
-/// each member takes a snapshot and restarts from it. It fails as raftcore_simulation_run does, for
-/// any difference in the whole simulation, and also if steps ran without any command.
+/// each member takes a snapshot and restarts from it. Like raftcore_simulation_run, it fails if the
+/// members diverged or a member stopped at any time in the simulation. It also fails if the
+/// simulation has taken steps but no command was ever applied.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_check(
     simulation: *mut raftcore_simulation,
@@ -195,9 +204,9 @@ pub unsafe extern "C" fn raftcore_simulation_check(
     guard!(error, { unsafe { of(simulation) }?.checked(Simulation::check) })
 }
 
-/// Writes to out the full report of a failed run, step or check; out is empty if none has failed.
-/// It writes to index, which may be NULL, the index of the first command after which the members
-/// differ, or 0. The caller owns the buffer and frees it with raftcore_buffer_free.
+/// Writes to out the full report of a failed raftcore_simulation_run, _step or _check; out is empty
+/// if none has failed. If index is not NULL, it receives the index of the first command after which
+/// the members diverged, or 0. The caller owns the buffer and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_report(
     simulation: *mut raftcore_simulation,
@@ -216,8 +225,9 @@ pub unsafe extern "C" fn raftcore_simulation_report(
     })
 }
 
-/// Writes to out a handle of the group on a member. Calls on the handle fail once the member has
-/// crashed or restarted. The caller owns it and frees it with raftcore_group_destroy.
+/// Writes to out a handle for making calls on the group through the given simulated member. Calls
+/// on the handle fail once the member has crashed or restarted. The caller owns the handle and
+/// frees it with raftcore_group_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_group(
     simulation: *mut raftcore_simulation,
@@ -306,8 +316,8 @@ pub unsafe extern "C" fn raftcore_simulation_restart(
 }
 
 impl raftcore_simulation {
-    /// Runs a check and keeps its full failure report, because a `raftcore_error` holds only the
-    /// beginning.
+    /// Runs a simulation step or check, and stores the full report if it fails, because a
+    /// `raftcore_error` holds only the beginning of the report.
     fn checked<T>(
         &mut self,
         act: fn(&mut Simulation) -> Result<T, testing::Failure>,
@@ -320,7 +330,8 @@ impl raftcore_simulation {
 
 struct Factory(raftcore_simulation_options);
 
-// SAFETY: the factory is called on the thread that uses the simulation, which the program chooses.
+// SAFETY: `make_machine` is called only on the thread that is using the simulation, and the
+// application chooses that thread.
 unsafe impl Send for Factory {}
 
 impl Factory {
@@ -329,8 +340,8 @@ impl Factory {
         // SAFETY: the program supplied the callback and its user_data.
         let make = || make_machine.map(|make| unsafe { make(user_data, member) });
         let table = call_back(make).unwrap_or(std::ptr::null());
-        // SAFETY: the header says that `make_machine` returns NULL or a table of callbacks. Every
-        // table has a `user_data`.
+        // SAFETY: the C header requires `make_machine` to return NULL or a valid
+        // `raftcore_state_machine`. Every version of that struct has the field `user_data`.
         let (machine, user_data) =
             unsafe { (Machine::new(table).map_err(Failure::into_text)?, (*table).user_data) };
         Ok((Box::new(Tested { machine, user_data, digest }), Box::new(|group| group)))
@@ -343,7 +354,8 @@ struct Tested {
     digest: raftcore_save_fn,
 }
 
-// SAFETY: `digest` is called like a function of the state machine's table.
+// SAFETY: `digest` is called under the same threading rules as the callbacks in
+// `raftcore_state_machine`.
 unsafe impl Send for Tested {}
 
 impl Subject for Tested {
@@ -358,7 +370,8 @@ impl Subject for Tested {
     fn digest(&self) -> Option<io::Result<Vec<u8>>> {
         self.digest?;
         let mut bytes = Vec::new();
-        // SAFETY: the function is the program's, and expects the user_data of a state machine.
+        // SAFETY: the application supplied the `digest` callback, which expects the user_data of a
+        // state machine.
         let written = unsafe { write_with("digest", self.digest, self.user_data, &mut bytes) };
         Some(written.map(|()| bytes))
     }
@@ -369,7 +382,8 @@ impl Subject for Tested {
 unsafe fn of<'a>(
     simulation: *mut raftcore_simulation,
 ) -> Result<&'a mut raftcore_simulation, Failure> {
-    // The simulation is borrowed while it calls the program.
+    // Refuse calls from inside a callback, because the simulation is already mutably borrowed while
+    // it runs the application's callbacks.
     check_not_in_callback()?;
     live_objects::check(simulation, "simulation")?;
     // SAFETY: the caller upholds this function's safety contract.

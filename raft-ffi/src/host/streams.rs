@@ -1,10 +1,10 @@
-//! Outputs and inputs.
+//! The byte streams that state machine callbacks write to and read from.
 //!
 //! A state machine writes results and snapshots to a raftcore_output, and reads a snapshot from a
 //! raftcore_input. Both belong to the host, and are valid only during the callback that received
 //! them. If a write or read fails, that callback fails with the same error, whatever it returns.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 use std::io::{self, Read, Write};
@@ -30,8 +30,8 @@ pub struct raftcore_input {
     failure: Option<io::Error>,
 }
 
-/// Appends bytes to an output. It fails when a snapshot cannot be written: return that status from
-/// the callback.
+/// Appends bytes to an output stream. The call fails if the stream is a snapshot and writing it
+/// fails. Your callback should then return the status that this call returned.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_output_write(
     output: *mut raftcore_output,
@@ -83,14 +83,16 @@ pub unsafe extern "C" fn raftcore_input_read(
     })
 }
 
-/// Converts a stream's error for C, and records it if it is the first.
+/// Converts an I/O error of an input or output stream to a `Failure`, and stores the error in
+/// `first` unless that already holds one.
 fn failed(error: io::Error, first: &mut Option<io::Error>) -> Failure {
     let failure = Failure::new(RAFTCORE_ERR_STORAGE, error.to_string());
     first.get_or_insert(error);
     failure
 }
 
-/// Lends an output to a callback. A write error overrides the callback's result.
+/// Runs a callback with a `raftcore_output` that writes to `to`. A write error overrides the
+/// callback's result.
 pub(super) fn with_output<T>(
     mut to: &mut dyn Write,
     act: impl FnOnce(*mut raftcore_output) -> io::Result<T>,
@@ -100,7 +102,8 @@ pub(super) fn with_output<T>(
     output.failure.map_or(result, Err)
 }
 
-/// Lends an input to a callback. A read error overrides the callback's result.
+/// Runs a callback with a `raftcore_input` that reads from `from`. A read error overrides the
+/// callback's result.
 pub(super) fn with_input(
     mut from: &mut dyn Read,
     act: impl FnOnce(*mut raftcore_input) -> io::Result<()>,

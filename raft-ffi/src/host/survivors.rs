@@ -1,11 +1,13 @@
 //! Recovering a lost quorum across machines.
 //!
-//! raftcore_host_recover_lost_quorum needs all surviving folders on one machine. If they are on
-//! several:
+//! raftcore_host_recover_lost_quorum needs the data folders of all surviving hosts on one machine.
+//! If the folders are on several machines, follow these steps instead:
 //!
-//! 1. Stop all survivors, and call raftcore_host_inspect_survivor on each.
-//! 2. Call raftcore_host_recover_survivor on each, with all the reports.
-//! 3. Start the hosts. Where a group continues, raftcore_group_add_member adds the others.
+//! 1. Stop all surviving hosts, and call raftcore_host_inspect_survivor on each to get its report.
+//! 2. Call raftcore_host_recover_survivor on each surviving host, passing the reports of all
+//!    surviving hosts.
+//! 3. Start the hosts. On the host that kept a recovered group, add the other hosts to that group
+//!    with raftcore_group_add_member.
 
 use std::ffi::c_char;
 
@@ -17,9 +19,9 @@ use crate::abi::status::raftcore_status;
 use crate::host::lifecycle::{folder_path, raftcore_recoveries, recoveries};
 use crate::host::options::misuse;
 
-/// Writes to out a report on the folder of a stopped host: a few lines of ASCII text, without any
-/// application data. The caller owns the buffer and frees it with raftcore_buffer_free.
-/// RAFTCORE_ERR_CANNOT_CONTINUE when path holds no log, or the log is damaged or in use.
+/// Writes to out a report on the data folder of a stopped host: a few lines of ASCII text, without
+/// any application data. The caller owns the buffer and frees it with raftcore_buffer_free. Fails
+/// with RAFTCORE_ERR_CANNOT_CONTINUE if path holds no log, or the log is damaged or in use.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_inspect_survivor(
     path: *const c_char,
@@ -34,15 +36,16 @@ pub unsafe extern "C" fn raftcore_host_inspect_survivor(
     })
 }
 
-/// As raftcore_host_recover_lost_quorum, for the folder at path and the reports of all
-/// survivors, in any order. Each machine comes to the same decision. A survivor without a report
-/// counts as lost. It writes to out the groups that continue in this folder. The caller owns the
-/// list and frees it with raftcore_recoveries_destroy.
+/// Like raftcore_host_recover_lost_quorum, but takes only one data folder, at path, plus the
+/// reports of all surviving hosts in any order. A host without a report counts as lost. Each group
+/// continues from one surviving member, and every machine chooses the same member if it is given
+/// the same reports. Writes to out the list of recovered groups that continue from this folder. The
+/// caller owns the list and frees it with raftcore_recoveries_destroy.
 ///
-/// RAFTCORE_ERR_MISUSE for a report that is truncated, modified, known to be outdated, or from a
-/// different history of a group; the folder is then unchanged. After an error of the folder or an
-/// interruption, repeat the call. Repeating a completed call changes nothing and returns the same
-/// list.
+/// Fails with RAFTCORE_ERR_MISUSE if a report is truncated, modified, known to be outdated, or from
+/// a different history of a group; the data folder is then unchanged. After an error in accessing
+/// the folder, or after an interruption, repeat the call. Repeating a completed call changes
+/// nothing and returns the same list.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_recover_survivor(
     path: *const c_char,
@@ -59,7 +62,7 @@ pub unsafe extern "C" fn raftcore_host_recover_survivor(
         };
         let mut texts = Vec::with_capacity(reports.len());
         for (number, report) in (1_u64..).zip(reports) {
-            // SAFETY: the caller guarantees that `reports` is valid or NULL.
+            // SAFETY: the caller guarantees that each report's pointer is valid or NULL.
             let bytes = unsafe { slice::array(report.data, report.len, "reports->data") }?;
             let no_text = |_| misuse(format!("report {number} is not valid UTF-8: copy it again"));
             texts.push(str::from_utf8(bytes).map_err(no_text)?);

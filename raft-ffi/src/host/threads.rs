@@ -26,8 +26,9 @@ pub(super) fn check_not_in_callback() -> Result<(), Failure> {
     Err(Failure::new(RAFTCORE_ERR_REENTRY, text))
 }
 
-/// Gives the host's threads the stack that `pthread_create` gives by default. A program can raise
-/// that with `pthread_setattr_default_np`, and for musl with a flag of the linker.
+/// Sets the stack size of the host's threads to the default size of `pthread_create`. An
+/// application can raise that default with `pthread_setattr_default_np` or, on musl, with a linker
+/// flag.
 #[cfg(unix)]
 pub(super) fn adopt_stack_size() {
     let (mut attributes, mut bytes) = (std::mem::MaybeUninit::uninit(), 0);

@@ -1,9 +1,9 @@
 //! Upgrades.
 //!
-//! A state machine declares the latest version that it supports in machine_version. Its group stays
-//! at version 1 until it is upgraded, and on_version tells each member when that happens. Until
-//! then a member can be rolled back to the previous program. Afterwards a program that is too old
-//! stops.
+//! A state machine declares the latest version that it supports in machine_version. A group stays
+//! at version 1 until it is upgraded, and the on_version callback notifies each member of the
+//! upgrade. Before the upgrade, a member can be rolled back to the previous build of the
+//! application. After the upgrade, a member whose build is too old stops.
 
 use std::ffi::c_void;
 
@@ -13,10 +13,11 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{callback_with_value, raftcore_number_fn};
 use crate::host::group::{self, raftcore_group};
 
-/// Raises the group's version to this program's machine_version, at the same log index on all
-/// members, and writes the resulting version to out, which may be NULL. It waits for timeout_ms at
-/// most; 0 selects the host's default timeout. RAFTCORE_ERR_NOT_ACCEPTED names a member that
-/// supports only an older version, or does not answer. The call can always be repeated.
+/// Raises the group's version to the machine_version that this application declares, at the same
+/// log index on all members. Writes the resulting version to out, which may be NULL. Waits for
+/// timeout_ms at most; 0 selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED
+/// if a member supports only an older version or does not respond; the error names that member. The
+/// call is always safe to repeat.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_upgrade(
     group: *mut raftcore_group,

@@ -1,20 +1,22 @@
 //! Asynchronous storage writes.
 //!
-//! These calls are for applications that set async_storage_writes, and persist in one thread and
-//! apply in another while the node keeps running. Each Ready contains work for both threads:
+//! These calls are for applications that set async_storage_writes. Such an application persists
+//! entries in an append thread and applies them in an apply thread, while the node keeps running.
+//! Each Ready contains work for both threads:
 //!
-//! - send messages at once;
-//! - the append thread makes snapshot, entries and hard_state durable, with a sync if must_sync,
-//!   in the order of the Readies, and then passes on messages_after_sync in their order;
-//! - the apply thread applies snapshot and committed, in the order of the Readies, and then passes
-//!   on messages_after_apply.
+//! - send the Ready's messages immediately;
+//! - the append thread stores each Ready's snapshot, entries and hard_state durably, in Ready
+//!   order, and syncs if must_sync is set; it then dispatches the Ready's messages_after_sync in
+//!   order;
+//! - the apply thread applies each Ready's snapshot and committed entries, in Ready order; it then
+//!   dispatches the Ready's messages_after_apply.
 //!
-//! To pass on a message means: if its response_number is zero, send it; otherwise call
-//! raftcore_node_storage_response with that number. Readies are not advanced: the next Ready can be
-//! taken at once, several may be outstanding, and each is given back with raftcore_node_release
-//! when its memory is no longer needed.
+//! To dispatch a message, send it if its response_number is zero, and otherwise call
+//! raftcore_node_storage_response with that number. With asynchronous storage writes, Readies are
+//! not advanced: the next Ready can be taken immediately, and several may be outstanding. Release
+//! each Ready with raftcore_node_release when its memory is no longer needed.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use crate::abi::error::raftcore_error;
 use crate::abi::failure::Failure;
@@ -39,10 +41,10 @@ pub unsafe extern "C" fn raftcore_node_storage_response(
     })
 }
 
-/// Gives back a Ready of a node with asynchronous storage writes. After success the Ready's memory
-/// is invalid. The call does not report the Ready's work as done. Fails with
-/// RAFTCORE_ERR_STALE_READY when it is not outstanding, RAFTCORE_ERR_ASYNC_STORAGE_WRITES when
-/// async_storage_writes is off.
+/// Releases a Ready of a node that uses asynchronous storage writes. After success the Ready's
+/// memory is invalid. The call does not report the Ready's work as done. Fails with
+/// RAFTCORE_ERR_STALE_READY when the Ready is not outstanding, and with
+/// RAFTCORE_ERR_ASYNC_STORAGE_WRITES when async_storage_writes is off.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_release(
     node: *mut raftcore_node,

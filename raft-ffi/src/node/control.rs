@@ -3,7 +3,7 @@
 //! A node is one member of one group. Its functions may be called from any thread, and lock the
 //! node. After raftcore_node_destroy the pointer must not be used.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use raftcore::{MemoryStorage, Peer, SnapshotStatus};
 
@@ -37,8 +37,9 @@ pub struct raftcore_peer {
 /// node creates its own empty memory storage. The caller owns the node and frees it with
 /// raftcore_node_destroy. The node keeps the storage alive.
 ///
-/// Fails with RAFTCORE_ERR_CONFIG when the configuration or the stored state is invalid,
-/// RAFTCORE_ERR_STORAGE_IN_USE when another node uses the storage, or an error of the storage.
+/// Creating a node fails with RAFTCORE_ERR_CONFIG when the configuration or the stored state is
+/// invalid, and with RAFTCORE_ERR_STORAGE_IN_USE when another node uses the storage. Storage errors
+/// are returned as well.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_create(
     config: *const raftcore_config,
@@ -68,8 +69,8 @@ pub unsafe extern "C" fn raftcore_node_create(
     })
 }
 
-/// Frees a node and everything that was borrowed from it: its Ready, its descriptor. No other call
-/// on the node may be running or come later. NULL is allowed.
+/// Frees a node and everything that was borrowed from it: its Ready and its pollable file
+/// descriptor. No other call on the node may run during or after this one. node may be NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_destroy(node: *mut raftcore_node) {
     guard!(else (), {
@@ -82,11 +83,11 @@ pub unsafe extern "C" fn raftcore_node_destroy(node: *mut raftcore_node) {
     });
 }
 
-/// Starts a new group on an empty storage: appends one entry for each of the count members, as
-/// committed in term 1. Every member starts with the same list; one that joins later starts empty
-/// and is added by a membership change. Ids and contexts are copied. Fails with
-/// RAFTCORE_ERR_BOOTSTRAPPED when the storage is not empty, RAFTCORE_ERR_PEERS when there is no
-/// member or one is named twice.
+/// Starts a new group on an empty storage. For each of the count members in peers, it appends one
+/// entry that is already committed in term 1. Every initial member must bootstrap with the same
+/// list. A member that joins later starts with an empty storage and is added by a membership
+/// change. Ids and contexts are copied. Fails with RAFTCORE_ERR_BOOTSTRAPPED when the storage is
+/// not empty, and with RAFTCORE_ERR_PEERS when the list is empty or names a member twice.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_bootstrap(
     node: *mut raftcore_node,
@@ -98,7 +99,7 @@ pub unsafe extern "C" fn raftcore_node_bootstrap(
         // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, peers) =
             unsafe { (locked_node::of(node)?, slice::array(peers, count, "peers")?) };
-        // SAFETY: as above.
+        // SAFETY: the caller guarantees that each peer's context is valid.
         let peers = peers.iter().map(|peer| unsafe { copy_peer(peer) });
         let peers = peers.collect::<Result<Vec<_>, _>>()?;
         node.call(|state| Ok(state.core.bootstrap(&peers)?))
@@ -106,18 +107,20 @@ pub unsafe extern "C" fn raftcore_node_bootstrap(
 }
 
 /// Makes this node the only member of its group, after the quorum was lost permanently. Call it on
-/// a node that was just created from its stored state, before any other call. It appends, in a new
-/// term, membership changes that make this node a voter and remove all others, and commits the
-/// whole log. These changes appear in the next Readies, to be persisted and applied as usual; then
-/// the node elects itself. The changes carry no context. After a crash before the Ready was
-/// persisted completely, call it again; on a node that is the only member already, it does nothing.
+/// a node that was just created from its stored state, before any other call. The node starts a new
+/// term, appends membership changes that make it a voter and remove all other members, and commits
+/// the whole log. The changes carry no context. They appear in the next Readies, and the
+/// application persists and applies them as usual. The node then elects itself. If the process
+/// crashes before the Ready is completely persisted, repeat this call after the restart. The call
+/// does nothing on a node that is already the only member.
 ///
-/// Raft's guarantees end here: acknowledged entries that this node does not have are lost, and the
-/// removed members must never run again. The page "Recovering a lost quorum" of the guide
-/// says how to choose the node.
+/// Recovering from a lost quorum gives up Raft's guarantees: acknowledged entries that this node
+/// does not have are lost, and the removed members must never run again. The guide's page
+/// "Recovering a lost quorum" explains how to choose the surviving node.
 ///
-/// Fails with RAFTCORE_ERR_NOT_NEW when the node was used already, RAFTCORE_ERR_NO_GROUP when the
-/// storage has no membership, or an error of the storage. A failed call changes nothing.
+/// Recovery fails with RAFTCORE_ERR_NOT_NEW when the node has been used since it was created, and
+/// with RAFTCORE_ERR_NO_GROUP when the storage has no membership. Storage errors are returned as
+/// well. A failed call changes nothing.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_recover_lost_quorum(
     node: *mut raftcore_node,
@@ -171,10 +174,11 @@ pub unsafe extern "C" fn raftcore_node_campaign(
     })
 }
 
-/// Asks the leader to transfer its leadership to the member with the id to. A follower forwards the
-/// request. The transfer may fail, so watch the soft state. Proposals are dropped during the
-/// transfer, which lasts one election timeout at most. RAFTCORE_ERR_DROPPED when no leader is
-/// known; on a leader RAFTCORE_ERR_UNKNOWN_PEER when to is not a voter.
+/// Asks the leader to transfer its leadership to the member whose id is given in the parameter to.
+/// A follower forwards the request. The transfer may fail, so check the soft state for the new
+/// leader. Proposals are dropped during the transfer, which lasts one election timeout at most.
+/// Fails with RAFTCORE_ERR_DROPPED when no leader is known. On a leader, fails with
+/// RAFTCORE_ERR_UNKNOWN_PEER when the target is not a voter.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_transfer_leader(
     node: *mut raftcore_node,
@@ -188,9 +192,10 @@ pub unsafe extern "C" fn raftcore_node_transfer_leader(
     })
 }
 
-/// Makes a follower forget its leader, so that it can vote for another node without waiting for the
-/// lease to expire. Use it when the application knows by other means that the leader is gone. Does
-/// nothing in other roles, or with lease-based reads.
+/// Makes a follower forget its leader. A follower that has recently heard from a leader may refuse
+/// to vote for another node. After this call, it can vote at once. Use it when the application
+/// knows by other means that the leader is gone. Does nothing in other roles. It also does nothing
+/// with lease-based reads, because those reads rely on that refusal.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_forget_leader(
     node: *mut raftcore_node,
@@ -226,10 +231,11 @@ pub const RAFTCORE_SNAPSHOT_FAILED: raftcore_snapshot_status = 1;
 /// The snapshot is still being sent.
 pub const RAFTCORE_SNAPSHOT_SENDING: raftcore_snapshot_status = 2;
 
-/// Reports the result of sending a snapshot to a member: RAFTCORE_SNAPSHOT_FINISHED or _FAILED. A
-/// leader sends that member no entries until it gets this report or a response from the member. If
-/// a transfer takes long, RAFTCORE_SNAPSHOT_SENDING keeps the leader from repeating it: see
-/// snapshot_timeout_ticks. An id that is not a member is ignored.
+/// Reports the result of sending a snapshot to a member: RAFTCORE_SNAPSHOT_FINISHED or
+/// RAFTCORE_SNAPSHOT_FAILED. A leader sends that member no entries until it gets this report or a
+/// response from the member. During a long transfer, report RAFTCORE_SNAPSHOT_SENDING so that the
+/// leader does not send the snapshot again: see snapshot_timeout_ticks. An id that is not a member
+/// is ignored.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_report_snapshot(
     node: *mut raftcore_node,
@@ -255,9 +261,9 @@ pub unsafe extern "C" fn raftcore_node_report_snapshot(
     })
 }
 
-/// Sends followers the entries that they lack. Call it when entries have become available for which
-/// a storage callback returned RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE. Without this call, the entries
-/// are sent after the next heartbeat.
+/// Retries sending followers the entries that they are missing. Call it after a storage callback
+/// returned RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE, once the requested entries are available. Without
+/// this call, the entries are sent after the next heartbeat.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_retry_appends(
     node: *mut raftcore_node,
@@ -270,7 +276,7 @@ pub unsafe extern "C" fn raftcore_node_retry_appends(
 }
 
 /// # Safety
-/// The peer's context is valid.
+/// `peer.context` must be a valid slice.
 unsafe fn copy_peer(peer: &raftcore_peer) -> Result<Peer, Failure> {
     // SAFETY: the caller upholds this function's safety contract.
     let context = unsafe { slice::copy_slice(peer.context, "context") }?;

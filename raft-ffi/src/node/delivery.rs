@@ -7,18 +7,19 @@ use crate::abi::live_objects;
 use crate::node::locked_node::Handle;
 use crate::node::locked_node::raftcore_node;
 
-/// The nodes that receive messages in this process, and the state of the delivery. Do not move it
-/// after construction: the copy would stall on the stores that have just initialised it.
+/// Delivers messages to a list of nodes in this process. For speed, do not move this struct after
+/// constructing it. A move reads the fields right after they were written, which stalls the CPU.
 pub(crate) struct Delivery<'a> {
     nodes: &'a [*mut raftcore_node],
     rest: Option<Box<Rest<'a>>>,
 }
 
-/// State that most deliveries do not need.
+/// The rarely needed part of a `Delivery`: deferred messages and the first error.
 #[derive(Default)]
 struct Rest<'a> {
-    /// Messages that are deferred until the sender's lock is released, and all messages after them.
-    /// A thread must not hold one node's lock while it waits for another or runs a callback.
+    /// Messages that are deferred until the sender's lock is released. A thread must not hold one
+    /// node's lock while it waits for another node's lock or runs a callback. Once one message is
+    /// deferred, all later messages are deferred too.
     late: Vec<(&'a Handle, Message)>,
     /// The first failure, which is the one that is reported.
     failure: Option<Failure>,
@@ -26,7 +27,8 @@ struct Rest<'a> {
 
 impl<'a> Delivery<'a> {
     /// # Safety
-    /// As for [`crate::node::locked_node::of`], for each node that is not NULL, for `'a`.
+    /// Each non-NULL pointer in `nodes` must meet the safety requirements of
+    /// [`crate::node::locked_node::of`] for the lifetime `'a`.
     #[inline]
     pub(crate) const unsafe fn to(nodes: &'a [*mut raftcore_node]) -> Self {
         Self { nodes, rest: None }
@@ -49,7 +51,10 @@ impl<'a> Delivery<'a> {
         living.find_map(|node| (node.handle.id == id).then_some(&node.handle))
     }
 
-    /// Steps a message now, or defers it. A closure builds the message in place, to avoid a copy.
+    /// Steps a message on the node `to`, either now or later in `finish`. The step is deferred if
+    /// the node is locked, has storage callbacks or has a listener to notify. It is also deferred
+    /// if the step of an earlier message was deferred or has failed. `message` is a closure so that
+    /// the message is built in place, without a copy.
     #[inline]
     pub(crate) fn hand(&mut self, to: &'a Handle, message: impl FnOnce() -> Message) {
         if self.rest.is_none()
@@ -73,7 +78,8 @@ impl<'a> Delivery<'a> {
         self.rest.get_or_insert_default().failure.get_or_insert(failure);
     }
 
-    /// Removes and delivers the messages whose receivers are among the nodes.
+    /// Delivers the messages that are addressed to one of `self.nodes`, and removes them from
+    /// `messages`.
     #[inline]
     pub(crate) fn take_from(&mut self, messages: &mut Vec<Message>) {
         if !messages.is_empty() {
@@ -81,14 +87,16 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Moves each message once, straight from the list. `drain` would add a second copy, which
-    /// stalls on the first.
+    /// Delivers messages by moving each one directly out of `messages`. This is faster than
+    /// `Vec::drain`, which would copy each message twice. The second copy would stall the CPU until
+    /// the first copy has completed.
     #[inline(never)]
     fn take_some(&mut self, messages: &mut Vec<Message>) {
         let count = messages.len();
         let mut kept = 0;
-        // SAFETY: the list's length is zero while each message is moved out once. The messages that
-        // stay are moved to the front, and the length is set to their number at the end.
+        // SAFETY: the length of `messages` is zero during the loop, and each message is moved
+        // exactly once. Undelivered messages are moved to the front, and the length is then set to
+        // their count.
         unsafe {
             messages.set_len(0);
             let first = messages.as_mut_ptr();

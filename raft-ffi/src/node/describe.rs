@@ -1,11 +1,11 @@
-//! Names and descriptions.
+//! Names and descriptions for logs and debugging.
 //!
-//! These functions are for logs and debugging. The names of kinds and roles are static strings that
-//! are never NULL and must not be freed; an unknown value gives "unknown". Descriptions come in a
-//! buffer that the caller owns and frees with raftcore_buffer_free. They use the format of etcd's
-//! raft, in which this library's test scenarios are written.
+//! The names of message kinds and roles are static strings that are never NULL and must not be
+//! freed; an unknown value gives "unknown". Descriptions are returned in a buffer that the caller
+//! owns and frees with raftcore_buffer_free. Descriptions use the format of etcd's raft, as this
+//! library's test scenarios do.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{CStr, c_char};
 use std::fmt::Write as _;
@@ -52,7 +52,8 @@ pub extern "C" fn raftcore_progress_state_text(state: raftcore_progress_state) -
     })
 }
 
-/// The name of a message kind, for example "MsgApp"; also of kinds that never leave a node.
+/// Returns the name of a message kind, for example "MsgApp". Kinds that are only used inside a node
+/// have names too.
 #[unsafe(no_mangle)]
 pub extern "C" fn raftcore_message_kind_text(kind: raftcore_message_kind) -> *const c_char {
     guard!(else UNKNOWN.as_ptr(), {
@@ -67,8 +68,8 @@ pub extern "C" fn raftcore_message_kind_text(kind: raftcore_message_kind) -> *co
 ///     1 StateLeader Term:2 Vote:1 Commit:5 Lead:1 Applied:5 Log:1-6
 ///     2: StateReplicate match=5 next=6
 ///
-/// Works on a faulted node too, and includes the cause of the fault. The caller owns the buffer and
-/// frees it with raftcore_buffer_free.
+/// raftcore_node_describe also works on a faulted node, and then includes the cause of the fault.
+/// The caller owns the buffer and frees it with raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_describe(
     node: *const raftcore_node,
@@ -88,7 +89,8 @@ pub unsafe extern "C" fn raftcore_node_describe(
 ///     1/4 EntryNormal "x"
 ///     1/5 EntryConfChangeV2 v3 r1
 ///
-/// The caller owns the buffer and frees it with raftcore_buffer_free.
+/// The description is written to the buffer out. The caller owns the buffer and frees it with
+/// raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_entries_describe(
     entries: *const raftcore_entries,
@@ -239,12 +241,12 @@ mod tests {
     use super::*;
 
     fn text(pointer: *const c_char) -> &'static str {
-        // SAFETY: the texts are constants.
+        // SAFETY: the pointer refers to a static C string.
         unsafe { CStr::from_ptr(pointer) }.to_str().unwrap()
     }
 
     #[test]
-    fn each_role_state_and_message_kind_has_a_name() {
+    fn roles_and_progress_states_and_message_kinds_have_names() {
         for number in 0..MessageKind::COUNT as i32 {
             let name = MessageKind::from_number(number).unwrap().wire_name();
             assert_eq!(text(raftcore_message_kind_text(number)), name);

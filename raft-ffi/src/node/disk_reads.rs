@@ -1,8 +1,9 @@
 //! Takes a Ready from a node whose older log entries are only on disk.
 //!
-//! The node skips entries that would need a disk read: entries for a follower that is far behind,
-//! or its own committed entries. This module reads them while the node is unlocked, and then tries
-//! again.
+//! A node does not read from disk while it builds a Ready, and a leader does not do so in its other
+//! calls either. The node skips the entries that are only on disk: entries for a follower that is
+//! far behind, or committed entries to apply. This module reads the skipped entries while the node
+//! is unlocked, and then tries again to take the Ready.
 
 use std::ptr;
 
@@ -13,7 +14,9 @@ use crate::storage::group_log::GroupLog;
 
 type Taken = Result<*const raftcore_ready, Failure>;
 
-/// Completes an attempt to take a Ready, whose result is `taken`. `take` makes another attempt.
+/// Completes an attempt to take a Ready, whose result is `taken`. During that attempt, the node may
+/// have needed entries that were not in memory. This function reads those entries from disk. If the
+/// attempt gave no Ready, it then calls `take` to try again.
 #[inline]
 pub(crate) fn finish(node: &Handle, taken: Taken, take: impl FnMut(&mut State) -> Taken) -> Taken {
     match node.backend().group_log() {
@@ -70,7 +73,7 @@ mod tests {
     impl Watch {
         fn look(&self) {
             let Some(node) = self.node.get().and_then(Weak::upgrade) else { return };
-            assert!(node.try_lock().is_some(), "the node is locked while the disk works");
+            assert!(node.try_lock().is_some(), "the node must be unlocked during a disk operation");
             self.uses.fetch_add(1, Ordering::Relaxed);
         }
 
@@ -172,7 +175,8 @@ mod tests {
         committed: usize,
         /// The last append to the learner: its previous index and its number of entries.
         sent: (Index, usize),
-        /// The number of disk operations while the Readies were taken.
+        /// The number of disk operations that happened while the test was fetching Readies from the
+        /// node.
         uses: usize,
     }
 
@@ -204,7 +208,7 @@ mod tests {
         outcome
     }
 
-    /// Steps the rejection of a learner whose log is empty.
+    /// Steps an append rejection from a learner whose log is empty.
     fn reject(node: &Handle, index: Index) {
         let rejection = Some(Rejection { hint: Index::ZERO, hint_term: Term(0) });
         let body = Body::AppendResponse(AppendResponse { index, rejection });
@@ -233,13 +237,13 @@ mod tests {
             let (node, watch) = start(&disk, coalesces);
             let outcome = drive(&node, &watch);
             assert_eq!(outcome.committed, 11);
-            assert!(outcome.uses > 0, "the entries were read from the disk");
+            assert!(outcome.uses > 0, "expected the entries to be read from disk");
             node.call(|state| Ok(state.core.propose("payload")?)).unwrap();
             drive(&node, &watch);
             reject(&node, outcome.sent.0);
             let outcome = drive(&node, &watch);
             assert_eq!(outcome.sent, (Index::ZERO, 12));
-            assert!(outcome.uses > 0, "the learner's entries were read from the disk");
+            assert!(outcome.uses > 0, "expected the entries for the learner to be read from disk");
         }
     }
 }

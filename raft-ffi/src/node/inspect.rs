@@ -1,6 +1,6 @@
 //! Status and metrics of a node.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use raftcore::progress::State as Progress;
 use raftcore::{ConfState, MessageKind, Metrics, NodeId, PeerStatus, RefusalKind};
@@ -15,7 +15,7 @@ use crate::node::locked_node::{self, State};
 use crate::node::ready_types::raftcore_role;
 use crate::values::membership::raftcore_conf_state;
 
-/// The state of a node. The caller provides it and sets struct_size.
+/// The state of a node. The caller allocates this struct and sets struct_size.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_node_state {
@@ -25,17 +25,17 @@ pub struct raftcore_node_state {
     pub id: u64,
     /// The current term.
     pub term: u64,
-    /// The node that it voted for in the current term, or zero.
+    /// The id of the candidate that this node voted for in the current term, or zero.
     pub vote: u64,
     /// The highest index known to be committed.
     pub commit: u64,
-    /// The highest index that the application has applied, as of the last advance.
+    /// The highest index that the application has applied, as of the last advanced Ready.
     pub applied: u64,
     /// The leader of the current term, or zero if none is known.
     pub leader: u64,
-    /// The index of the first entry that is still in its log.
+    /// The index of the first entry that is still in the node's log.
     pub first_index: u64,
-    /// The index of the last entry of its log.
+    /// The index of the last entry in the node's log.
     pub last_index: u64,
     /// On a leader: the target of the current leadership transfer, or zero.
     pub transferring_to: u64,
@@ -67,7 +67,7 @@ pub const RAFTCORE_PROGRESS_SNAPSHOT: raftcore_progress_state = 2;
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_progress {
-    /// The member's id. The leader has an element too.
+    /// The member's id. The progress array also has an element for the leader itself.
     pub id: u64,
     /// The highest index that the member is known to have.
     pub match_index: u64,
@@ -109,7 +109,7 @@ pub struct raftcore_progresses {
 /// A node's state, membership and replication progress at one instant.
 #[repr(C)]
 pub struct raftcore_details {
-    /// The size of this struct in the library.
+    /// The size of this struct as the library was compiled, in bytes.
     pub struct_size: usize,
     /// The state of the node.
     pub state: *const raftcore_node_state,
@@ -121,10 +121,11 @@ pub struct raftcore_details {
 
 /// The length of the counter arrays that are indexed by message kind.
 pub const RAFTCORE_METRICS_KINDS: usize = 32;
-/// The length of the counter array that is indexed by RAFTCORE_REFUSAL_ constant.
+/// The length of raftcore_metrics.refused, which is indexed by the RAFTCORE_REFUSAL_ constants.
 pub const RAFTCORE_METRICS_REFUSALS: usize = 32;
 
-/// The counters of a node since it was created. The caller provides them and sets struct_size.
+/// The counters of a node since it was created. The caller allocates this struct and sets
+/// struct_size.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_metrics {
@@ -134,31 +135,34 @@ pub struct raftcore_metrics {
     pub elections: u64,
     /// Elections won.
     pub leaderships: u64,
-    /// Entries appended as a leader because they were proposed.
+    /// The number of proposed entries that this node appended as leader.
     pub proposals: u64,
     /// Proposals dropped.
     pub proposals_dropped: u64,
-    /// Membership changes replaced by an empty entry.
+    /// The number of proposed membership changes that were not allowed and were replaced by an
+    /// empty entry.
     pub conf_changes_replaced: u64,
-    /// Entries learned to be committed.
+    /// The number of entries that this node has seen become committed.
     pub committed: u64,
-    /// Reads confirmed as a leader.
+    /// The number of read requests that this node confirmed as leader.
     pub reads_confirmed: u64,
     /// Snapshots sent.
     pub snapshots_sent: u64,
     /// Snapshots that the log was restored from.
     pub snapshots_restored: u64,
-    /// Messages not sent because the storage failed when it was read for them.
+    /// The number of messages that were not sent because reading their contents from the storage
+    /// failed.
     pub sends_skipped: u64,
-    /// Messages stepped, refused ones included, by RAFTCORE_MESSAGE_ kind.
+    /// The number of messages stepped, including refused ones, indexed by RAFTCORE_MESSAGE_ kind.
     pub received: [u64; RAFTCORE_METRICS_KINDS],
     /// Messages handed to the application for sending, by RAFTCORE_MESSAGE_ kind.
     pub sent: [u64; RAFTCORE_METRICS_KINDS],
-    /// Messages refused, by RAFTCORE_REFUSAL_ number.
+    /// The number of refused messages, indexed by the reason (a RAFTCORE_REFUSAL_ constant).
     pub refused: [u64; RAFTCORE_METRICS_REFUSALS],
 }
 
-/// Writes the state of the node to out, which has its struct_size set. Works on a faulted node too.
+/// Writes the state of the node to out. The caller must set out->struct_size first. Also works on a
+/// faulted node.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_status(
     node: *const raftcore_node,
@@ -173,8 +177,9 @@ pub unsafe extern "C" fn raftcore_node_status(
     })
 }
 
-/// Writes to out the state, the membership and the progress of every member at one moment. The
-/// caller owns it and frees it with raftcore_details_destroy. Works on a faulted node too.
+/// Writes to out the node's state, its membership and the replication progress of every member, all
+/// taken at the same moment. The caller owns the result and frees it with raftcore_details_destroy.
+/// Also works on a faulted node.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_details(
     node: *const raftcore_node,
@@ -202,7 +207,8 @@ pub unsafe extern "C" fn raftcore_details_destroy(details: *mut raftcore_details
     guard!(else (), { unsafe { owned::take_back::<_, Backing>(details) } });
 }
 
-/// Writes the counters to out, which has its struct_size set. Works on a faulted node too.
+/// Writes the node's counters to out. The caller must set out->struct_size first. Also works on a
+/// faulted node.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_metrics(
     node: *const raftcore_node,
@@ -219,7 +225,7 @@ pub unsafe extern "C" fn raftcore_node_metrics(
 
 sized!(raftcore_node_state since has_ready, raftcore_metrics);
 
-/// What a `raftcore_details` points into.
+/// Owns the memory that the pointers in a `raftcore_details` refer to.
 struct Backing {
     state: raftcore_node_state,
     membership: raftcore_conf_state,
@@ -332,7 +338,8 @@ impl raftcore_metrics {
             }
         }
         for kind in RefusalKind::ALL {
-            // Refusal details count from one, because zero is RAFTCORE_REFUSAL_OTHER.
+            // The C constants for refusal reasons start at one, because zero is
+            // RAFTCORE_REFUSAL_OTHER.
             view.refused[kind as usize + 1] = metrics.refused(kind);
         }
         view

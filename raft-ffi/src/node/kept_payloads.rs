@@ -1,15 +1,17 @@
-//! Payloads that the program keeps.
+//! Kept payloads: entry payloads that stay in the application's memory and are never copied into
+//! the library.
 //!
-//! These calls are for bindings whose language already holds each payload in its own memory. The
-//! binding passes only lengths, so nothing is copied. The library counts the lengths against its
-//! limits as if it had the bytes. In a Ready or a storage, such an entry has a data.data of NULL
-//! and a nonzero data.len; the binding finds the payload by index and term. Only non-empty payloads
-//! of RAFTCORE_ENTRY_NORMAL entries can be kept. The library cannot encode such an entry or write
-//! it to disk, so the node must not have RAFTCORE_FORM_ENCODED in its message_forms, nor a storage
-//! in a folder. Any other node rejects kept payloads with RAFTCORE_ERR_MISUSE, also when they come
-//! from another node or a memory storage.
+//! A binding whose language already holds each payload in its own memory can keep the payload
+//! there. The binding passes only the payload's length, so nothing is copied. The library counts
+//! that length against its limits as if it had the bytes. In a Ready or a storage, an entry with a
+//! kept payload has a NULL data.data and a nonzero data.len; the binding finds the payload by index
+//! and term. Only non-empty payloads of RAFTCORE_ENTRY_NORMAL entries can be kept. Without the
+//! bytes, the library cannot encode the entry or write it to disk. A node therefore rejects kept
+//! payloads with RAFTCORE_ERR_MISUSE if its message_forms include RAFTCORE_FORM_ENCODED or its
+//! storage is in a data folder. Such a node also rejects kept payloads that come from another node
+//! or from a memory storage.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use raftcore::{Append, Body, Entries, Entry, EntryKind, Index, Message, Position, RoleKind, Term};
 
@@ -30,7 +32,9 @@ use crate::values::entry;
 use crate::values::kept_payload::{is_kept, payload};
 use crate::values::message::{RAFTCORE_MESSAGE_APPEND, raftcore_message};
 
-/// The maximum length of a kept payload. Propose longer payloads with their bytes.
+/// The maximum length of a kept payload. The application keeps the bytes of such a payload, and
+/// tells the library only the length. Propose a longer payload with raftcore_node_propose, which
+/// copies the bytes.
 pub const RAFTCORE_KEPT_MAX: u64 = 4194304;
 
 fn check_lengths(lengths: &[u64]) -> Result<(), Failure> {
@@ -40,7 +44,9 @@ fn check_lengths(lengths: &[u64]) -> Result<(), Failure> {
 }
 
 impl State {
-    /// Whether this node needs the payload bytes, and so cannot accept kept payloads.
+    /// Whether this node needs the bytes of each payload, to encode or store them. Such a node
+    /// cannot accept kept payloads, which are only lengths: their bytes stay in the application's
+    /// memory.
     fn needs_payloads(&self) -> bool {
         self.ready.encodes() || self.stores_payloads
     }
@@ -49,7 +55,8 @@ impl State {
         if self.needs_payloads() { Err(bytes_needed()) } else { Ok(()) }
     }
 
-    /// Steps a message from another node in this process, which may contain kept payloads.
+    /// Steps a message from another node in this process. The message may contain kept payloads:
+    /// their bytes stay in the application's memory, and the library knows only their lengths.
     #[inline]
     pub(crate) fn step_shared(&mut self, message: impl FnOnce() -> Message) -> Result<(), Failure> {
         let message = message();
@@ -60,7 +67,8 @@ impl State {
     }
 }
 
-/// Refuses a message whose payloads are kept in the program's own memory.
+/// Returns an error if `message` has a kept payload, that is, one whose bytes stay in the
+/// application's memory.
 #[inline(never)]
 fn refuse_kept(message: &Message) -> Result<(), Failure> {
     let Body::Append(append) = &message.body else { return Ok(()) };
@@ -68,7 +76,9 @@ fn refuse_kept(message: &Message) -> Result<(), Failure> {
     if entries.any(|entry| is_kept(&entry.data)) { Err(bytes_needed()) } else { Ok(()) }
 }
 
-/// Rejects a memory log that contains kept payloads if the node encodes its messages.
+/// Returns an error if the node is configured to encode its messages and its memory storage
+/// contains kept payloads. The bytes of a kept payload stay in the application's memory. The
+/// library knows only its length, and so cannot encode it.
 pub(crate) fn check_storage(storage: &Backend, ready: &ReadyMemory) -> Result<(), Failure> {
     if !ready.encodes() || !storage.is_memory() {
         return Ok(());
@@ -84,14 +94,15 @@ pub(crate) fn check_storage(storage: &Backend, ready: &ReadyMemory) -> Result<()
 }
 
 fn bytes_needed() -> Failure {
-    let text = "kept payloads cannot be used with RAFTCORE_FORM_ENCODED or a storage in a folder";
+    let text = "kept payloads (which stay in the application's memory) cannot be used with \
+         RAFTCORE_FORM_ENCODED or a storage in a folder";
     Failure::new(RAFTCORE_ERR_MISUSE, text)
 }
 
-/// For bindings only. As raftcore_node_propose_many, with payloads that the program keeps: lengths
-/// is an array of count payload lengths. Only a leader accepts them, since they cannot be
-/// forwarded: otherwise RAFTCORE_ERR_DROPPED with RAFTCORE_DROP_FORWARDING_DISABLED. out may be
-/// NULL.
+/// For bindings only. As raftcore_node_propose_many, but the payloads stay in the application's
+/// memory: lengths is an array of count payload lengths. Such proposals cannot be forwarded, so
+/// only a leader accepts them. Any other node fails with RAFTCORE_ERR_DROPPED and the detail
+/// RAFTCORE_DROP_FORWARDING_DISABLED. out may be NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_propose_kept(
     node: *mut raftcore_node,
@@ -109,7 +120,8 @@ pub unsafe extern "C" fn raftcore_node_propose_kept(
         let proposed = node.call(|state| {
             state.refuse_kept()?;
             if state.core.soft_state().role != RoleKind::Leader {
-                let text = "this node is not the leader, and kept payloads cannot be forwarded";
+                let text = "this node is not the leader, and kept payloads cannot be forwarded \
+                     because their bytes stay in the application's memory";
                 return Err(Failure::new(RAFTCORE_ERR_DROPPED, text)
                     .with_detail(RAFTCORE_DROP_FORWARDING_DISABLED));
             }
@@ -125,11 +137,12 @@ pub unsafe extern "C" fn raftcore_node_propose_kept(
     })
 }
 
-/// For bindings only. Steps an append from a peer whose payloads the program keeps. head is the
-/// message without its entries, of kind RAFTCORE_MESSAGE_APPEND. terms and lengths are arrays of
-/// count elements that describe the entries after head's index. Writes 1 to taken if the log now
-/// ends with the last of these entries, and so contains them all, and 0 if not. Otherwise as
-/// raftcore_node_step.
+/// For bindings only. Steps an append message from a peer, without copying the entries' payloads
+/// out of the application's memory. The argument `head` is the message without its entries, and has
+/// the kind RAFTCORE_MESSAGE_APPEND. The arrays `terms` and `lengths` have `count` elements: the
+/// term and payload length of each entry after head->index. After the call, `taken` is 1 if the log
+/// ends with the message's last entry, and 0 otherwise. A value of 1 implies that the log contains
+/// all of the message's entries. In all other respects this function behaves as raftcore_node_step.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step_kept(
     node: *mut raftcore_node,
@@ -182,7 +195,7 @@ unsafe fn append(
         let (term, index, kind) = (Term(*term), Index(index), EntryKind::Normal);
         Entry { term, index, kind, data: payload(*len) }
     });
-    // A single entry needs no array.
+    // Special-case a single entry, which `Entries` can hold without allocating an array.
     let entries = match entries.len() {
         1 => entries.next().map(Entries::from).unwrap_or_default(),
         _ => entries.collect(),

@@ -1,10 +1,11 @@
-//! A node behind its lock: how every call locks the node, and what happens when it unlocks.
+//! The mutex around a node: how each call locks the node, and which notifications are sent on
+//! unlocking.
 //!
-//! At the end of a call, a panic marks the node as faulted, and the descriptor and the waiting
-//! threads are signalled if there is a Ready. Queued log lines are delivered after the lock is
-//! released.
+//! If a call on a node panics, the node is marked as faulted. If there is a Ready at the end of a
+//! call, the node's pollable file descriptor and any waiting threads are signalled. Queued log
+//! lines are delivered after the lock is released.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::cell::UnsafeCell;
 use std::mem::ManuallyDrop;
@@ -36,19 +37,21 @@ pub(crate) struct Handle {
     lock: Arc<Mutex<()>>,
     /// The node's member id.
     pub(crate) id: NodeId,
-    /// Whether the storage has no C callbacks. The log function is then the only callback that a
-    /// call can run.
+    /// True if the storage has no C callbacks. In that case, the only callback that a call on the
+    /// node can run is the logging callback.
     is_silent: bool,
     /// Accessed only with the lock held.
     state: UnsafeCell<State>,
-    /// Signalled when there may be a Ready or a wake-up.
+    /// Signalled when a Ready may be available or `raftcore_node_wake` was called.
     pub(crate) changed: Condvar,
-    /// The thread that holds the lock, or zero. It detects re-entry from a callback.
+    /// The id of the thread that holds the node's lock, or zero. Used to detect a callback that
+    /// calls back into the node.
     inside: AtomicUsize,
-    /// Whether there is a Ready. `raftcore_node_ready_word` exposes it, so that a program can read
-    /// it without a call.
+    /// 1 if the node has a Ready, otherwise 0. `raftcore_node_ready_word` exposes this value's
+    /// address, so that an application can poll it without calling the library.
     pub(crate) word: AtomicI32,
-    /// Dropped after the node, which releases the storage for another node.
+    /// Marks the storage as in use. This field is dropped after `state`, and only then can another
+    /// node use the storage.
     storage: Occupied,
 }
 
@@ -62,11 +65,15 @@ pub(crate) struct State {
     pub(crate) payloads: PayloadBuffer,
     pub(crate) awaited: Awaited,
     pub(crate) signal: Option<Signal>,
-    /// Whether its storage needs the payloads, so that the program cannot keep them.
+    /// Whether the node's storage needs the payload bytes. If so, payloads cannot stay in the
+    /// application's memory (see `kept_payloads`).
     pub(crate) stores_payloads: bool,
-    /// Whether the program has ever asked for any kind of notification about this node.
+    /// Whether a call may have to send notifications about this node. Set from the start for an
+    /// on-disk storage. Otherwise set once the application sets a log callback, waits for a Ready,
+    /// or requests the node's file descriptor or ready flag.
     pub(crate) is_watched: bool,
-    /// Whether the program has called `raftcore_node_ready_word`.
+    /// Whether the application has called `raftcore_node_ready_word`, which returns a pointer to a
+    /// flag that it can poll instead of calling `raftcore_node_has_ready`.
     pub(crate) word_is_read: bool,
     /// How many threads wait in `raftcore_node_poll_ready`.
     pub(crate) waiting: usize,
@@ -87,7 +94,8 @@ impl Handle {
         let lock = backend.lock_of_node();
         let core = {
             let _held = lock.lock();
-            // SAFETY: the core is in `state`, which is reached with this lock held, as it is here.
+            // SAFETY: the storage is accessed only with `lock` held. The lock is held here, and
+            // afterwards the core is stored in `state`, which the same lock protects.
             Node::new(config, unsafe { backend.held() })?
         };
         let id = core.id();
@@ -126,8 +134,8 @@ impl Handle {
     #[inline]
     pub(crate) fn lock(&self) -> Result<Locked<'_>, Failure> {
         let me = this_thread();
-        // Relaxed is enough: only this thread stores its own id here, and it always sees its own
-        // stores.
+        // Relaxed ordering is enough: only this thread ever stores its own id in `inside`, and a
+        // thread always sees its own stores.
         if self.inside.load(Ordering::Relaxed) == me {
             return Err(reentry());
         }
@@ -139,7 +147,8 @@ impl Handle {
         Ok(locked)
     }
 
-    /// Locks the node for one call, if the lock is free and no callback or listener is involved.
+    /// Locks the node for one call. Returns `None` if the lock is taken, or if the call might have
+    /// to run a C callback or notify a listener.
     #[inline]
     pub(crate) fn try_lock(&self) -> Option<Locked<'_>> {
         let guard = self.lock.try_lock().filter(|_| self.is_silent)?;
@@ -172,8 +181,8 @@ pub(crate) struct Locked<'a> {
 }
 
 impl Locked<'_> {
-    /// Runs `act` on the node, then sends the notifications and unlocks. After a panic, `drop` does
-    /// that.
+    /// Runs `act` on the node's state, then notifies any listeners and unlocks the node. If `act`
+    /// panics, `drop` notifies and unlocks.
     #[inline]
     pub(crate) fn with<T>(
         mut self,
@@ -193,8 +202,9 @@ impl Locked<'_> {
         result
     }
 
-    /// As `with`, but without notifications, for a guard from `try_lock`. The node then has no
-    /// listener, and none can register while the lock is held.
+    /// Runs `act` on the node's state and unlocks, without notifying listeners. Call this only on a
+    /// guard from `try_lock`. That function succeeds only if the node has no listener, and none can
+    /// register while the lock is held.
     #[inline]
     pub(crate) fn with_unheard<T>(mut self, act: impl FnOnce(&mut State) -> T) -> T {
         let handle = self.handle;
@@ -208,8 +218,8 @@ impl Locked<'_> {
         result
     }
 
-    /// Releases the lock and waits for a change or the deadline. Returns false if the deadline has
-    /// passed.
+    /// Releases the lock and waits until the `changed` condition variable is signalled or
+    /// `deadline` passes. Returns false on timeout.
     pub(crate) fn wait(&mut self, deadline: Option<std::time::Instant>) -> bool {
         let handle = self.handle;
         let state = self.state();
@@ -233,22 +243,22 @@ impl Locked<'_> {
     /// Returns the state that the lock protects.
     #[inline]
     pub(crate) fn state(&mut self) -> &mut State {
-        // SAFETY: the lock is held, and there is one `Locked` while it is: the state is borrowed
-        // from it alone.
+        // SAFETY: this guard holds the node's lock, so it is the only `Locked`, and the state is
+        // borrowed only through it.
         unsafe { &mut *self.handle.state.get() }
     }
 
     #[inline]
     fn unlock(&mut self) {
         self.handle.inside.store(0, Ordering::Relaxed);
-        // SAFETY: this runs once, and the guard is not used afterwards.
+        // SAFETY: `unlock` runs only once for each guard, and the guard is not used afterwards.
         unsafe { ManuallyDrop::drop(&mut self.guard) }
     }
 }
 
 impl Drop for Locked<'_> {
-    /// Notifies the listeners of the call's effects. Log lines are delivered after the lock is
-    /// released.
+    /// Signals the pollable file descriptor and the waiting threads, and unlocks the node. Log
+    /// lines are delivered after the lock is released.
     #[cold]
     fn drop(&mut self) {
         let handle = self.handle;
@@ -271,19 +281,20 @@ impl State {
         self.core.fault().is_some() || (!self.ready.is_full() && has_ready)
     }
 
-    /// Whether the node has skipped entries that must be read from disk.
+    /// Whether the node needs log entries that are only on disk and have not been fetched yet.
     #[cold]
     fn has_missed(&self) -> bool {
         self.core.storage().group_log().is_some_and(GroupLog::has_missed)
     }
 
-    /// Whether `raftcore_node_ready` would succeed without a Ready.
+    /// Whether `raftcore_node_ready` would succeed and write NULL, because there is nothing to do.
     #[inline]
     pub(crate) fn is_idle(&self) -> bool {
         !self.core.has_ready() && !self.ready.is_full() && self.core.fault().is_none()
     }
 
-    /// Whether any listener must be notified after a call. In a busy loop that is rare.
+    /// Whether a pollable file descriptor, a waiting thread or the logging callback must be
+    /// notified after a call. This is rare when the application polls the node in a busy loop.
     #[inline(never)]
     fn somebody_listens(&self) -> bool {
         self.signal.is_some()
@@ -292,8 +303,9 @@ impl State {
             || (self.core.fault().is_some() && !self.fault_is_told && self.journal.is_heard())
     }
 
-    /// Updates whether reads of a log on disk may block, and the has-Ready flag if the program
-    /// polls it.
+    /// Runs at the end of each call on the node. Tells an on-disk log whether the node leads,
+    /// because a leader must not wait for disk reads (see `GroupLog`). Also updates `Handle::word`
+    /// if the application polls it. That flag shows whether a Ready is available.
     #[inline(never)]
     fn note(&self, handle: &Handle) {
         if let Some(log) = self.core.storage().group_log() {
@@ -304,8 +316,9 @@ impl State {
         }
     }
 
-    /// Signals the pollable file descriptor and the waiting threads according to whether there is a
-    /// Ready.
+    /// Makes the pollable file descriptor readable if and only if `raftcore_node_ready` would
+    /// return a Ready or an error. Wakes the waiting threads if that is so, or if a wake-up was
+    /// requested.
     fn settle(&mut self, handle: &Handle) {
         if self.signal.is_none() && self.waiting == 0 {
             return;
@@ -331,7 +344,8 @@ impl State {
 /// Validates the caller's node pointer, and returns its handle.
 ///
 /// # Safety
-/// `node` is NULL or a node that is not destroyed before the result is last used.
+/// `node` must be NULL, or point to a node that stays alive for as long as the returned reference
+/// is used.
 pub(crate) unsafe fn of<'a>(node: *const raftcore_node) -> Result<&'a Handle, Failure> {
     live_objects::check(node, "node")?;
     // SAFETY: the caller upholds this function's safety contract.

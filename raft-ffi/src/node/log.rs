@@ -2,7 +2,7 @@
 //!
 //! The library prints nothing. A node reports its events to a log function, if one is set.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -20,12 +20,12 @@ use crate::storage::log_lines::{
     raftcore_log_level,
 };
 
-/// Sets the function that receives the node's log lines of the given level and above, and replaces
-/// the previous function. NULL removes the function; user_data and finalizer are then ignored.
-/// finalizer, which may be NULL, is called once with user_data after the function is replaced or
-/// the node is destroyed, when no thread is inside the function any more. It is not called if this
-/// call fails. The first log function immediately receives the node's assumptions about its
-/// membership at startup.
+/// Sets the callback that receives the node's log lines of the given level and above, replacing any
+/// previous callback. A NULL callback turns logging off; user_data and finalizer are then ignored.
+/// finalizer may be NULL. It is called once with user_data, after the callback is replaced or the
+/// node is destroyed and no thread is running the callback any more. finalizer is not called if
+/// this call fails. If the node had to make assumptions about its membership at startup, the first
+/// callback that is set immediately receives log lines about them.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_set_log(
     node: *mut raftcore_node,

@@ -1,4 +1,4 @@
-//! Nodes: the lock that every call takes, and the calls.
+//! The C functions that operate on a node, and the lock that each of them takes.
 
 pub mod async_writes;
 pub mod control;

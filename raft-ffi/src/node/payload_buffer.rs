@@ -2,20 +2,20 @@
 
 use bytes::{Bytes, BytesMut};
 
-/// The number of batches that a block is sized for.
+/// The number of proposal batches that one memory block of a `PayloadBuffer` is sized to hold.
 const BATCHES: usize = 16;
-/// The maximum size of a block that several batches share.
+/// The maximum size, in bytes, of a memory block that several proposal batches share.
 const BLOCK_MAX: usize = 32 * 1024;
 
 /// The size of a cache line.
 const LINE: usize = 64;
-/// The maximum capacity of a payload list that is reused for the next batch.
+/// The list of payloads is reused for the next batch only if its capacity is at most this.
 const PIECES_MAX: usize = 1024;
 
-/// Memory for the payloads of the next batches. A separate block for each batch would cost two
-/// allocations, of sizes at which allocators are slow. A block stays allocated as long as any of
-/// its entries, so a single payload gets its own allocation. With many groups, most groups only
-/// ever get single payloads.
+/// A memory block that holds the payloads of several proposal batches. A separate block for each
+/// batch would cost two allocations, of a size at which allocators are slow. However, a single live
+/// entry keeps the whole block allocated. That would waste memory in a process with many groups
+/// that mostly get one payload at a time. So a batch with only one payload does not use this block.
 #[derive(Default)]
 pub(crate) struct PayloadBuffer {
     block: BytesMut,
@@ -46,8 +46,8 @@ impl PayloadBuffer {
     }
 }
 
-/// Allocates a block that starts at a cache line, so that payloads whose length is a multiple of
-/// the line size touch no extra line.
+/// Allocates a block that is aligned to a cache line. A payload whose length is a multiple of the
+/// cache line size then spans the fewest possible cache lines.
 fn aligned(bytes: usize) -> BytesMut {
     let mut block = BytesMut::with_capacity(bytes.saturating_add(LINE));
     let mut block = block.split_off(block.as_ptr().align_offset(LINE));
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn long_payload_list_is_not_reused() {
+    fn oversized_payload_list_is_freed_instead_of_reused() {
         let mut room = PayloadBuffer::default();
         room.pieces().reserve(PIECES_MAX + 1);
         assert_eq!(room.pieces().capacity(), 0);
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_batch_has_a_block_of_its_own() {
+    fn a_large_batch_of_payloads_gets_a_separate_allocation() {
         let mut room = PayloadBuffer::default();
         assert_eq!(room.take(BLOCK_MAX + 1, 2).capacity(), BLOCK_MAX + 1);
         assert_eq!(room.block.capacity(), 0);

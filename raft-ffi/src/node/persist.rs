@@ -1,14 +1,15 @@
 //! Persisting a Ready.
 //!
-//! raftcore_node_persist is all that a program with one group needs. A program with many groups in
-//! one folder writes the Readies of all of them, and then makes them durable with one sync:
+//! An application with one group needs only raftcore_node_persist. An application with many groups
+//! in one data folder writes the Ready of each group, and then makes all the writes durable with
+//! one sync:
 //!
 //!     for (i = 0; i < count; i++) raftcore_node_write(nodes[i], readies[i], NULL, 0, &error);
 //!     raftcore_folder_sync(folder, &error);
 //!
-//! After that it sends the messages_after_sync of each.
+//! After raftcore_folder_sync returns, the application sends the messages_after_sync of each Ready.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use raftcore::{Node, Ready, Snapshot};
 
@@ -23,14 +24,16 @@ use crate::storage::backend::Held;
 use crate::storage::group_data::{self, raftcore_record};
 use crate::storage::group_log::GroupLog;
 
-/// Stores snapshot, entries and hard state of the outstanding Ready. With a storage in a folder,
-/// they are durable when it returns, if must_sync is set; other calls on the node can run
-/// meanwhile. With the memory storage no payload is copied. Calling it twice is harmless.
+/// Stores the snapshot, entries and hard state of the outstanding Ready. If the storage is in a
+/// data folder and must_sync is set, the data is durable when this call returns. Other calls on the
+/// node can run during the disk write. With the memory storage, no payload is copied. Persisting a
+/// Ready twice is harmless.
 ///
-/// Fails with RAFTCORE_ERR_STALE_READY when ready is not the outstanding Ready,
-/// RAFTCORE_ERR_NOT_MEMORY when the storage is a table of callbacks. In a folder also with
-/// RAFTCORE_ERR_DISK_FULL: free some space and call it again. Or with RAFTCORE_ERR_STOPPED: the
-/// Ready is not durable, so send no more of its messages, and open the folder again.
+/// Persisting fails with RAFTCORE_ERR_STALE_READY when ready is not the outstanding Ready, and with
+/// RAFTCORE_ERR_NOT_MEMORY when the storage is implemented by callbacks. A storage in a data folder
+/// has two more errors. After RAFTCORE_ERR_DISK_FULL, free some space and repeat the call. After
+/// RAFTCORE_ERR_STOPPED, the Ready is not durable: send no more of its messages, and reopen the
+/// data folder.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_persist(
     node: *mut raftcore_node,
@@ -44,11 +47,12 @@ pub unsafe extern "C" fn raftcore_node_persist(
     })
 }
 
-/// Bit of parts: the snapshot.
+/// Flag for raftcore_node_persist_parts: store the snapshot.
 pub const RAFTCORE_PERSIST_SNAPSHOT: u32 = 1;
-/// Bit of parts: the entries. If the Ready has a snapshot, persist the snapshot first.
+/// Flag for raftcore_node_persist_parts: store the entries. If the Ready has a snapshot, persist
+/// the snapshot first.
 pub const RAFTCORE_PERSIST_ENTRIES: u32 = 2;
-/// Bit of parts: the hard state.
+/// Flag for raftcore_node_persist_parts: store the hard state.
 pub const RAFTCORE_PERSIST_HARD_STATE: u32 = 4;
 
 /// As raftcore_node_persist, but stores only the parts selected by RAFTCORE_PERSIST_ bits. It is
@@ -70,10 +74,10 @@ pub unsafe extern "C" fn raftcore_node_persist_parts(
     })
 }
 
-/// As raftcore_node_persist, but in a folder the data is durable only after the next
-/// raftcore_folder_sync, which several groups can share. The write is atomic, and never becomes
-/// durable without the earlier writes. The same write stores records, an array of count elements:
-/// see raftcore_storage_write_records.
+/// Like raftcore_node_persist, but does not sync a data folder: the data is durable only after the
+/// next raftcore_folder_sync, which several groups can share. The write is atomic, and never
+/// becomes durable before earlier writes do. records is an array of count application records that
+/// are stored in the same atomic write: see raftcore_storage_write_records.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_write(
     node: *mut raftcore_node,
@@ -87,7 +91,7 @@ pub unsafe extern "C" fn raftcore_node_write(
         // compared, never dereferenced.
         let (node, records) =
             unsafe { (locked_node::of(node)?, slice::array(records, count, "records")?) };
-        // SAFETY: as above.
+        // SAFETY: the caller guarantees that the pointers in each record are valid or NULL.
         let records = unsafe { group_data::values(records) }?;
         match node.backend().group_log() {
             Some(log) => write(node, log, ready, PERSIST_ALL, &records),
@@ -113,8 +117,9 @@ pub(crate) fn persist(
     if must_sync { Ok(log.folder.sync()?) } else { Ok(()) }
 }
 
-/// Writes parts of a Ready into the next batch of the folder. The node is not locked meanwhile,
-/// because a snapshot is written to disk immediately.
+/// Adds the selected parts of a Ready to the data folder's next write batch. A snapshot is not
+/// batched, but written to disk immediately. Because this can block, the node's lock is not held
+/// during the write.
 fn write(
     node: &Handle,
     log: &GroupLog,

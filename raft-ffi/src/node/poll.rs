@@ -21,8 +21,8 @@ use crate::storage::group_log::GroupLog;
 /// wake the waiting thread and join it first. Fails with RAFTCORE_ERR_READY_OUTSTANDING when the
 /// last Ready is not advanced.
 ///
-/// The Ready and everything it points to belongs to the node and is valid until it is given back,
-/// or the node is destroyed.
+/// The node owns the Ready and everything that it points to. This memory is valid until the Ready
+/// is advanced or released, or the node is destroyed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_poll_ready(
     node: *mut raftcore_node,
@@ -38,8 +38,9 @@ pub unsafe extern "C" fn raftcore_node_poll_ready(
     })
 }
 
-/// Wakes every raftcore_node_poll_ready that is waiting on this node. If none is waiting, the next
-/// one returns immediately. It may be called from any thread.
+/// Wakes every thread that is waiting in raftcore_node_poll_ready on this node. If no thread is
+/// waiting, the next raftcore_node_poll_ready returns immediately. This function may be called from
+/// any thread.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_wake(
     node: *mut raftcore_node,
@@ -59,12 +60,13 @@ pub unsafe extern "C" fn raftcore_node_wake(
 /// raftcore_node_has_ready returns 1, and not readable while a Ready is outstanding. It stays
 /// readable once the node is faulted: raftcore_node_ready then returns the error.
 ///
-/// The descriptor is created by the first call and belongs to the node, which closes it in
-/// raftcore_node_destroy: remove it from your event loop first. Watch it for reading and do nothing
-/// else with it; the library alone drains it. Fails with RAFTCORE_ERR_OS when there is no
-/// descriptor left.
+/// The first call of raftcore_node_ready_fd creates the file descriptor. The node owns the
+/// descriptor and closes it in raftcore_node_destroy, so remove it from your event loop first. Only
+/// watch the descriptor for readability; the library alone reads from it. Fails with
+/// RAFTCORE_ERR_OS when no file descriptor is available.
 ///
-/// On Windows it is a SOCKET, for select, WSAPoll, WSAEventSelect, libevent or libuv.
+/// On Windows the descriptor is a SOCKET, for use with select, WSAPoll, WSAEventSelect, libevent or
+/// libuv.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_ready_fd(
     node: *mut raftcore_node,
@@ -80,9 +82,9 @@ pub unsafe extern "C" fn raftcore_node_ready_fd(
 }
 
 /// For bindings only. Writes to word the address of an int32_t that mirrors the result of
-/// raftcore_node_has_ready, so that it can be polled without a call. Each call on the node updates
-/// the value before it returns. Read it with an atomic load if other threads use the node. It
-/// belongs to the node, until that is destroyed.
+/// raftcore_node_has_ready, so that a binding can poll without calling the library. Each call on
+/// the node updates the value before it returns. Read the value with an atomic load if other
+/// threads use the node. The node owns the int32_t, which is valid until the node is destroyed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_ready_word(
     node: *mut raftcore_node,
@@ -108,7 +110,8 @@ fn poll(node: &Handle, timeout_ms: i32) -> Result<*const raftcore_ready, Failure
     let mut locked = node.lock()?;
     let mut heard = None;
     loop {
-        // `take_ready` returns an error if the node is faulted or a Ready is outstanding.
+        // A faulted node or an outstanding Ready needs no separate check: `take_ready` returns an
+        // error in both cases.
         let state = locked.state();
         let taken = state.take_ready(None);
         if node.backend().group_log().is_some_and(GroupLog::has_missed) {
@@ -132,8 +135,8 @@ fn poll(node: &Handle, timeout_ms: i32) -> Result<*const raftcore_ready, Failure
 }
 
 impl State {
-    /// Returns the descriptor, and creates it on first use. Its readability is updated when the
-    /// call unlocks the node.
+    /// Returns the node's pollable file descriptor, and creates it on first use. The descriptor's
+    /// readability is updated when the node is unlocked.
     fn ready_fd(&mut self) -> Result<i32, Failure> {
         if let Some(signal) = &self.signal {
             return Ok(signal.fd());

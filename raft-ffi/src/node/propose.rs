@@ -5,7 +5,7 @@
 //! encoded. A committed change takes effect only when the program applies it, usually with
 //! raftcore_node_apply_conf_change_entry.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -35,18 +35,19 @@ pub const RAFTCORE_OUTCOME_REPLACED: raftcore_outcome = 2;
 
 /// Why a membership change was replaced by an empty entry.
 pub type raftcore_replace_reason = i32;
-/// The change was not replaced.
+/// The membership change was not replaced by an empty entry.
 pub const RAFTCORE_REPLACE_NONE: raftcore_replace_reason = 0;
 /// The log may contain an earlier change that is not applied yet.
 pub const RAFTCORE_REPLACE_PENDING: raftcore_replace_reason = 1;
-/// The configuration is joint and must be left first.
+/// The group is in a joint configuration, which it must leave before another change is allowed.
 pub const RAFTCORE_REPLACE_ALREADY_JOINT: raftcore_replace_reason = 2;
-/// The change leaves a joint configuration, but the configuration is not joint.
+/// The change asks to leave a joint configuration, but the current configuration is not joint.
 pub const RAFTCORE_REPLACE_NOT_JOINT: raftcore_replace_reason = 3;
 /// A reason that has no specific code.
 pub const RAFTCORE_REPLACE_OTHER: raftcore_replace_reason = 4;
 
-/// The result of a proposal or a membership change. The caller provides it and sets struct_size.
+/// The result of a proposal or a membership change. The caller allocates this struct and sets
+/// struct_size.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_proposed {
@@ -56,14 +57,15 @@ pub struct raftcore_proposed {
     pub outcome: raftcore_outcome,
     /// For a membership change that was replaced: a RAFTCORE_REPLACE_ constant.
     pub replace_reason: raftcore_replace_reason,
-    /// The term of the entries; zero when forwarded. A committed entry with the same index and term
-    /// is the proposed entry. If its term differs, the proposal was lost.
+    /// The term of the appended entries; zero if the proposal was forwarded to the leader. If the
+    /// entry that is committed at the proposal's index has this term, it is the proposed entry. If
+    /// it has another term, the proposal was lost.
     pub term: u64,
-    /// The index of the first entry; zero when forwarded.
+    /// The index of the first appended entry; zero if the proposal was forwarded to the leader.
     pub first: u64,
-    /// The index of the last entry; zero when forwarded.
+    /// The index of the last appended entry; zero if the proposal was forwarded to the leader.
     pub last: u64,
-    /// The leader to which the proposal was forwarded; otherwise zero.
+    /// The id of the leader to which the proposal was forwarded, or zero if it was not forwarded.
     pub leader: u64,
 }
 
@@ -111,7 +113,7 @@ pub unsafe extern "C" fn raftcore_node_propose_many(
             (locked_node::of(node)?, sized::optional_out(out, "out")?, payloads)
         };
         if let [payload] = payloads {
-            // SAFETY: as above.
+            // SAFETY: the caller guarantees that each payload's pointer is valid or NULL.
             let data = unsafe { slice::copy_slice(*payload, "payloads") }?;
             let proposed = node.call(|state| Ok(state.core.propose(data)?))?;
             write(out, proposed);
@@ -119,7 +121,7 @@ pub unsafe extern "C" fn raftcore_node_propose_many(
         }
         let proposed = node.call(|state| {
             let room = &mut state.payloads;
-            // SAFETY: as above.
+            // SAFETY: the caller guarantees that each payload's pointer is valid or NULL.
             let mut block = unsafe {
                 slice::gather_into(payloads.iter().copied(), "payloads", |bytes| {
                     room.take(bytes, payloads.len())
@@ -159,8 +161,9 @@ pub unsafe extern "C" fn raftcore_node_propose_packed(
     })
 }
 
-/// Splits a block into payloads and proposes them. All splitting comes first, because each split
-/// updates an atomic reference count, which would wait for any stores made between two splits.
+/// Splits a buffer into payloads and proposes them. Splitting off a payload updates an atomic
+/// reference count. An atomic update must wait for earlier memory writes to finish. Alternating
+/// between splitting and proposing would therefore be slow, so all the splitting comes first.
 #[inline]
 fn propose_block(
     state: &mut State,
@@ -177,14 +180,16 @@ fn propose_block(
     Ok(state.core.propose_checked(pieces.drain(..), bytes as u64)?)
 }
 
-/// A batch below this size cannot contain a payload that is too large.
+/// If a batch has fewer bytes than this, none of its payloads can exceed the size limit, so the
+/// payloads need not be checked one by one.
 const SMALL: usize = 1 << 30;
 
-/// Proposes a membership change. Only one unapplied change is in the log at a time. If a change is
+/// Proposes a membership change. The log holds only one unapplied change at a time. If a change is
 /// not allowed in the current configuration, the leader appends an empty entry instead, and out
-/// reports RAFTCORE_OUTCOME_REPLACED and the reason. out may be NULL. RAFTCORE_ERR_CONF_CHANGE when
-/// no node could ever apply it. The result of a forwarded change is not reported: if it does not
-/// appear among the committed entries in time, check the membership and propose it again.
+/// reports RAFTCORE_OUTCOME_REPLACED and the reason. out may be NULL. Fails with
+/// RAFTCORE_ERR_CONF_CHANGE when no node could ever apply the change. The result of a change that
+/// is forwarded to the leader is not reported: if the change is not committed within your timeout,
+/// check the membership and propose it again.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_propose_conf_change(
     node: *mut raftcore_node,
@@ -204,9 +209,10 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change(
     })
 }
 
-/// As raftcore_node_propose_conf_change, with a change that is encoded already: kind is the entry
-/// kind, and data is the output of raftcore_conf_change_encode. RAFTCORE_ERR_REFUSED when the bytes
-/// cannot be decoded. The entry has exactly these bytes.
+/// Proposes a membership change that is already encoded, and otherwise works like
+/// raftcore_node_propose_conf_change. Pass the entry kind and the bytes that
+/// raftcore_conf_change_encode produced. The log entry contains exactly these bytes. Fails with
+/// RAFTCORE_ERR_REFUSED when the bytes cannot be decoded.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_propose_conf_change_entry(
     node: *mut raftcore_node,
@@ -232,12 +238,13 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change_entry(
 }
 
 /// Applies the membership change in a committed entry whose kind is not RAFTCORE_ENTRY_NORMAL. Call
-/// it for every such entry, in order, before its Ready is advanced. Omitting the call rejects the
-/// change, and all members must make the same decision. A change that no node can apply is skipped,
-/// and logged. The new membership is written to conf_state, which may be NULL; the caller then owns
-/// it and frees it with raftcore_conf_state_destroy. Store it with the application's state: the
-/// next snapshot needs it. NULL is written when a snapshot that contains the change was stepped
-/// meanwhile: in that case take no snapshot of your own before that one is restored.
+/// it for every such entry, in order, before the entry's Ready is advanced. To veto a change, omit
+/// the call; all members must then veto that change. A change that is invalid is logged, and every
+/// node skips it. Unless the argument conf_state is NULL, the new membership is written to
+/// *conf_state. The caller owns that membership and frees it with raftcore_conf_state_destroy.
+/// Store the membership with the application's state, because the next snapshot needs it. If the
+/// node has meanwhile received a snapshot that already contains the change, *conf_state is set to
+/// NULL. In that case, take no snapshot of your own until the received snapshot is restored.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_apply_conf_change_entry(
     node: *mut raftcore_node,
@@ -270,12 +277,12 @@ fn give_applied(out: Out<*mut raftcore_conf_state>, applied: AppliedConfChange) 
     }
 }
 
-/// As raftcore_node_apply_conf_change_entry, with a change that the application decoded from the
-/// entry, and may have altered: a step whose node it sets to zero is rejected. Every member must
-/// alter it in the same way. With asynchronous storage writes apply the entry itself where you can:
-/// only the entry's index shows whether a newer snapshot contains the change already. The new
-/// membership is written to conf_state, which may be NULL; the caller then owns it and frees it
-/// with raftcore_conf_state_destroy.
+/// As raftcore_node_apply_conf_change_entry, but takes a change that the application has decoded
+/// from the entry and may have altered. To reject one step of the change, set that step's node id
+/// to zero. Every member must alter the change in the same way. With asynchronous storage writes,
+/// prefer raftcore_node_apply_conf_change_entry: only the entry's index shows whether a newer
+/// snapshot already contains the change. Unless conf_state is NULL, it receives the new membership.
+/// The caller owns that membership and frees it with raftcore_conf_state_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_apply_conf_change(
     node: *mut raftcore_node,

@@ -1,6 +1,6 @@
 //! Ready: what to persist, send and apply.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ptr;
 
@@ -18,11 +18,11 @@ use crate::node::persist::{self, PERSIST_ALL};
 use crate::node::ready_types::raftcore_ready;
 use crate::storage::backend::Held;
 
-/// Returns 1 if there is a Ready to take or the node is faulted, otherwise 0; or a raftcore_status
-/// below zero, when node is NULL or the call comes from inside a callback. While a Ready is
-/// outstanding it returns 0, except with asynchronous storage writes. After a 1,
-/// raftcore_node_ready may still write NULL, when the entries to be sent cannot be read. The call
-/// is cheap.
+/// Returns 1 if there is a Ready to take or the node is faulted, and 0 otherwise. Returns a
+/// negative raftcore_status when node is NULL or the call comes from inside a callback. While a
+/// Ready is outstanding it returns 0, except with asynchronous storage writes. Even after this
+/// function returns 1, raftcore_node_ready may write NULL if the entries to send cannot be read.
+/// The call is cheap.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_has_ready(node: *const raftcore_node) -> i32 {
     guard!(else RAFTCORE_ERR_PANIC, {
@@ -38,8 +38,8 @@ pub unsafe extern "C" fn raftcore_node_has_ready(node: *const raftcore_node) -> 
 /// last one is advanced. Fails with the storage's error when committed entries cannot be read: call
 /// again.
 ///
-/// The Ready and everything it points to belongs to the node and is valid until it is given back,
-/// or the node is destroyed.
+/// The node owns the Ready and everything that it points to. This memory is valid until the Ready
+/// is advanced or released, or the node is destroyed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_ready(
     node: *mut raftcore_node,
@@ -73,15 +73,15 @@ pub unsafe extern "C" fn raftcore_node_advance(
     })
 }
 
-/// For bindings only. Gives back a Ready and takes the next one in a single call. ready is
-/// advanced, or released with asynchronous storage writes; it may be NULL if there is none to give
-/// back. Writes the address of the next Ready to next, or NULL when there is nothing to do. Fails
-/// as raftcore_node_advance or raftcore_node_release do, and then ready is still outstanding. If
-/// ready was given back but the next Ready cannot be built, the call writes NULL, and
-/// raftcore_node_ready returns the error.
+/// For bindings only. Finishes one Ready and takes the next in a single call. The Ready passed as
+/// ready is advanced, or released if the node uses asynchronous storage writes. Pass NULL if there
+/// is no Ready to finish. The call writes the address of the next Ready to next, or NULL when there
+/// is nothing to do. If finishing fails, the call returns the error of raftcore_node_advance or
+/// raftcore_node_release, and ready stays outstanding. If only building the next Ready fails, the
+/// call writes NULL to next, and a later call of raftcore_node_ready returns the error.
 ///
-/// The next Ready and everything it points to belongs to the node and is valid until it is given
-/// back in turn, or the node is destroyed.
+/// The node owns the Ready that this call returns in `next`, and everything that the Ready points
+/// to. This memory is valid until that Ready is advanced or released, or the node is destroyed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_next(
     node: *mut raftcore_node,
@@ -99,14 +99,15 @@ pub unsafe extern "C" fn raftcore_node_next(
     })
 }
 
-/// As raftcore_node_next, for members in one process: a message of the next Ready whose receiver is
-/// among nodes is delivered before this call returns, and is not in the Ready. nodes is an array of
-/// count members in any order; NULL elements are skipped. messages_after_sync are delivered like
-/// this only with auto_persist, because then the storage already has the state that they
-/// acknowledge. A message that a member refuses is lost, as on a network.
+/// As raftcore_node_next, for members that run in one process. The argument `nodes` is an array of
+/// `count` members in any order; NULL elements are skipped. If a message of the next Ready is
+/// addressed to one of these members, this call delivers the message and removes it from the Ready.
+/// The messages in messages_after_sync are delivered only if auto_persist is set. They acknowledge
+/// state that must be stored first, and without auto_persist that state is not stored yet. If a
+/// member refuses a message, the message is lost, as on a network.
 ///
-/// The next Ready and everything it points to belongs to the node and is valid until it is given
-/// back in turn, or the node is destroyed.
+/// The node owns the Ready that is returned in *next, and everything that it points to. This memory
+/// is valid until that Ready is advanced or released, or the node is destroyed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_next_among(
     node: *mut raftcore_node,
@@ -124,7 +125,7 @@ pub unsafe extern "C" fn raftcore_node_next_among(
             (locked_node::of(node)?, nodes, Out::required(next, "next")?)
         };
         Delivery::check(nodes)?;
-        // SAFETY: the caller guarantees that `nodes` is valid or NULL.
+        // SAFETY: the caller guarantees that each element of `nodes` is valid or NULL.
         let mut delivery = unsafe { Delivery::to(nodes) };
         let next = node.call(|state| state.next_ready(ready, Some(&mut delivery)))?;
         let take = |state: &mut State| state.take_next(Some(&mut delivery));
@@ -155,7 +156,7 @@ pub unsafe extern "C" fn raftcore_node_describe_ready(
 }
 
 impl State {
-    /// Takes the next Ready: its address, or NULL.
+    /// Takes the next Ready and returns its address, or NULL if there is none.
     #[inline]
     pub(crate) fn take_ready(
         &mut self,
@@ -179,8 +180,10 @@ impl State {
         if manner.auto_persist {
             is_durable = persist_own(&mut self.core, &mut ready, &mut persisted).is_ok();
             if !is_durable {
-                // The program's own writes to the storage conflict with this Ready. It cannot be
-                // advanced, and raftcore_node_persist returns the error.
+                // `auto_persist` failed, because the application has made its own writes to the
+                // storage that conflict with this Ready. Return the Ready unpersisted. The
+                // application cannot advance it, and gets the error when it calls
+                // raftcore_node_persist.
                 slot.restore(&mut ready);
             }
         }
@@ -201,8 +204,9 @@ impl State {
         }
         let Some(ready) = slot.take() else { return Ok(()) };
         let result = self.core.advance(ready);
-        // If advancing failed, take the same Ready from the core again, so that the pointers into
-        // it stay valid.
+        // After a failure, the C caller's pointers into the Ready must stay valid. But `advance`
+        // has moved the Ready into the core, which keeps it on failure. So take the same Ready out
+        // again, and return it to `slot`, which holds it for the C caller.
         let returned = if result.is_err() { self.core.ready().ok().flatten() } else { None };
         match returned {
             Some(ready) => slot.put_back(ready),
@@ -223,7 +227,9 @@ impl State {
         Ok(())
     }
 
-    /// Advances or releases the given Ready, if there is one, and takes the next.
+    /// Finishes the Ready at `address`, unless that is NULL, and takes the next Ready. Finishing
+    /// normally means advancing. With asynchronous storage writes, the Ready is only freed, because
+    /// storage responses report the progress.
     #[inline]
     fn next_ready(
         &mut self,
@@ -241,8 +247,9 @@ impl State {
         self.take_next(delivery)
     }
 
-    /// Takes the next Ready after the previous one was advanced or released. If that fails, it
-    /// returns NULL, and the next `raftcore_node_ready` returns the error.
+    /// Returns the next Ready, once the previous Ready was advanced or released. If building the
+    /// Ready fails, this function returns NULL, and leaves the error for the next
+    /// `raftcore_node_ready` call to report.
     fn take_next(
         &mut self,
         delivery: Option<&mut Delivery<'_>>,
@@ -258,7 +265,8 @@ impl State {
     }
 }
 
-/// Writes a new Ready to the memory storage, and moves its entries there if possible.
+/// Writes a new Ready to the memory storage. Unless the Ready has a snapshot, its entries are moved
+/// to the storage rather than copied.
 #[inline]
 fn persist_own(
     core: &mut Node<Held>,

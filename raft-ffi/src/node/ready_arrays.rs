@@ -1,9 +1,11 @@
 //! The C arrays of a Ready: entries, messages and snapshots. They are refilled for each Ready.
 //!
-//! Every array is sized before a pointer into it is taken.
+//! Each array reserves its full capacity before any pointer into it is taken, so that no
+//! reallocation invalidates a pointer.
 //!
-//! The C view of an entry is built once, when the entry is to be persisted. Messages reuse that
-//! view, and so does the later Ready in which the entry is committed.
+//! The C view (`raftcore_entry`) of an entry is built once, for the Ready that asks the application
+//! to persist the entry. The view is reused for messages that carry the entry, and for the later
+//! Ready that returns the entry as committed.
 
 use std::ops::Range;
 use std::ptr;
@@ -23,43 +25,49 @@ use crate::values::snapshot::{SnapshotView, raftcore_snapshot};
 /// The arrays of one Ready.
 #[derive(Default)]
 pub(crate) struct Arrays {
-    /// The `RAFTCORE_FORM_` bits that select the forms of messages.
+    /// The `RAFTCORE_FORM_` bits, which select whether messages are returned as encoded bytes, as
+    /// struct fields, or both.
     forms: u32,
-    /// Views of the entries most recently handed out for persisting, by this Ready or an earlier
-    /// one.
+    /// C views of the entries that were most recently handed to the application for persisting, by
+    /// the current Ready or by an earlier one.
     stored: Vec<raftcore_entry>,
-    /// The entries that `stored` points to. This keeps them alive after their Ready is given back.
+    /// The entries that the views in `stored` point to. Holding them here keeps the views valid
+    /// after the Ready that contained the entries is advanced or released.
     kept: Entries,
-    /// The number of the Ready that `stored` came from.
+    /// The sequence number of the Ready that handed out the entries in `stored`.
     brought: u64,
-    /// Entries that are in this Ready and not in `stored`.
+    /// C views of the current Ready's remaining entries: those that `stored` does not cover.
     others: Views,
     read_states: Vec<raftcore_read_state>,
     messages: Vec<raftcore_message>,
     /// The snapshots in messages.
     snapshots: Vec<SnapshotView>,
-    /// Storage responses converted to flat messages, kept alive for their C views.
+    /// Storage responses, converted to the wire layout of a message. They are kept because the C
+    /// views in `messages` point to their contexts.
     flats: Vec<schema::Message>,
     /// The encoded messages, one after the other.
     encoded: BytesMut,
     encoded_ends: Vec<usize>,
 }
 
-/// Entries in C's form.
+/// The C views (`raftcore_entry` structs) of log entries.
 #[derive(Default)]
 struct Views {
     items: Vec<raftcore_entry>,
-    /// The entry ranges that already have views. A leader sends the same range to each follower.
+    /// The ranges of entries that are already converted to C structs in `items`. A leader often
+    /// sends the same range to several followers, and those messages then share the converted
+    /// entries.
     known: Vec<Known>,
 }
 
-/// A contiguous range of the core's entries, and the position of its first view.
+/// A slice of the core's entries whose C views (`raftcore_entry`) are already built. The views
+/// begin at `Views::items[start]`.
 struct Known {
     run: *const [Entry],
     start: usize,
 }
 
-/// The contents of the storage threads' work, apart from its messages.
+/// The inputs for building the storage responses of a Ready, with asynchronous storage writes.
 pub(crate) struct Work<'a> {
     pub(crate) awaited: &'a mut Awaited,
     /// The snapshot to persist.
@@ -109,7 +117,8 @@ impl Arrays {
         }
     }
 
-    /// Builds views of the entries to persist. The storage may then move the entries out of the
+    /// Builds the C views of the entries that `ready` asks to persist, and keeps a clone of those
+    /// entries. The views therefore stay valid if the storage later moves the entries out of the
     /// Ready.
     #[inline]
     pub(crate) fn store(&mut self, ready: &Ready) {
@@ -124,19 +133,22 @@ impl Arrays {
         self.kept = ready.entries.clone();
     }
 
-    /// Returns the views in `stored` if they came from the Ready with this number.
+    /// Returns the C views (`raftcore_entry` structs) of the entries to persist in the Ready with
+    /// this number. Returns an empty slice if the cached views belong to another Ready.
     #[inline]
     pub(crate) fn stored(&self, number: u64) -> &[raftcore_entry] {
         if self.brought == number { &self.stored } else { &[] }
     }
 
-    /// Returns a Ready's entries if they were moved out of it.
+    /// Returns a clone of the entries of `ready` if they have been moved to `self.kept`, and `None`
+    /// otherwise.
     pub(crate) fn taken_from(&self, ready: &Ready) -> Option<Entries> {
         let is_taken = ready.entries.is_empty() && self.brought == ready.number();
         is_taken.then(|| self.kept.clone())
     }
 
-    /// Returns the range in `stored` that holds the views of these entries, if there is one.
+    /// Returns the range of `self.stored` that already holds the C views (`raftcore_entry` structs)
+    /// of `entries`, if there is one.
     #[inline]
     fn find_stored(&self, entries: &Entries) -> Option<Range<usize>> {
         let known = Known { run: one_run(&self.kept)?, start: 0 };
@@ -144,7 +156,8 @@ impl Arrays {
         Some(first..first + entries.len())
     }
 
-    /// Returns C views of these entries, and builds them only if none exist yet.
+    /// Returns C views of these entries. Reuses existing views if there are any, and builds new
+    /// ones otherwise.
     pub(crate) fn add_entries(&mut self, entries: &Entries) -> &[raftcore_entry] {
         if entries.is_empty() {
             return &[];
@@ -160,8 +173,9 @@ impl Arrays {
         self.others.add(entries)
     }
 
-    /// As `add_entries`, but also reserves the capacity. It is for a Ready that has only committed
-    /// entries.
+    /// Returns C views of the entries, for a Ready that contains only committed entries. The views
+    /// may still exist from when the entries were handed out for storing. If so, they are reused.
+    /// Otherwise new views overwrite `self.others`.
     #[inline]
     pub(crate) fn only_entries(&mut self, entries: &Entries) -> &[raftcore_entry] {
         if entries.is_empty() {
@@ -183,7 +197,9 @@ impl Arrays {
         &self.messages[start..]
     }
 
-    /// Adds the messages that the append thread and the apply thread send when they are done.
+    /// Builds C views of the replies to this Ready's storage work, in `self.messages`. Returns two
+    /// lists. The append thread delivers the first list after it has written to the log. The apply
+    /// thread delivers the second list after it has applied the entries.
     pub(crate) fn add_storage_work(
         &mut self,
         ready: &Ready,
@@ -204,7 +220,8 @@ impl Arrays {
         (raftcore_messages::of(append), raftcore_messages::of(apply))
     }
 
-    /// Returns the position of the message that this view belongs to.
+    /// Returns the position of `view` in `self.messages`, or `None` if it does not point to an
+    /// element of that array.
     pub(crate) fn message_number(&self, view: *const raftcore_message) -> Option<usize> {
         let offset = view.addr().checked_sub(self.messages.as_ptr().addr())?;
         let size = size_of::<raftcore_message>();
@@ -219,7 +236,7 @@ impl Arrays {
         if let (true, Some(carried)) = (has_fields, raftcore_message::entries_of(message)) {
             entries = self.add_entries(carried);
         }
-        // Fill the view in place, because it is large and a move would be costly.
+        // Fill the C message struct in place, because it is large and a move would be costly.
         let Some(view) = raftcore_message::add_empty(&mut self.messages) else { return };
         view.show(message);
         if let Some(end) = self.encoded_ends.get(number) {
@@ -238,7 +255,8 @@ impl Arrays {
         }
     }
 
-    /// Adds the view of a storage response, which the program returns to the node.
+    /// Adds the C view of a storage response. The application passes this response back to the node
+    /// when the storage work is done.
     fn add_response(&mut self, response: &LocalResponse, work: &mut Work<'_>) {
         let mut flat = response.to_flat();
         let mut view = raftcore_message::of_flat(&flat);
@@ -252,7 +270,8 @@ impl Arrays {
                 view.entries = work.committed;
             }
         }
-        // Moving `flat` does not move the bytes of its context.
+        // `view.context` stays valid, because moving `flat` does not move the bytes of
+        // `flat.context`.
         self.flats.push(flat);
         self.messages.push(view);
     }
@@ -282,7 +301,8 @@ impl Views {
         &self.items[start..]
     }
 
-    /// Returns the position of the first C view of these entries, if they have C views.
+    /// If the entries in `run` were already converted to `raftcore_entry` structs, returns the
+    /// position of the first of those structs in `items`.
     #[inline]
     fn find(&self, run: &[Entry]) -> Option<usize> {
         self.known.iter().find_map(|known| known.start_of(run))
@@ -290,7 +310,8 @@ impl Views {
 }
 
 impl Known {
-    /// Returns the position of the first view of `run`, if `run` lies within this range.
+    /// Returns the position in `Views::items` at which the C views of the entries in `run` start.
+    /// These views exist only if `run` is a subslice of `self.run`. Returns `None` otherwise.
     #[inline]
     fn start_of(&self, run: &[Entry]) -> Option<usize> {
         let first = self.run.cast::<Entry>().addr();
@@ -299,7 +320,8 @@ impl Known {
     }
 }
 
-/// The totals of what a Ready's messages carry, for reserving capacity.
+/// The numbers of messages in a Ready, and of entries and snapshots in those messages. Used to
+/// reserve array capacity.
 #[derive(Default)]
 struct Counts {
     messages: usize,

@@ -1,9 +1,10 @@
-//! The memory of Readies on the C side. A node that advances its Readies has one at a time, and
-//! refills one set of arrays, so the steady state allocates nothing. With asynchronous storage
-//! writes, each outstanding Ready has its own set.
+//! The memory that backs the Readies handed to C. Normally a node has one Ready at a time and
+//! reuses one set of arrays, so it allocates nothing in the steady state. With asynchronous storage
+//! writes, each outstanding Ready has its own set of arrays.
 //!
-//! The `raftcore_ready` struct alternates between two addresses, so that a pointer to the previous
-//! Ready is recognised as stale.
+//! Consecutive Readies alternate between two addresses for their `raftcore_ready` struct. If the
+//! application passes a pointer to the previous Ready, the address therefore shows that the pointer
+//! is stale.
 
 use raftcore::{Message, Ready, Reply};
 
@@ -20,26 +21,28 @@ use crate::values::snapshot::SnapshotView;
 /// The memory of one node's Readies.
 pub(crate) struct ReadyMemory {
     pub(crate) manner: Manner,
-    /// The only slot, unless several Readies are outstanding at the same time.
+    /// The slot that is used whenever it is free. The slots in `more` are needed only when several
+    /// Readies are outstanding at the same time.
     first: Slot,
     more: Vec<Slot>,
 }
 
 /// The memory of one Ready.
 pub(crate) struct Slot {
-    /// Two `raftcore_ready` structs that consecutive Readies use alternately.
+    /// Consecutive Readies alternate between these two `raftcore_ready` structs, so that a pointer
+    /// to the previous Ready can be recognised as stale. `heads[0]` is the current one.
     heads: [Box<Head>; 2],
     outstanding: Option<Ready>,
-    /// Which parts were put into the memory storage: `RAFTCORE_PERSIST_` bits.
+    /// The parts of the Ready that are already written to the storage, as `RAFTCORE_PERSIST_` bits.
     pub(crate) persisted: u32,
     arrays: Arrays,
 }
 
-// SAFETY: the pointers lead into this value's own arrays and into the counted payloads of
-// `outstanding`, which live as long as it does.
+// SAFETY: the raw pointers point into this slot's own arrays and into the reference-counted
+// payloads of `outstanding`. Both live as long as the slot.
 unsafe impl Send for Slot {}
 
-/// A `raftcore_ready`, with the single values that it points to.
+/// A `raftcore_ready`, with the soft state, hard state and snapshot that it points to.
 struct Head {
     ready: raftcore_ready,
     soft_state: raftcore_soft_state,
@@ -52,7 +55,8 @@ impl ReadyMemory {
         Self { manner, first: Slot::new(), more: Vec::new() }
     }
 
-    /// Whether the outstanding Ready must be advanced before another can be taken.
+    /// Whether no further Ready can be taken. Without asynchronous storage writes, that is the case
+    /// while one Ready is outstanding.
     pub(crate) fn is_full(&self) -> bool {
         !self.manner.is_async && self.first.outstanding.is_some()
     }
@@ -117,7 +121,8 @@ impl Slot {
         self.outstanding.as_ref().ok_or_else(|| Failure::new(RAFTCORE_ERR_STALE_READY, text))
     }
 
-    /// Returns the core's message behind a view in the outstanding Ready.
+    /// Returns the core's `Message` that corresponds to the C struct `view` in the outstanding
+    /// Ready.
     pub(crate) fn message(&self, view: *const raftcore_message) -> Result<&Message, Failure> {
         let text = "the message is not an outgoing message of this Ready";
         let number = self.arrays.message_number(view);
@@ -125,8 +130,8 @@ impl Slot {
         found.ok_or_else(|| Failure::new(RAFTCORE_ERR_STALE_READY, text))
     }
 
-    /// Returns the core's messages behind a list in the outstanding Ready, except for local storage
-    /// responses.
+    /// Returns the core's `Message` for each element of `views`, except for local storage
+    /// responses. `views` must be one of the outstanding Ready's lists of outgoing messages.
     #[inline]
     pub(crate) fn travelling(
         &self,
@@ -153,7 +158,8 @@ impl Slot {
         Ok(messages.iter().chain(replies))
     }
 
-    /// Takes the outstanding Ready out to advance it. The C views stay unchanged.
+    /// Removes the outstanding Ready from this slot, so that it can be advanced. The C structs that
+    /// point into the Ready are unchanged.
     #[inline]
     pub(crate) const fn take(&mut self) -> Option<Ready> {
         self.outstanding.take()
@@ -177,13 +183,15 @@ impl Slot {
         })
     }
 
-    /// Builds the views of a new Ready's entries. The entries may then be moved out of the Ready.
+    /// Builds the C views of a new Ready's entries. After this call, the entries may be moved out
+    /// of the Ready.
     #[inline]
     pub(crate) fn store(&mut self, ready: &Ready) {
         self.arrays.store(ready);
     }
 
-    /// Puts the entries that were moved out back into the Ready.
+    /// Persisting may move the entries out of `ready` and into the storage. If it did, this method
+    /// puts the entries back into `ready`.
     #[cold]
     pub(crate) fn restore(&self, ready: &mut Ready) {
         if let Some(entries) = self.arrays.taken_from(ready) {
@@ -197,8 +205,8 @@ impl Slot {
         self.heads[0].ready.empty();
     }
 
-    /// Makes a new Ready the outstanding one, and returns its address. `store` has already built
-    /// its entry views.
+    /// Makes `ready` the outstanding Ready, and returns the address of its C struct. `store` must
+    /// already have built the C views of its entries.
     pub(crate) fn fill(
         &mut self,
         ready: Ready,
@@ -240,11 +248,13 @@ impl Slot {
 fn not_outstanding() -> Failure {
     Failure::new(
         RAFTCORE_ERR_STALE_READY,
-        "the Ready is not outstanding: it was given back, or belongs to another node",
+        "the Ready is not outstanding: it was already advanced or released, or belongs to \
+         another node",
     )
 }
 
-/// Returns the Ready's message at this position, counted in the order of the C views.
+/// Returns the Ready's message with index `number`. Messages are numbered as in the C arrays: first
+/// `messages`, then the messages that must wait for the sync.
 fn nth_message(ready: &Ready, number: usize) -> Option<&Message> {
     let Some(number) = number.checked_sub(ready.messages.len()) else {
         return ready.messages.get(number);
@@ -281,14 +291,16 @@ impl Head {
         }
     }
 
-    /// Fills in the Ready's arrays. The views of the entries to persist must exist already.
+    /// Fills in the arrays of the C Ready. The caller must already have converted the entries to
+    /// persist into their C structs.
     #[inline(never)]
     fn fill_all(&mut self, arrays: &mut Arrays, ready: &Ready, forms: u32, awaited: &mut Awaited) {
         let view = &mut self.ready;
         arrays.reserve(ready, forms);
         view.committed.show(arrays.add_entries(&ready.committed));
         view.messages.show(arrays.add_messages(&ready.messages));
-        // One of the two lists is empty, depending on `async_storage_writes`.
+        // With `async_storage_writes`, `ready.messages_after_sync` is empty, and `add_storage_work`
+        // below fills `view.messages_after_sync` from `ready.append`.
         view.messages_after_sync.show(arrays.add_messages(&ready.messages_after_sync));
         if ready.append.is_some() || ready.apply.is_some() {
             let (snapshot, committed) = (view.snapshot, view.committed);
@@ -302,14 +314,15 @@ impl Head {
     }
 }
 
-/// Whether the Ready has any of the values that `show_rare` fills in.
+/// Whether the Ready has a soft state or a snapshot. These are the rarely set fields that
+/// `show_rare` fills in.
 #[inline]
 fn has_rare(ready: &Ready) -> bool {
     ready.soft_state.is_some() || ready.snapshot.is_some()
 }
 
-/// Whether the Ready has more than entries. Messages that were delivered within the process do not
-/// count.
+/// Whether the Ready has messages, read states or work for the storage threads. Messages that were
+/// already delivered directly to other nodes in this process do not count.
 #[inline]
 fn has_much(ready: &Ready) -> bool {
     !(ready.messages.is_empty()

@@ -1,8 +1,8 @@
 //! The file descriptor that is readable while there is a Ready to take.
 //!
-//! It is an eventfd on Linux, a pipe on other Unix systems, and a socket pair on Windows. Only this
-//! module writes and drains it, and only when its state changes, so a busy node costs no system
-//! call per message.
+//! The pollable descriptor is an eventfd on Linux, a pipe on other Unix systems, and a socket pair
+//! on Windows. Only this module writes to and drains the descriptor, and only when its readability
+//! must change. A busy node therefore makes no system call per message.
 
 use crate::abi::failure::Failure;
 
@@ -45,9 +45,9 @@ mod system {
         write_fd: i32,
     }
 
-    // An eventfd is read and written in units of eight bytes, which also works for a pipe. The
-    // descriptors are non-blocking and have room for eight bytes, so there is no error that could
-    // be handled here.
+    // All reads and writes are eight bytes long, as an eventfd requires; a pipe accepts that size
+    // too. Their results are ignored: the descriptors are non-blocking and have room for eight
+    // bytes, so no error can occur that this code could handle.
     impl Signal {
         pub(super) fn new() -> Result<Self, Failure> {
             let [read_fd, write_fd] = open()?;
@@ -66,7 +66,7 @@ mod system {
 
         pub(super) fn silence(&self) {
             let mut word = [0; 8];
-            // SAFETY: as above.
+            // SAFETY: we own the open descriptor, and the buffer has the given length.
             unsafe { libc::read(self.read_fd, word.as_mut_ptr().cast(), word.len()) };
         }
     }
@@ -117,8 +117,9 @@ mod system {
 
     use super::Failure;
 
-    /// The timeout for draining the socket. A byte sent over loopback arrives within microseconds,
-    /// or never if the application has wrongly read it.
+    /// How long to wait for the signal byte when draining the socket. A byte sent over loopback
+    /// arrives within microseconds. The timeout is needed because the application may have consumed
+    /// the byte by mistakenly reading from the socket.
     const ARRIVES_WITHIN: Duration = Duration::from_millis(100);
 
     pub(super) struct Signal {
@@ -131,7 +132,8 @@ mod system {
     impl Signal {
         pub(super) fn new() -> Result<Self, Failure> {
             let [reader, writer] = pair().map_err(|error| Failure::io("socket pair", &error))?;
-            // Windows handles fit in 32 bits, so that 32-bit and 64-bit programs can share them.
+            // The socket handle fits in an `i32`: Windows keeps handles within 32 bits, so that
+            // 32-bit and 64-bit processes can share them.
             let fd = i32::try_from(reader.as_raw_socket())
                 .map_err(|_| Failure::io("socket pair", &ErrorKind::Unsupported.into()))?;
             Ok(Self { reader, fd, writer })
@@ -142,7 +144,7 @@ mod system {
         }
 
         pub(super) fn raise(&self) {
-            // One byte fits into the socket's empty buffer.
+            // The result is ignored, because one byte always fits into the socket's empty buffer.
             let _ = (&self.writer).write(&[1]);
         }
 
@@ -168,7 +170,8 @@ mod system {
                 break accepted;
             }
         };
-        // Child processes would inherit an accepted socket, but not a clone of it.
+        // Child processes must not inherit this socket. On Windows they would inherit the accepted
+        // socket, but `try_clone` creates a handle that is not inheritable.
         let writer = accepted.try_clone()?;
         reader.set_nonblocking(true)?;
         writer.set_nonblocking(true)?;

@@ -1,6 +1,6 @@
 //! The C types of a Ready and its parts.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ptr;
 
@@ -13,13 +13,14 @@ use crate::values::snapshot::raftcore_snapshot;
 
 /// The role of a node.
 pub type raftcore_role = i32;
-/// Follows the leader of its term, if there is one.
+/// A follower: follows the leader of the current term, if there is one.
 pub const RAFTCORE_ROLE_FOLLOWER: raftcore_role = 0;
-/// Asks for votes.
+/// A candidate: requests votes to become the leader.
 pub const RAFTCORE_ROLE_CANDIDATE: raftcore_role = 1;
-/// Replicates its log.
+/// The leader: replicates its log to the other members.
 pub const RAFTCORE_ROLE_LEADER: raftcore_role = 2;
-/// Asks whether it would win an election, before it raises its term.
+/// A pre-candidate: runs a pre-vote to learn whether it could win an election, before it increments
+/// its term.
 pub const RAFTCORE_ROLE_PRE_CANDIDATE: raftcore_role = 3;
 
 /// The leader and the role, which help an application to route requests. They are not persisted.
@@ -62,22 +63,25 @@ pub struct raftcore_read_states {
 /// The work that the application must do for a node. Do these steps in order, and skip any that is
 /// empty:
 ///
-/// 1. send messages: these need not wait for the disk (a leader's appends);
-/// 2. persist snapshot, entries and hard_state with raftcore_node_persist. An application with a
-///    log of its own writes them there first, in this order, in one transaction if it can, and
-///    syncs if must_sync;
-/// 3. send messages_after_sync, which require step 2 to be durable;
-/// 4. restore the application from snapshot, then apply committed in order: pass normal entries to
-///    the application, and all others to raftcore_node_apply_conf_change_entry;
+/// 1. send the Ready's messages (for example a leader's appends), which need not wait for the disk
+///    write;
+/// 2. persist snapshot, entries and hard_state with raftcore_node_persist. An application that has
+///    its own log first writes these three to that log, in this order and if possible in one
+///    transaction, and syncs if must_sync is set;
+/// 3. send messages_after_sync, once the snapshot, entries and hard_state of step 2 are durable;
+/// 4. restore the application's state from snapshot, then apply the committed entries in order:
+///    pass normal entries to the application, and membership changes to
+///    raftcore_node_apply_conf_change_entry;
 /// 5. answer the reads in read_states whose index is applied;
 /// 6. raftcore_node_advance.
 ///
-/// The Ready and everything it points to belongs to the node and is valid until it is given back,
-/// or the node is destroyed. Other calls may be made meanwhile, from this thread or another. Later
-/// releases may append fields: struct_size shows which fields the library has.
+/// The node owns the Ready and everything that it points to. This memory is valid until the Ready
+/// is advanced or released, or the node is destroyed. While the Ready is outstanding, any thread
+/// may make other calls on the node. Later releases may append fields: struct_size shows which
+/// fields the library has.
 #[repr(C)]
 pub struct raftcore_ready {
-    /// The size of this struct in the library.
+    /// The size of this struct as the library was compiled, in bytes.
     pub struct_size: usize,
     /// The sequence number of this Ready on its node, counted from 1.
     pub number: u64,
@@ -99,15 +103,17 @@ pub struct raftcore_ready {
     pub messages_after_sync: raftcore_messages,
     /// Reads that can be answered once their index is applied.
     pub read_states: raftcore_read_states,
-    /// 1: step 2 must be synced to disk before step 3. 0: a write without a sync is enough, because
-    /// the node can learn the lost state again.
+    /// 1 if snapshot, entries and hard_state must be synced to disk before messages_after_sync are
+    /// sent. 0 if a write without a sync is enough, because the node can relearn any state that a
+    /// crash loses.
     pub must_sync: u32,
     /// Reserved; always zero.
     pub reserved: u32,
-    /// Only with asynchronous storage writes: the messages to pass on after committed is applied.
+    /// Messages to dispatch after the committed entries are applied. Used only with asynchronous
+    /// storage writes.
     pub messages_after_apply: raftcore_messages,
-    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
-    /// size.
+    /// Explicit trailing padding on 32-bit ARM. Without it, a field added later could fit into the
+    /// implicit padding, and leave the struct's size unchanged.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
 }
@@ -132,7 +138,8 @@ impl raftcore_ready {
         unused: 0,
     };
 
-    /// Resets this Ready to `EMPTY` in place. Copying `EMPTY` would compile to a function call.
+    /// Resets this Ready to `EMPTY` in place. It writes the fields directly, because assigning
+    /// `EMPTY` would compile to a function call.
     #[inline]
     pub(crate) fn empty(&mut self) {
         // SAFETY: all zeros is a valid value, because the struct has only integers and pointers.

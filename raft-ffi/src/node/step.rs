@@ -1,11 +1,11 @@
 //! Stepping received messages.
 //!
-//! Pass each message from a peer to raftcore_node_step, as it was received. The other calls of this
-//! chapter are for batches, for custom message formats, and for members in one process. If the node
-//! refuses a message, the call returns RAFTCORE_ERR_REFUSED and the node does not change: no input
-//! can harm it.
+//! Pass each message from a peer to raftcore_node_step, as it was received. The other functions in
+//! this section are for batches, for custom message formats, and for members in one process. If the
+//! node refuses a message, the call returns RAFTCORE_ERR_REFUSED and the node is unchanged. No
+//! input can harm the node.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -24,8 +24,8 @@ use crate::storage::backend::Held;
 use crate::values::message::{self, raftcore_message, raftcore_messages};
 
 /// Passes an encoded message from a peer to the node. The bytes are copied. RAFTCORE_ERR_REFUSED
-/// means that the node did not accept the message, and the error's detail gives the reason: drop it
-/// and continue.
+/// means that the node did not accept the message, and the error's detail gives the reason. In that
+/// case, drop the message and continue.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step(
     node: *mut raftcore_node,
@@ -58,7 +58,7 @@ pub unsafe extern "C" fn raftcore_node_step_many(
         // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, messages) =
             unsafe { (locked_node::of(node)?, slice::copy_many(messages, count, "messages")?) };
-        // SAFETY: as above: `statuses` is NULL or an array of `count`.
+        // SAFETY: the caller guarantees that `statuses` is NULL or an array of `count` elements.
         unsafe { step_each(node, messages, statuses, Node::step_encoded) }
     })
 }
@@ -80,15 +80,15 @@ pub unsafe extern "C" fn raftcore_node_step_packed(
         let (node, messages) =
             unsafe { (locked_node::of(node)?, slice::packed(bytes, len, lengths, count)?) };
         let messages = messages.copy();
-        // SAFETY: as above: `statuses` is NULL or an array of `count`.
+        // SAFETY: the caller guarantees that `statuses` is NULL or an array of `count` elements.
         unsafe { step_each(node, messages, statuses, Node::step_encoded) }
     })
 }
 
-/// Steps messages that are given as structs. It is for members in one process, and for transports
-/// with their own wire format. stride is sizeof(raftcore_message). All data that the messages point
-/// to is copied; encoded is ignored, response_number must be zero. Otherwise as
-/// raftcore_node_step_many.
+/// Steps messages that are given as structs. Use it for members in one process, and for transports
+/// with their own wire format. The array's stride is sizeof(raftcore_message). All data that the
+/// messages point to is copied. In each message, the field encoded is ignored and response_number
+/// must be zero. In all other respects it behaves as raftcore_node_step_many.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step_messages(
     node: *mut raftcore_node,
@@ -100,7 +100,8 @@ pub unsafe extern "C" fn raftcore_node_step_messages(
         // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (node, messages) =
             unsafe { (locked_node::of(node)?, message::copy_all(messages, "messages")?) };
-        // SAFETY: as above: `statuses` is NULL or has one element for each message.
+        // SAFETY: the caller guarantees that `statuses` is NULL or has one element for each
+        // message.
         unsafe { step_each(node, messages, statuses, step_flat) }
     })
 }
@@ -119,7 +120,7 @@ pub unsafe extern "C" fn raftcore_node_step_message(
         if let Some(message) = view.and_then(message::plain) {
             return node.call(|state| Ok(state.core.step(message)?));
         }
-        // SAFETY: as above.
+        // SAFETY: the caller guarantees that `message` is valid or NULL.
         let message = unsafe { message::copy(message, "message") }?;
         node.call(|state| Ok(step_flat(&mut state.core, message)?))
     })
@@ -147,12 +148,13 @@ pub unsafe extern "C" fn raftcore_node_step_from(
     })
 }
 
-/// As raftcore_node_step_from, for a whole list: steps each message into its receiver. messages is
-/// the Ready's messages or messages_after_sync. nodes is an array of the count members in this
-/// process, in any order; NULL elements are skipped. Messages for other members and storage
-/// responses are skipped. Every message is tried, even if an earlier one was refused. Returns
-/// RAFTCORE_OK if all were accepted, and otherwise the status of the first failure. Fails with
-/// RAFTCORE_ERR_STALE_READY when the Ready is not outstanding or the list is not in it.
+/// Calls the equivalent of raftcore_node_step_from for each message of a list, on the message's
+/// receiver. The argument messages is the Ready's field messages or messages_after_sync. The
+/// argument nodes is an array of count elements: the members in this process, in any order. NULL
+/// elements are skipped. Storage responses are skipped, and so are messages whose receiver is not
+/// in nodes. Every message is tried, even if an earlier one was refused. Returns RAFTCORE_OK if all
+/// were accepted, and otherwise the status of the first failure. Fails with
+/// RAFTCORE_ERR_STALE_READY if the Ready is not outstanding or the list is not part of it.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_deliver(
     from: *const raftcore_node,
@@ -166,13 +168,13 @@ pub unsafe extern "C" fn raftcore_node_deliver(
         if messages.is_null() {
             return Err(Failure::null("messages"));
         }
-        // SAFETY: the caller guarantees valid pointers; `ready` is only compared, never
-        // dereferenced, and so are the items.
+        // SAFETY: the caller guarantees valid pointers. `ready` and `messages.items` are only
+        // compared, never dereferenced.
         let (from, messages, nodes) = unsafe {
             (locked_node::of(from)?, messages.read(), slice::array(nodes, count, "nodes")?)
         };
         Delivery::check(nodes)?;
-        // SAFETY: the caller guarantees that `nodes` is valid or NULL.
+        // SAFETY: the caller guarantees that each element of `nodes` is valid or NULL.
         let mut delivery = unsafe { Delivery::to(nodes) };
         from.call(|from| {
             for message in from.ready.find(ready)?.travelling(&messages)? {
@@ -207,7 +209,7 @@ unsafe fn step_each<T>(
             let result = step(&mut state.core, message).map_err(Failure::from);
             if !statuses.is_null() {
                 let status = result.as_ref().map_or_else(Failure::status, |()| RAFTCORE_OK);
-                // SAFETY: the caller guarantees valid pointers.
+                // SAFETY: the caller guarantees that `statuses` has one element for each message.
                 unsafe { statuses.add(number).write(status) }
             }
             first = first.or(result.err());

@@ -1,4 +1,5 @@
-//! The storage responses that the application's storage threads have not returned yet.
+//! Tracks the storage responses that the application's storage threads have not yet passed back to
+//! the node.
 
 use std::collections::VecDeque;
 
@@ -7,7 +8,7 @@ use raftcore::LocalResponse;
 /// Pending storage responses, keyed by their `response_number`.
 #[derive(Default)]
 pub(crate) struct Awaited {
-    /// The last response number that was assigned.
+    /// The `response_number` that was given to the most recently added response.
     count: u64,
     responses: VecDeque<(u64, LocalResponse)>,
 }

@@ -13,8 +13,9 @@ impl Wakes {
         self.rung = self.rung.wrapping_add(1);
     }
 
-    /// Returns whether there is a wake-up that the caller has not seen. `since` is the caller's
-    /// cursor, initially `None`.
+    /// Returns whether `raftcore_node_wake` was called since the waiting thread last checked.
+    /// `since` holds the wake-up count at that last check, or `None` before the thread's first
+    /// check. The first check returns true only if there is a wake-up that no thread has seen yet.
     pub(crate) fn hear(&mut self, since: &mut Option<u64>) -> bool {
         let is_new = since.replace(self.rung).unwrap_or(self.heard) != self.rung;
         if is_new {
@@ -23,7 +24,7 @@ impl Wakes {
         is_new
     }
 
-    /// Whether there is a wake-up that a thread may not have seen yet.
+    /// Whether `raftcore_node_wake` was called and no waiting thread has noticed that call yet.
     pub(crate) const fn is_ringing(&self) -> bool {
         self.rung != self.heard
     }
@@ -34,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn wake_up_reaches_all_waiting_threads_or_the_next_waiter() {
+    fn wake_up_reaches_all_current_waiters_or_else_the_next_waiter() {
         let mut wakes = Wakes::default();
         let (mut one, mut two, mut late) = (None, None, None);
         assert!(!wakes.hear(&mut one) && !wakes.hear(&mut two));

@@ -1,6 +1,6 @@
-//! The storage of a node as the core sees it: the memory log, a table of callbacks or a group in a
-//! folder. The node and the application's handle share ownership of it, and may be dropped in
-//! either order.
+//! A node's storage as the core sees it: an in-memory log, the application's callbacks, or a
+//! group's log in a data folder. The node and the application's storage handle share ownership of
+//! the storage, and may be dropped in either order.
 
 use std::cell::UnsafeCell;
 use std::ops::{Deref, DerefMut, RangeInclusive};
@@ -27,9 +27,11 @@ pub(crate) struct Backend(Arc<Shared>);
 
 struct Shared {
     kind: Kind,
-    /// Whether a node uses the storage. Two nodes would corrupt each other's log.
+    /// Whether a node uses the storage. A second node is refused, because two nodes would corrupt
+    /// each other's log.
     in_use: Arc<AtomicBool>,
-    /// Whether `raftcore_storage_set_shared` has allowed several nodes.
+    /// Whether `raftcore_storage_set_shared` has allowed several nodes to use this storage at the
+    /// same time.
     is_shared: AtomicBool,
     /// The receiver of warnings: the log function of the node that uses the storage.
     warnings: Mutex<Option<LogLine>>,
@@ -37,22 +39,23 @@ struct Shared {
 
 enum Kind {
     Memory(Memory),
-    /// The lock ensures that a callback's result is copied before any thread calls another
-    /// callback. It is re-entrant, so that a callback may read its own storage.
+    /// A storage implemented by C callbacks. The lock is held until a callback's result has been
+    /// copied, so that no other thread calls a callback before then. The lock is re-entrant, so
+    /// that a callback may read its own storage.
     Callbacks(ReentrantMutex<Callbacks>),
-    /// A group in a folder, which has its own locks.
+    /// A group's log in a data folder. It needs no lock here, because it does its own locking.
     Durable(GroupLog),
 }
 
-/// The memory log and its lock. A node uses this lock as its own, so a call locks once although it
-/// reads the log about ten times.
+/// The in-memory log and its lock. A node that uses this log also uses this lock as its own. A call
+/// on the node therefore locks only once, however often it reads the log.
 struct Memory {
     lock: Arc<Mutex<()>>,
     log: UnsafeCell<MemoryStorage>,
 }
 
-// SAFETY: the log is accessed only with the lock held. `Backend::memory_log` takes the lock, and
-// the creator of a `Held` guarantees it.
+// SAFETY: the log is accessed only with the lock held. `Backend::memory_log` takes the lock itself,
+// and the caller of `Backend::held` guarantees that the lock is held.
 unsafe impl Sync for Memory {}
 
 impl Backend {
@@ -78,8 +81,9 @@ impl Backend {
         Self(Arc::new(Shared { kind, in_use, is_shared, warnings }))
     }
 
-    /// Returns the lock for a node on this storage. A memory log shares its own lock. Otherwise
-    /// each node gets a new lock, so that one node's callback may call another node.
+    /// Returns the mutex that protects a node on this storage. A node on an in-memory log shares
+    /// the log's mutex. On any other storage, each node gets a new mutex, so that one node's
+    /// callback can call another node without a deadlock.
     pub(crate) fn lock_of_node(&self) -> Arc<Mutex<()>> {
         match &self.0.kind {
             Kind::Memory(memory) => Arc::clone(&memory.lock),
@@ -105,16 +109,16 @@ impl Backend {
         }
     }
 
-    /// As `group_log`, but fails if the storage is not in a folder.
+    /// Returns the group's on-disk log, or an error if the storage is not in a data folder.
     pub(crate) fn needed_group_log(&self) -> Result<&GroupLog, Failure> {
         let text = "the storage is not in a folder: see raftcore_storage_open";
         self.group_log().ok_or_else(|| Failure::new(RAFTCORE_ERR_NOT_DURABLE, text))
     }
 
-    /// Returns the storage handle for a node's core.
+    /// Returns the handle through which a Raft node accesses this storage.
     ///
     /// # Safety
-    /// The result is used only while the lock from `lock_of_node` is held.
+    /// The returned `Held` must be used only while the lock from `lock_of_node` is held.
     pub(crate) unsafe fn held(&self) -> Held {
         Held(self.clone())
     }
@@ -131,7 +135,8 @@ impl Backend {
         }
     }
 
-    /// Reads the storage for a call that does not go through a node.
+    /// Runs `act` to read the storage. Used by API calls that access the storage directly, without
+    /// a node.
     pub(crate) fn read<T>(
         &self,
         act: impl FnOnce(&dyn Storage) -> Result<T, StorageError>,
@@ -197,15 +202,17 @@ impl DerefMut for LockedLog<'_> {
     }
 }
 
-/// The storage handle of a node's core. Every caller of the core holds the node's lock.
+/// The storage handle that a node passes to its Raft core. The core is called only under the node's
+/// lock, so this handle is used only under that lock as well.
 pub(crate) struct Held(Backend);
 
 impl Held {
     /// Returns the memory log. Fails for other kinds of storage.
     pub(crate) fn memory_log(&mut self) -> Result<&mut MemoryStorage, Failure> {
         match &self.0.0.kind {
-            // SAFETY: the creator of this value guarantees that the lock is held. No other borrow
-            // of the log exists, because each read ends before the core continues.
+            // SAFETY: the caller of `Backend::held` guarantees that the lock is held. No other
+            // borrow of the log exists, because the core's storage reads borrow the log only for
+            // the duration of each call.
             Kind::Memory(memory) => Ok(unsafe { &mut *memory.log.get() }),
             Kind::Callbacks(_) | Kind::Durable(_) => Err(not_memory()),
         }
@@ -224,15 +231,15 @@ impl Held {
         other: impl FnOnce(&dyn Storage) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
         match &self.0.0.kind {
-            // SAFETY: the creator of this value guarantees that the lock is held.
+            // SAFETY: the caller of `Backend::held` guarantees that the lock is held.
             Kind::Memory(storage) => memory(unsafe { &*storage.log.get() }),
             other_kind => outside(other_kind, other),
         }
     }
 }
 
-/// Reads a storage other than the memory log. It is not inlined, to keep the memory log's fast path
-/// small.
+/// Calls `read` on a callback storage or a durable storage. This function is never inlined, so that
+/// the caller's fast path for in-memory storage stays small.
 #[cold]
 #[inline(never)]
 fn outside<T>(
@@ -242,7 +249,9 @@ fn outside<T>(
     match kind {
         Kind::Callbacks(table) => read(&*table.lock()),
         Kind::Durable(log) => read(log),
-        Kind::Memory(_) => Err(StorageError::failed("the memory log is read directly")),
+        Kind::Memory(_) => Err(StorageError::failed(
+            "internal error: a memory log must be read directly, not as an external storage",
+        )),
     }
 }
 

@@ -1,8 +1,8 @@
-//! Adapts the program's storage callbacks to the core's `Storage` trait. Each result is copied
-//! before the next callback runs. This module validates its form, and the core validates its
-//! contents.
+//! Adapts the application's storage callbacks to the core's `Storage` trait. Each callback's result
+//! is copied before the next callback runs. This module checks that a result is well-formed, and
+//! the core validates the result's contents.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -85,11 +85,11 @@ pub type raftcore_finalizer_fn = Option<unsafe extern "C-unwind" fn(user_data: *
 /// as RAFTCORE_ERR_STORAGE, and the call's error message then contains that status and the
 /// function's error->message. Use raftcore_error_set_message for a longer message.
 ///
-/// Output pointers are never NULL, and the outputs start empty: numbers are zero and arrays have no
-/// elements. Do not write beyond the struct_size of an output struct. The function sets an array's
-/// stride to the size of its element. The function keeps ownership of the data that an output
-/// points to. That data must stay valid until the next call of any function in the table; the
-/// library copies it before then.
+/// The output pointers passed to a storage callback are never NULL, and the outputs start empty:
+/// numbers are zero and arrays have no elements. A callback must not write beyond the struct_size
+/// of an output struct. It must set an array's stride to the size of one element. The application
+/// keeps ownership of the data that an output points to. That data must stay valid until any of the
+/// storage's callbacks is called again; the library copies the data before then.
 ///
 /// A callback must not call into the node that is calling it (RAFTCORE_ERR_REENTRY), nor wait for a
 /// thread that does. It must not longjmp; a C++ exception that escapes from it aborts the process.
@@ -98,7 +98,7 @@ pub type raftcore_finalizer_fn = Option<unsafe extern "C-unwind" fn(user_data: *
 pub struct raftcore_storage_callbacks {
     /// sizeof(raftcore_storage_callbacks), set by the caller.
     pub struct_size: usize,
-    /// Passed to every function.
+    /// Passed as the first argument to every callback.
     pub user_data: *mut c_void,
     /// The stored hard state and membership.
     pub initial_state: raftcore_initial_state_fn,
@@ -120,11 +120,11 @@ pub struct raftcore_storage_callbacks {
 
 sized!(raftcore_storage_callbacks);
 
-/// A validated table, in which only the finalizer may be NULL.
+/// A validated set of storage callbacks, in which only the finalizer may be NULL.
 pub(crate) struct Callbacks(raftcore_storage_callbacks);
 
-// SAFETY: the header documents that the callbacks run on the calling threads. The application is
-// responsible for the data behind user_data.
+// SAFETY: the header says that a callback runs on whichever thread calls the library. So the
+// application must make the data behind `user_data` safe to use from those threads.
 unsafe impl Send for Callbacks {}
 
 impl Callbacks {
@@ -184,18 +184,19 @@ impl Storage for Callbacks {
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {
         let mut entries = raftcore_entries::EMPTY;
-        // SAFETY: as in `initial_state`.
+        // SAFETY: the application supplied the callback and its user_data, and we own the outputs.
         self.call(|user_data, error| unsafe {
             let (low, high) = (low.0, high.0);
             self.0.entries.map(|f| f(user_data, low, high, max_bytes, &raw mut entries, error))
         })?;
-        // SAFETY: as in `initial_state`.
+        // SAFETY: the C header requires the callback's output to stay valid until the next
+        // callback.
         unsafe { entry::copy_all(&raw const entries, "entries") }.map_err(wrong)
     }
 
     fn term(&self, index: Index) -> Result<Term, StorageError> {
         let mut term = 0;
-        // SAFETY: as in `initial_state`.
+        // SAFETY: the application supplied the callback and its user_data, and we own the outputs.
         self.call(|user_data, error| unsafe {
             self.0.term.map(|f| f(user_data, index.0, &raw mut term, error))
         })?;
@@ -204,7 +205,7 @@ impl Storage for Callbacks {
 
     fn first_index(&self) -> Result<Index, StorageError> {
         let mut index = 0;
-        // SAFETY: as in `initial_state`.
+        // SAFETY: the application supplied the callback and its user_data, and we own the outputs.
         self.call(|user_data, error| unsafe {
             self.0.first_index.map(|f| f(user_data, &raw mut index, error))
         })?;
@@ -213,7 +214,7 @@ impl Storage for Callbacks {
 
     fn last_index(&self) -> Result<Index, StorageError> {
         let mut index = 0;
-        // SAFETY: as in `initial_state`.
+        // SAFETY: the application supplied the callback and its user_data, and we own the outputs.
         self.call(|user_data, error| unsafe {
             self.0.last_index.map(|f| f(user_data, &raw mut index, error))
         })?;
@@ -222,14 +223,15 @@ impl Storage for Callbacks {
 
     fn snapshot(&self) -> Result<Snapshot, StorageError> {
         let mut snapshot = raftcore_snapshot::EMPTY;
-        // SAFETY: as in `initial_state`.
+        // SAFETY: the application supplied the callback and its user_data, and we own the outputs.
         self.call(|user_data, error| unsafe {
             self.0.snapshot.map(|f| f(user_data, &raw mut snapshot, error))
         })?;
         if snapshot.index == 0 && snapshot.conf_state.is_null() {
             return Ok(Snapshot::default());
         }
-        // SAFETY: as in `initial_state`.
+        // SAFETY: the C header requires the callback's output to stay valid until the next
+        // callback.
         unsafe { snapshot::copy(&raw const snapshot, "snapshot") }.map_err(wrong)
     }
 }
@@ -237,7 +239,8 @@ impl Storage for Callbacks {
 impl Drop for Callbacks {
     fn drop(&mut self) {
         if let Some(finalizer) = self.0.finalizer {
-            // SAFETY: the last owner is gone, so this is the finalizer's only call.
+            // SAFETY: the storage's last owner is being dropped, so the finalizer is called only
+            // this once.
             unsafe { finalizer(self.0.user_data) }
         }
     }

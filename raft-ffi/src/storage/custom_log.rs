@@ -1,6 +1,6 @@
 //! Custom storage.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use crate::abi::error::raftcore_error;
 use crate::abi::sized;

@@ -1,19 +1,20 @@
 //! Durable storage.
 //!
-//! A folder on disk keeps the logs of all groups of a process. What raftcore_node_persist stores
-//! there survives a power loss. A program with one group opens it with raftcore_storage_open, and
-//! uses that storage as it would use a memory storage:
+//! A data folder on disk holds the logs of all groups of a process. Data that raftcore_node_persist
+//! stores in the folder survives a power loss. An application with one group calls
+//! raftcore_storage_open, and uses the resulting storage as it would use a memory storage:
 //!
 //!     raftcore_storage_open("data", NULL, &members, &storage, &error);
 //!
-//! A program with many groups opens the folder, and a storage for each group. One
-//! raftcore_folder_sync makes the Readies of many groups durable in a single write: see
+//! An application with many groups opens the data folder, and then opens a storage for each group.
+//! One raftcore_folder_sync makes the Readies of many groups durable in a single write: see
 //! raftcore_node_write.
 //!
-//! Folder, storages and nodes may be destroyed in any order. The folder is synced and closed with
-//! the last of them. One process at a time can have it open.
+//! A data folder's handle, its storages and their nodes may be destroyed in any order. The folder
+//! is synced and closed when the last of these is destroyed. Only one process at a time can have a
+//! data folder open.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{CStr, c_char, c_void};
 use std::path::PathBuf;
@@ -52,9 +53,9 @@ pub struct raftcore_folder_options {
     pub struct_size: usize,
     /// The size of a log file in bytes. Compaction frees disk space in whole files. Default 16 MiB.
     pub segment_bytes: u64,
-    /// Disk space in bytes that is reserved for writes accepted before the disk became full. It
-    /// must cover the most that all groups together can have proposed and not yet written. Default
-    /// 16 MiB.
+    /// Disk space, in bytes, that is reserved so that writes already accepted can complete when the
+    /// disk becomes full. It must be at least the maximum amount of proposed but unwritten data of
+    /// all groups together. Default 16 MiB.
     pub reserve_bytes: u64,
     /// The memory limit for recent entries, in bytes. Older entries are read from disk when a node
     /// needs them. Default 64 MiB.
@@ -64,11 +65,11 @@ pub struct raftcore_folder_options {
     pub log: raftcore_log_fn,
     /// Passed to log.
     pub log_user_data: *mut c_void,
-    /// Called once with log_user_data when the folder is closed; not when opening it fails. May be
-    /// NULL.
+    /// Called once with log_user_data when the folder is closed. It is not called if opening the
+    /// folder fails. May be NULL.
     pub log_finalizer: raftcore_finalizer_fn,
-    /// Explicit padding on 32-bit ARM, so that fields added later always increase the struct's
-    /// size.
+    /// Takes the place of the trailing padding on 32-bit ARM. Otherwise a field added in a later
+    /// version could fit into that padding, and the struct's size would not change.
     #[cfg(target_arch = "arm")]
     pub unused: u32,
 }
@@ -85,7 +86,7 @@ pub struct raftcore_folder_state {
     pub groups: u64,
     /// Batches that were written and synced.
     pub syncs: u64,
-    /// The total size of those batches in bytes.
+    /// The total size of the batches that were written and synced, in bytes.
     pub bytes_written: u64,
     /// Torn writes that were truncated when the folder was opened.
     pub unfinished_writes: u64,
@@ -93,8 +94,9 @@ pub struct raftcore_folder_state {
     pub segments: u64,
     /// The memory that recent entries occupy, in bytes.
     pub bytes_in_memory: u64,
-    /// 1: only the reserve is left of the disk. Accept no new proposals; take a snapshot and
-    /// compact the log, or free space elsewhere. Each sync updates this flag.
+    /// 1 if the disk is full except for the reserved space (reserve_bytes). In that case, accept no
+    /// new proposals; take a snapshot and compact the log, or free space elsewhere. Each sync
+    /// updates this flag.
     pub is_space_short: u32,
     /// Reserved; always zero.
     pub reserved: u32,
@@ -102,17 +104,19 @@ pub struct raftcore_folder_state {
 
 sized!(raftcore_folder_state);
 
-/// Opens a durable storage for a program with one group, and writes its address to out. It is group
-/// 1 of the folder at path. The folder and its parents are created if they do not exist. options
-/// may be NULL. conf_state is as for raftcore_storage_create_memory, and is used only when the
-/// group is created. The caller owns the storage and frees it with raftcore_storage_destroy.
+/// Opens a durable storage for an application that has a single group, and writes a pointer to the
+/// storage to out. The storage is group 1 of the data folder at path. The folder and its parents
+/// are created if they do not exist. options may be NULL. conf_state is as for
+/// raftcore_storage_create_memory, and is used only when the group is created. The caller owns the
+/// storage and frees it with raftcore_storage_destroy.
 ///
-/// After a restart, restore the application from raftcore_storage_snapshot, set
-/// raftcore_config.applied to its index, and create the node, which then returns the later entries.
-/// If the application's own state is durable, applied is the index of its last entry: see
+/// After a restart, restore the application's state from raftcore_storage_snapshot, set
+/// raftcore_config.applied to the snapshot's index, and create the node. The node's Readies then
+/// deliver the committed entries after that index. An application that persists its own state
+/// instead sets raftcore_config.applied to the last entry applied to that state: see
 /// raftcore_storage_write_membership.
 ///
-/// Fails as raftcore_folder_open does.
+/// raftcore_storage_open fails with the same errors as raftcore_folder_open.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_open(
     path: *const c_char,
@@ -142,10 +146,11 @@ pub unsafe extern "C" fn raftcore_storage_open(
 /// if they do not exist. options may be NULL. The caller owns the folder and frees it with
 /// raftcore_folder_destroy.
 ///
-/// Fails with RAFTCORE_ERR_LOCKED when it is open already, RAFTCORE_ERR_FOREIGN_FOLDER when another
-/// program's files are in it, RAFTCORE_ERR_NEWER_FORMAT, RAFTCORE_ERR_MISSING_FILE,
-/// RAFTCORE_ERR_DAMAGED, RAFTCORE_ERR_READ_ONLY, RAFTCORE_ERR_DISK_FULL, or RAFTCORE_ERR_OS, for
-/// example when path is a file.
+/// Opening fails with RAFTCORE_ERR_LOCKED when the data folder is already open, and with
+/// RAFTCORE_ERR_FOREIGN_FOLDER when it contains another program's files. Other possible errors are
+/// RAFTCORE_ERR_NEWER_FORMAT, RAFTCORE_ERR_MISSING_FILE, RAFTCORE_ERR_DAMAGED,
+/// RAFTCORE_ERR_READ_ONLY, RAFTCORE_ERR_DISK_FULL and RAFTCORE_ERR_OS (for example when path is a
+/// file).
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_folder_open(
     path: *const c_char,
@@ -174,8 +179,9 @@ pub unsafe extern "C" fn raftcore_folder_destroy(folder: *mut raftcore_folder) {
     });
 }
 
-/// Writes to out the folder of a storage. The caller owns this handle and frees it with
-/// raftcore_folder_destroy. RAFTCORE_ERR_NOT_DURABLE when the storage is not in a folder.
+/// Writes to out a handle to the folder that contains the storage. The caller owns this handle and
+/// frees it with raftcore_folder_destroy. Fails with RAFTCORE_ERR_NOT_DURABLE when the storage is
+/// not in a folder.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_folder(
     storage: *const raftcore_storage,
@@ -190,10 +196,10 @@ pub unsafe extern "C" fn raftcore_storage_folder(
     })
 }
 
-/// Creates a group and writes the address of its storage to out. conf_state is as for
-/// raftcore_storage_create_memory. The group is durable after the next sync. The caller owns the
-/// storage and frees it with raftcore_storage_destroy. RAFTCORE_ERR_GROUP_EXISTS when there is one
-/// with this id.
+/// Creates a group and writes the address of its storage to out. conf_state has the same meaning as
+/// in raftcore_storage_create_memory. The group is durable after the next sync. The caller owns the
+/// storage and frees it with raftcore_storage_destroy. Fails with RAFTCORE_ERR_GROUP_EXISTS if a
+/// group with this id exists.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_folder_create_group(
     folder: *mut raftcore_folder,
@@ -212,8 +218,9 @@ pub unsafe extern "C" fn raftcore_folder_create_group(
     })
 }
 
-/// Writes to out the address of a storage of an existing group. The caller owns it and frees it
-/// with raftcore_storage_destroy. RAFTCORE_ERR_UNKNOWN_GROUP when there is none with this id.
+/// Opens the storage of an existing group, and writes its address to out. The caller owns it and
+/// frees it with raftcore_storage_destroy. Fails with RAFTCORE_ERR_UNKNOWN_GROUP when no group has
+/// this id.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_folder_open_group(
     folder: *mut raftcore_folder,
@@ -231,8 +238,8 @@ pub unsafe extern "C" fn raftcore_folder_open_group(
 }
 
 /// Deletes a group and all its data. The deletion is durable after the next sync. Fails with
-/// RAFTCORE_ERR_STORAGE_IN_USE while a node uses it, RAFTCORE_ERR_UNKNOWN_GROUP when there is none
-/// with this id.
+/// RAFTCORE_ERR_STORAGE_IN_USE while a node uses the group, and with RAFTCORE_ERR_UNKNOWN_GROUP
+/// when no group has this id.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_folder_delete_group(
     folder: *mut raftcore_folder,
@@ -269,19 +276,20 @@ pub unsafe extern "C" fn raftcore_folder_groups(
     })
 }
 
-/// Frees ids that a call returned for the caller to own. NULL is allowed.
+/// Frees a list of ids that the caller owns, such as the result of raftcore_folder_groups. ids may
+/// be NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_ids_destroy(ids: *mut raftcore_ids) {
     // SAFETY: `ids` is NULL or came from `raftcore_folder_groups`.
     guard!(else (), { unsafe { owned::take_back::<_, Vec<u64>>(ids) } });
 }
 
-/// Makes everything that was written before durable, in one write for all groups. Nodes of the
-/// folder can be used meanwhile. Several threads may call it: threads that wait for a running sync
-/// share the next sync.
+/// Makes all earlier writes to the data folder durable, with one disk write for all groups. The
+/// folder's nodes can be used during the sync. Several threads may call this function at once: all
+/// calls that arrive during a running sync are served together by the next sync.
 ///
-/// Fails with RAFTCORE_ERR_DISK_FULL: nothing is lost; free some space and call it again. Or with
-/// RAFTCORE_ERR_STOPPED: the folder must be opened again.
+/// If the sync fails with RAFTCORE_ERR_DISK_FULL, nothing is lost: free some space and sync again.
+/// If it fails with RAFTCORE_ERR_STOPPED, the data folder must be reopened.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_folder_sync(
     folder: *mut raftcore_folder,
@@ -335,7 +343,8 @@ fn give_storage(
 /// Validates the caller's folder pointer, and returns the folder.
 ///
 /// # Safety
-/// `folder` is NULL or a folder that is not destroyed before the result is last used.
+/// `folder` must be NULL, or point to a folder handle that stays alive for as long as the returned
+/// reference is used.
 unsafe fn of<'a>(folder: *const raftcore_folder) -> Result<&'a Arc<OpenFolder>, Failure> {
     live_objects::check(folder, "folder")?;
     // SAFETY: the caller upholds this function's safety contract.
@@ -356,7 +365,8 @@ unsafe fn copy_members(conf_state: *const raftcore_conf_state) -> Result<ConfSta
 }
 
 /// # Safety
-/// `path` is NULL or a NUL-terminated string, and `options` is NULL or points to options.
+/// The caller must pass NULL or a NUL-terminated string as `path`. It must pass NULL or a valid
+/// pointer as `options`.
 unsafe fn open(
     path: *const c_char,
     options: *const raftcore_folder_options,

@@ -1,11 +1,11 @@
-//! Application records and membership in a folder.
+//! Storing a group's application records and membership in a data folder.
 //!
-//! Beside its log, a group in a folder can store small application records, and the membership for
-//! a program whose own state is durable. These writes are durable after the next
-//! raftcore_folder_sync, or the next raftcore_node_persist that syncs. The calls fail with
-//! RAFTCORE_ERR_NOT_DURABLE when the storage is not in a folder.
+//! Besides its log, a group in a data folder can store small application records. It can also store
+//! the membership, for an application that persists its own state. These writes are durable after
+//! the next raftcore_folder_sync, or the next raftcore_node_persist that syncs. The functions in
+//! this section fail with RAFTCORE_ERR_NOT_DURABLE when the storage is not in a data folder.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use raftcore::Index;
 
@@ -40,7 +40,7 @@ pub unsafe extern "C" fn raftcore_storage_write_records(
         // SAFETY: the caller guarantees that the pointers are valid or NULL.
         let (storage, records) =
             unsafe { (stored_log::of(storage)?, slice::array(records, count, "records")?) };
-        // SAFETY: as above.
+        // SAFETY: the caller guarantees that the pointers in each record are valid or NULL.
         let records = unsafe { values(records) }?;
         Ok(storage.needed_group_log()?.storage.write_records(&records)?)
     })
@@ -66,10 +66,11 @@ pub unsafe extern "C" fn raftcore_storage_record(
     })
 }
 
-/// Stores the membership after the entry at index; a restarted node starts with it. It is for
-/// programs whose own state is durable and that set raftcore_config.applied. Call it when a
-/// membership change is applied or rejected, and before raftcore_storage_compact, which drops no
-/// entry after index unless a snapshot contains it.
+/// Stores the membership that is in effect after the entry at index. A restarted node starts with
+/// this membership. This function is for applications that persist their own state and set
+/// raftcore_config.applied. Call it when a membership change is applied or rejected, and before
+/// raftcore_storage_compact. Entries after index may hold further membership changes, which a
+/// restarted node needs. So compaction drops those entries only if a snapshot covers them.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_write_membership(
     storage: *mut raftcore_storage,
@@ -89,7 +90,8 @@ pub unsafe extern "C" fn raftcore_storage_write_membership(
 /// Borrows the keys and values of the caller's records.
 ///
 /// # Safety
-/// The contents are valid for `'a`.
+/// The bytes that each record's `value` points to must stay valid for as long as `records` is
+/// borrowed.
 pub(crate) unsafe fn values(records: &[raftcore_record]) -> Result<Vec<(u64, &[u8])>, Failure> {
     let value = |record: &raftcore_record| {
         let raftcore_slice { data, len } = record.value;

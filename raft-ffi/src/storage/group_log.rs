@@ -20,15 +20,16 @@ pub(crate) struct OpenFolder {
     pub(crate) folder: Folder,
     /// For each group with an open storage, a flag that is set while a node uses the group.
     in_use: Mutex<BTreeMap<u64, Weak<AtomicBool>>>,
-    /// When `in_use` reaches this length, its dead flags are removed. This keeps opening many
-    /// groups linear in time.
+    /// The length of `in_use` at which that map is pruned, by removing the groups that have no open
+    /// storage. Pruning on every open would make the time to open many groups quadratic.
     prune_at: AtomicUsize,
     /// Queues log lines until the folder's locks are released.
     journal: Journal,
 }
 
 impl OpenFolder {
-    /// Opens a folder. If that fails, the finalizer of `sink` is not called.
+    /// Opens a data folder, whose log messages go to `sink`. If opening fails, `sink` is dropped
+    /// without a call to its finalizer.
     pub(crate) fn open(
         path: &Path,
         mut options: Options,
@@ -64,7 +65,8 @@ impl OpenFolder {
         drop(self.journal.take());
     }
 
-    /// Wraps a group's storage for the handles and the node that use it.
+    /// Wraps a group's storage in a `GroupLog`, through which the C storage handles and the node
+    /// access it.
     pub(crate) fn group_log(self: &Arc<Self>, storage: GroupStorage) -> GroupLog {
         let mut all = self.in_use.lock();
         let in_use = all.get(&storage.id()).and_then(Weak::upgrade).unwrap_or_else(|| {
@@ -107,22 +109,28 @@ impl Drop for OpenFolder {
 
 /// The log of a group in a folder.
 ///
-/// Building a Ready or a leader's append may need many entries that are only on disk. The node is
-/// locked then, so it skips them, and they are read after it is unlocked. Only a node that is not
-/// the leader scans the log for membership changes, and it blocks for those reads.
+/// The node avoids reading the disk while the node is locked. A Ready or an append message may need
+/// entries that are only on disk. The node then leaves them out. `fetch_missed` loads them after
+/// the node is unlocked, so that the node finds them on its next attempt. One read does wait for
+/// the disk under the lock: the scan of the log for membership changes. A leader never runs that
+/// scan.
 pub(crate) struct GroupLog {
     pub(crate) storage: GroupStorage,
-    /// A handle to the same storage whose reads never wait for the disk.
+    /// A second handle to `storage`. A read through this handle fails rather than wait for the
+    /// disk.
     unblocked: GroupStorage,
-    /// The membership for the next node to start with, if the program stores it itself.
+    /// The membership that the application has set, if it stores the membership itself. The next
+    /// node that is created on this storage starts with this membership.
     given_members: Mutex<Option<ConfState>>,
-    /// Which log entries the membership in `given_members` covers.
+    /// Tracks the range of log indexes at which the membership in `given_members` is the one in
+    /// effect.
     pub(crate) coverage: Mutex<Coverage>,
     /// Whether reads may block on the disk during the current call.
     waits: AtomicBool,
-    /// Forces blocking reads, because reading the skipped entries has failed.
+    /// Forces reads to block on the disk. Set when the disk read in `fetch_missed` fails, so that
+    /// the node repeats the read in blocking mode and handles the error itself.
     must_wait: AtomicBool,
-    /// Whether the node has skipped reading log entries because they are only on disk.
+    /// Whether one of the node's non-blocking reads has failed because the data was only on disk.
     has_missed: AtomicBool,
     pub(crate) folder: Arc<OpenFolder>,
     /// Whether a node uses the group. All storages of the group share this flag.
@@ -130,37 +138,45 @@ pub(crate) struct GroupLog {
 }
 
 impl GroupLog {
-    /// Switches to non-blocking reads, because the node is about to build a Ready.
+    /// Switches to non-blocking reads. Called before the node builds a Ready, so that the node does
+    /// not wait for the disk while it holds its lock.
     pub(crate) fn stop_waiting(&self) {
         self.waits.store(false, Ordering::Relaxed);
     }
 
-    /// Sets the read mode at the end of a node's call: only a leader's reads are non-blocking.
+    /// Decides, at the end of each call on the node, whether later reads may wait for the disk. A
+    /// leader's reads may not: they fail, and `fetch_missed` loads the entries later. Other roles
+    /// may have to scan the log for membership changes, and that scan must wait.
     pub(crate) fn end_call(&self, is_leader: bool) {
         self.waits.store(!is_leader, Ordering::Relaxed);
         self.must_wait.store(false, Ordering::Relaxed);
     }
 
-    /// Whether the node has skipped log entries on disk that have not been read since.
+    /// Whether the node needs log entries that are only on disk, and that `fetch_missed` has not
+    /// read yet.
     pub(crate) fn has_missed(&self) -> bool {
         self.has_missed.load(Ordering::Relaxed)
     }
 
-    /// Reads from disk the log entries that the node has skipped. Returns whether there were any.
+    /// Fetches from disk the log entries that the node's non-blocking reads did not find in memory.
+    /// Returns whether there were any such entries.
     pub(crate) fn fetch_missed(&self) -> bool {
         if !self.has_missed() {
             return false;
         }
         self.has_missed.store(false, Ordering::Relaxed);
         if self.storage.fetch().is_err() {
-            // Let the node repeat the read and handle the error: it can skip a follower that is
-            // behind, but it needs its own entries.
+            // The fetch failed, and only the node can tell how serious that is. So make the node
+            // repeat the read in blocking mode, where it sees any error itself. The node can
+            // continue without entries for a lagging follower, but not without entries that it must
+            // apply.
             self.must_wait.store(true, Ordering::Relaxed);
         }
         true
     }
 
-    /// Reads the log in the current mode: waiting for the disk, or not.
+    /// Runs the read `act` on the log. If blocking reads are not allowed at the moment, a read that
+    /// needs the disk fails and sets `has_missed`.
     fn read<T>(
         &self,
         act: impl FnOnce(&GroupStorage) -> Result<T, StorageError>,
@@ -178,7 +194,8 @@ impl GroupLog {
         result
     }
 
-    /// Sets the membership that the next node begins with. It is not stored.
+    /// Sets the membership that the next node on this storage starts with. The membership is not
+    /// written to disk.
     pub(crate) fn set_conf_state(&self, conf_state: ConfState) -> Result<(), StorageError> {
         let (hard_state, _) = self.storage.initial_state()?;
         let last = self.storage.last_index()?;
@@ -188,8 +205,9 @@ impl GroupLog {
         Ok(())
     }
 
-    /// Computes the membership after `index` from the newest stored or given membership and the
-    /// log. Also returns a warning if the result may be wrong.
+    /// Computes the membership after the entry at `index`. Starts from the newer of the stored
+    /// membership and `given_members`, and applies the later changes in the log. Also returns a
+    /// warning if the result may be wrong.
     pub(crate) fn members_at(&self, index: Index) -> Result<(ConfState, Option<Event>), Failure> {
         let stored = (self.storage.initial_state()?.1, self.storage.membership_index()?);
         let given = self.given_members.lock().clone().zip(self.coverage.lock().for_snapshot(index));

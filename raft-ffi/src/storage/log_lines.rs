@@ -3,7 +3,7 @@
 //! The library prints nothing. A node or a folder reports its events to a log function, if one is
 //! set.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::{c_char, c_void};
 use std::sync::Arc;
@@ -52,7 +52,7 @@ pub(crate) type LogFn = unsafe extern "C-unwind" fn(
 #[derive(Default)]
 pub(crate) struct Journal {
     sink: Option<Arc<Sink>>,
-    /// Shared with the observer that is installed in the core.
+    /// The queue of log lines, shared with the event observer that is installed in the core.
     waiting: Arc<Waiting>,
 }
 
@@ -76,7 +76,7 @@ impl Waiting {
     }
 }
 
-/// The program's log function and its data.
+/// The application's logging callback, with its user data and log level.
 pub(crate) struct Sink {
     pub(crate) log: LogFn,
     pub(crate) user_data: *mut c_void,
@@ -87,7 +87,7 @@ pub(crate) struct Sink {
 // SAFETY: the header documents that the log function runs on the calling threads. The application
 // is responsible for the data behind user_data.
 unsafe impl Send for Sink {}
-// SAFETY: the header also documents that calls of the log function may overlap.
+// SAFETY: the C header documents that several threads may call the log function concurrently.
 unsafe impl Sync for Sink {}
 
 struct Line {
@@ -169,7 +169,8 @@ impl Drop for Lines {
             let text = line.text.as_ptr().cast::<c_char>();
             let len = line.text.len().saturating_sub(1);
             // SAFETY: the application keeps the function and its user_data valid until the
-            // finalizer runs, which is after this sink is dropped.
+            // finalizer runs. That happens only when the sink is dropped, and `self` keeps the sink
+            // alive.
             unsafe { (self.sink.log)(self.sink.user_data, line.level as i32, text, len) }
         }
     }
@@ -178,7 +179,8 @@ impl Drop for Lines {
 impl Drop for Sink {
     fn drop(&mut self) {
         if let Some(finalizer) = self.finalizer {
-            // SAFETY: the last reference is gone, so this is the finalizer's only call.
+            // SAFETY: the last reference to this sink is being dropped, so the finalizer is called
+            // only this once.
             unsafe { finalizer(self.user_data) }
         }
     }

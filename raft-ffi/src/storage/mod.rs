@@ -1,4 +1,5 @@
-//! Storages: the log in memory, a log of the program's own behind callbacks, and the durable log.
+//! The three kinds of storage: an in-memory log, the application's own log accessed through
+//! callbacks, and a durable log on disk.
 
 pub(crate) mod backend;
 pub mod callbacks;

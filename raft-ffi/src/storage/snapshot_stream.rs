@@ -1,8 +1,8 @@
-//! Snapshots as streams.
+//! Writing and reading snapshots as streams of bytes.
 //!
-//! With a storage in a folder a snapshot need not fit into memory: its contents are written and
-//! read in chunks, and data in raftcore_snapshot is a short reference to them. To store the
-//! application's state as the latest snapshot:
+//! With a storage in a data folder, a snapshot need not fit into memory. Its contents are written
+//! and read in chunks, and the data field of raftcore_snapshot holds only a short reference to the
+//! contents. To store the application's state as the latest snapshot:
 //!
 //!     raftcore_snapshot about = RAFTCORE_SNAPSHOT_INIT;
 //!     about.index = applied;
@@ -11,16 +11,18 @@
 //!     raftcore_snapshot_writer_finish(writer, &snapshot, &error);
 //!     raftcore_storage_store_snapshot(storage, snapshot, &error);
 //!
-//! A message with such a snapshot contains only the reference, which the receiver cannot resolve.
-//! So the transport also sends the contents, which it reads with raftcore_storage_open_snapshot.
-//! The receiver writes them as above, and passes the message's snapshot as the argument about. It
-//! then puts the result of raftcore_snapshot_writer_finish into the message, and steps that with
-//! raftcore_node_step_message. When a Ready contains the snapshot, raftcore_node_persist adopts it,
-//! and the application restores its state from raftcore_storage_open_snapshot.
+//! A message with a streamed snapshot contains only a reference to the contents, which the receiver
+//! cannot resolve. The transport must therefore also send the contents, which it reads with
+//! raftcore_storage_open_snapshot. The receiver writes the contents with
+//! raftcore_storage_write_snapshot, passing the message's snapshot as the about argument. The
+//! receiver then replaces the message's snapshot with the result of
+//! raftcore_snapshot_writer_finish, and steps the message with raftcore_node_step_message. When a
+//! Ready contains the snapshot, raftcore_node_persist makes it the stored snapshot, and the
+//! application restores its state from raftcore_storage_open_snapshot.
 //!
-//! Writers and readers may be used from any thread; they lock themselves.
+//! Snapshot writers and readers may be used from any thread, because each has its own lock.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 use std::io::{Read as _, Write as _};
@@ -40,7 +42,7 @@ use crate::values::snapshot::{self, raftcore_snapshot};
 
 /// A snapshot that is being written.
 pub struct raftcore_snapshot_writer {
-    /// `None` once the snapshot is finished.
+    /// The underlying writer, or `None` after `raftcore_snapshot_writer_finish`.
     writer: Mutex<Option<SnapshotWriter>>,
 }
 
@@ -49,8 +51,9 @@ pub struct raftcore_snapshot_reader {
     reader: Mutex<SnapshotReader>,
 }
 
-/// Returns 1 if a snapshot's data is a reference to its contents, 0 if it is not, or a negative
-/// status.
+/// Tells whether a snapshot's contents are stored separately. The data field of such a snapshot
+/// holds only a short reference. Read the contents with raftcore_storage_open_snapshot. Returns 1
+/// for such a snapshot, 0 for any other, or a negative status.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_snapshot_is_reference(snapshot: *const raftcore_snapshot) -> i32 {
     guard!(else crate::abi::status::RAFTCORE_ERR_PANIC, {
@@ -64,12 +67,13 @@ pub unsafe extern "C" fn raftcore_snapshot_is_reference(snapshot: *const raftcor
 }
 
 /// Starts writing a snapshot, and writes the address of its writer to out. The storage does not
-/// change until the snapshot is adopted. about gives the snapshot's index, term and membership; its
-/// data is ignored. A term of 0 selects the term of the entry at index. A conf_state of NULL
-/// selects the stored membership plus the later changes in the log, which is correct only if the
-/// application has rejected none of them. The caller owns the writer and frees it with
+/// change until the snapshot is adopted. The argument `about` gives the snapshot's index, term and
+/// membership, and about->data is ignored. If about->term is 0, the term of the entry at
+/// about->index is used. If about->conf_state is NULL, the stored membership is used, with the
+/// later membership changes in the log applied to it. That membership is correct only if the
+/// application has rejected none of those changes. The caller owns the writer and frees it with
 /// raftcore_snapshot_writer_destroy. Fails with RAFTCORE_ERR_NOT_DURABLE when the storage is not in
-/// a folder, or with RAFTCORE_ERR_DISK_FULL.
+/// a data folder, or with RAFTCORE_ERR_DISK_FULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_write_snapshot(
     storage: *mut raftcore_storage,
@@ -92,7 +96,7 @@ pub unsafe extern "C" fn raftcore_storage_write_snapshot(
             storage.warn(warning);
             members
         } else {
-            // SAFETY: the caller guarantees that `about` is valid or NULL.
+            // SAFETY: the caller guarantees that the pointers in `about` are valid.
             unsafe { membership::copy_state(about.conf_state, "about->conf_state") }?
         };
         let writer = log.write_snapshot(Position { term, index }, members)?;
@@ -120,9 +124,10 @@ pub unsafe extern "C" fn raftcore_snapshot_writer_write(
     })
 }
 
-/// Makes the contents durable, and writes to out a snapshot whose data refers to them. The caller
-/// owns it and frees it with raftcore_snapshot_destroy. A restart removes the contents, unless the
-/// snapshot was adopted, by raftcore_storage_store_snapshot or by raftcore_node_persist.
+/// Makes the written contents durable, and writes to out a snapshot whose data is a reference to
+/// the contents. The caller owns the snapshot and frees it with raftcore_snapshot_destroy. A
+/// restart deletes the contents, unless raftcore_storage_store_snapshot or raftcore_node_persist
+/// has stored the snapshot.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_snapshot_writer_finish(
     writer: *mut raftcore_snapshot_writer,
@@ -152,10 +157,11 @@ pub unsafe extern "C" fn raftcore_snapshot_writer_destroy(writer: *mut raftcore_
 }
 
 /// Stores a snapshot of the application's state as the latest snapshot, which a leader sends to
-/// members that are far behind. It is durable after the next sync. The log is unchanged until
-/// raftcore_storage_compact. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored snapshot
-/// is at least as new, RAFTCORE_ERR_UNKNOWN_SNAPSHOT when its data refers to contents that are not
-/// in this folder, or that were written for another group.
+/// members that are far behind. The snapshot is durable after the next sync. The log is unchanged
+/// until raftcore_storage_compact. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE if the stored
+/// snapshot is at least as new. Fails with RAFTCORE_ERR_UNKNOWN_SNAPSHOT if the snapshot's data is
+/// a reference to contents that are not in this data folder, or that were written for another
+/// group.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_store_snapshot(
     storage: *mut raftcore_storage,
@@ -173,8 +179,8 @@ pub unsafe extern "C" fn raftcore_storage_store_snapshot(
 /// Opens the contents of a snapshot whose data is a reference, and writes the address of a reader
 /// to out. An open reader keeps working even if a newer snapshot replaces this one. The caller owns
 /// the reader and frees it with raftcore_snapshot_reader_destroy. Fails with
-/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when a newer snapshot has already replaced it: report to the node
-/// that sending has failed.
+/// RAFTCORE_ERR_UNKNOWN_SNAPSHOT when the snapshot has already been replaced by a newer one. In
+/// that case, report to the node that sending the snapshot failed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_open_snapshot(
     storage: *const raftcore_storage,
@@ -254,7 +260,8 @@ fn finished() -> Failure {
 }
 
 /// # Safety
-/// `writer` is NULL or a writer that is not destroyed before the result is last used.
+/// `writer` must be NULL, or point to a writer that stays alive for as long as the returned
+/// reference is used.
 unsafe fn of_writer<'a>(
     writer: *const raftcore_snapshot_writer,
 ) -> Result<&'a Mutex<Option<SnapshotWriter>>, Failure> {
@@ -265,7 +272,8 @@ unsafe fn of_writer<'a>(
 }
 
 /// # Safety
-/// `reader` is NULL or a reader that is not destroyed before the result is last used.
+/// `reader` must be NULL, or point to a reader that stays alive for as long as the returned
+/// reference is used.
 unsafe fn of_reader<'a>(
     reader: *const raftcore_snapshot_reader,
 ) -> Result<&'a Mutex<SnapshotReader>, Failure> {

@@ -8,14 +8,15 @@
 //!   storage at startup;
 //! - a table of callbacks that read the application's own log.
 //!
-//! A storage is used by one node at a time. It is reference-counted: node and application may
-//! destroy it in either order. Its functions may be called from any thread while a node uses it.
-//! Functions that write fail with RAFTCORE_ERR_NOT_MEMORY when it is a table of callbacks. In a
-//! folder, raftcore_storage_append, raftcore_storage_set_hard_state and
-//! raftcore_storage_apply_snapshot sync before they return. Other writes are durable after the next
-//! sync. A write to a folder can fail as raftcore_folder_sync does, and is retried in the same way.
+//! A storage is used by one node at a time. It is reference-counted, so the node and the
+//! application's storage handle may be destroyed in either order. Storage functions may be called
+//! from any thread while a node uses the storage. Functions that write fail with
+//! RAFTCORE_ERR_NOT_MEMORY on a storage that is implemented by callbacks. In a data folder,
+//! raftcore_storage_append, raftcore_storage_set_hard_state and raftcore_storage_apply_snapshot
+//! sync before they return. Other writes are durable after the next sync. A write to a data folder
+//! can fail with the errors of raftcore_folder_sync, and is retried as described for that function.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -39,9 +40,9 @@ pub struct raftcore_storage {
     backend: Backend,
 }
 
-/// Creates an empty memory storage and writes its address to out. conf_state is NULL for a new
-/// member and for a group that is bootstrapped; otherwise it is the group's initial membership. The
-/// caller owns the storage and frees it with raftcore_storage_destroy.
+/// Creates an empty memory storage and writes its address to out. conf_state is the group's initial
+/// membership. Pass NULL for a member that joins an existing group, or if the group is started with
+/// raftcore_node_bootstrap. The caller owns the storage and frees it with raftcore_storage_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_create_memory(
     conf_state: *const raftcore_conf_state,
@@ -115,11 +116,13 @@ pub unsafe extern "C" fn raftcore_storage_append(
     })
 }
 
-/// Sets the membership that a new node starts with. It is for programs that store the membership
-/// beside their own state and set raftcore_config.applied. A running node does not read it again,
-/// but raftcore_storage_create_snapshot does: if it is the node's current membership, the snapshot
-/// omits the changes that were vetoed so far. A folder does not store it: call this at each start,
-/// or see raftcore_storage_write_membership.
+/// Sets the membership that a newly created node starts with. This function is for applications
+/// that store the membership with their own state and set raftcore_config.applied. The call does
+/// not affect a running node. However, raftcore_storage_create_snapshot uses the membership that
+/// was set. Membership changes stay in the log even if the application rejects them. To keep the
+/// changes rejected so far out of later snapshots, set the node's current membership. A data folder
+/// does not persist this membership: call this function at each start, or see
+/// raftcore_storage_write_membership.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_set_conf_state(
     storage: *mut raftcore_storage,
@@ -158,8 +161,8 @@ pub unsafe extern "C" fn raftcore_storage_set_hard_state(
     })
 }
 
-/// Replaces the whole log by a snapshot. The data is copied. RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE
-/// when it is not newer than the stored one.
+/// Replaces the whole log with a snapshot. The data is copied. Fails with
+/// RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the snapshot is not newer than the stored snapshot.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_apply_snapshot(
     storage: *mut raftcore_storage,
@@ -178,15 +181,16 @@ pub unsafe extern "C" fn raftcore_storage_apply_snapshot(
     })
 }
 
-/// Creates a snapshot of the application's state after index, which must be applied. The log is
-/// unchanged until raftcore_storage_compact. conf_state is the membership after index, as
-/// raftcore_node_apply_conf_change_entry last returned it. NULL selects the stored membership plus
-/// the later changes in the log, and the node then logs a warning about those changes. If the
-/// application has vetoed a change, pass the membership, or call raftcore_storage_set_conf_state
-/// first. The data is copied. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the stored snapshot
-/// is at least as new, RAFTCORE_ERR_UNAVAILABLE when index is beyond the last entry. The snapshot
-/// is written to out, which may be NULL; the caller then owns it and frees it with
-/// raftcore_snapshot_destroy.
+/// Creates a snapshot of the application's state after the entry at index, which must be applied.
+/// The data is copied. The log is unchanged until raftcore_storage_compact. conf_state is the
+/// membership after the entry at index, as raftcore_node_apply_conf_change_entry last returned it.
+/// If conf_state is NULL, the library derives it: it starts from the stored membership, and applies
+/// the membership changes that follow in the log. The node logs a warning about those changes. If
+/// the application has vetoed a change, it must pass conf_state, or call
+/// raftcore_storage_set_conf_state first. Fails with RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE when the
+/// stored snapshot is at least as new, and with RAFTCORE_ERR_UNAVAILABLE when index is beyond the
+/// last entry. Unless out is NULL, the snapshot is written to out; the caller then owns it and
+/// frees it with raftcore_snapshot_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_create_snapshot(
     storage: *mut raftcore_storage,
@@ -234,11 +238,12 @@ pub unsafe extern "C" fn raftcore_storage_create_snapshot(
 }
 
 /// Drops the entries up to index, which must be applied and contained in the stored snapshot. Keep
-/// some entries that slow members may still need: a member that needs older entries gets the
-/// snapshot. RAFTCORE_ERR_COMPACTED when the entries are already dropped, RAFTCORE_ERR_UNAVAILABLE
-/// when index is beyond the last entry. In a folder RAFTCORE_ERR_MISUSE when neither the stored
-/// snapshot nor the membership of raftcore_storage_write_membership reaches up to index, because a
-/// restart would need the dropped entries.
+/// some entries for slow members, because a member that needs dropped entries is sent the snapshot.
+/// Fails with RAFTCORE_ERR_COMPACTED when the entries are already dropped, and with
+/// RAFTCORE_ERR_UNAVAILABLE when index is beyond the last entry. In a data folder, either the
+/// stored snapshot or the membership from raftcore_storage_write_membership must reach up to index.
+/// If neither does, the call fails with RAFTCORE_ERR_MISUSE, because a restart would need the
+/// dropped entries.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_compact(
     storage: *mut raftcore_storage,
@@ -373,7 +378,8 @@ impl raftcore_storage {
 /// Validates the caller's storage pointer, and returns the storage.
 ///
 /// # Safety
-/// `storage` is NULL or a storage that is not destroyed before the result is last used.
+/// `storage` must be NULL, or point to a storage that stays alive for as long as the returned
+/// reference is used.
 pub(crate) unsafe fn of<'a>(storage: *const raftcore_storage) -> Result<&'a Backend, Failure> {
     live_objects::check(storage, "storage")?;
     // SAFETY: the caller upholds this function's safety contract.

@@ -1,6 +1,6 @@
 //! Configuration.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use raftcore::{Config, Index, ReadOnly};
 
@@ -14,20 +14,22 @@ use crate::abi::status::raftcore_status;
 pub type raftcore_read_only = i32;
 /// The leader sends a round of heartbeats to confirm that it still leads. Safe with any clocks.
 pub const RAFTCORE_READ_ONLY_SAFE: raftcore_read_only = 0;
-/// No heartbeats are needed while the leader holds a lease: a quorum has answered heartbeats that
-/// it sent less than an election timeout ago, and members that answered do not vote for that long.
-/// Linearizable if the tick durations of any two members differ by less than 10%; a process that is
-/// paused counts as a slow clock. Without a lease, reads use heartbeats. Leases need an election
-/// timeout of at least four ticks.
+/// The leader serves reads without heartbeats while it holds a lease. It holds a lease when a
+/// quorum has answered heartbeats that it sent less than an election timeout ago. A member that
+/// answered does not vote for that long. Reads are linearizable if the tick durations of any two
+/// members differ by less than 10%; a paused process counts as a slow clock. Without a lease, reads
+/// use heartbeats. Leases need an election timeout of at least four ticks.
 pub const RAFTCORE_READ_ONLY_LEASE_BASED: raftcore_read_only = 1;
-/// As in etcd's raft: a leader serves reads without heartbeats and without checking a lease. Reads
-/// can be stale with any clocks. For groups with nodes of etcd's raft that use this mode.
+/// As in etcd's raft, a leader serves reads without heartbeats and without checking a lease. Reads
+/// can be stale even with accurate clocks. This mode is for groups that include etcd raft nodes
+/// using the same mode.
 pub const RAFTCORE_READ_ONLY_LEASE_UNVERIFIED: raftcore_read_only = 2;
 
-/// Bit of message_forms: messages in a Ready come as encoded bytes, ready to send.
+/// Flag for raftcore_config.message_forms: each message in a Ready includes its encoded bytes,
+/// ready to send.
 pub const RAFTCORE_FORM_ENCODED: u32 = 1;
-/// Bit of message_forms: messages in a Ready come with their context, entries and snapshot. Their
-/// numeric fields are always set.
+/// Flag for raftcore_config.message_forms: each message in a Ready includes its context, entries
+/// and snapshot. The numeric fields are set even without this flag.
 pub const RAFTCORE_FORM_FIELDS: u32 = 2;
 
 /// The configuration of a node. Fill it with raftcore_config_init, then set id and any other
@@ -43,21 +45,21 @@ pub struct raftcore_config {
     /// Seeds the randomized election timeouts. Default: from the operating system's randomness. A
     /// fixed seed makes a simulation repeatable.
     pub seed: u64,
-    /// The index of the last entry that the application's state contains at a restart, from its own
-    /// durable state or from the snapshot that it restored. Entries up to this index are not
-    /// returned again, and count as committed even if the stored commit index is lower. Default 0:
-    /// the application gets every entry that is still in the log, including entries that the stored
-    /// snapshot contains. See also membership_index.
+    /// At a restart: the index of the last entry that the application has already applied, either
+    /// in its own durable state or through the snapshot that it restored. Entries up to this index
+    /// are not returned again, and count as committed even if the stored commit index is lower.
+    /// Default 0: the application gets every entry that is still in the log, including entries that
+    /// the stored snapshot contains. See also membership_index.
     pub applied: u64,
     /// The maximum size in bytes of the entries in one append message; at least one entry is always
     /// sent. Zero: one entry per message. Default 1 MiB.
     pub max_message_bytes: u64,
-    /// The maximum size in bytes of all committed entries that were handed out and are not yet
-    /// acknowledged as applied; at least one entry is always handed out. Default 0: as
-    /// max_message_bytes.
+    /// The maximum total size, in bytes, of committed entries that Readies have handed out and the
+    /// application has not yet reported as applied. At least one entry is always handed out.
+    /// Default 0, which means the value of max_message_bytes.
     pub max_committed_bytes_per_ready: u64,
-    /// The maximum size in bytes of the payloads that a leader holds proposed and not yet applied;
-    /// above it proposals are dropped. Default 0: no limit.
+    /// The maximum total size, in bytes, of a leader's proposed but not yet applied payloads. Above
+    /// this limit, proposals are dropped. Default 0: no limit.
     pub max_uncommitted_bytes: u64,
     /// The maximum number of append messages in flight to one member. Default 256.
     pub max_inflight_messages: u64,
@@ -66,13 +68,14 @@ pub struct raftcore_config {
     pub max_inflight_bytes: u64,
     /// The maximum number of reads that a leader keeps waiting for confirmation. Default 65536.
     pub max_pending_reads: u64,
-    /// Ticks without a message from a leader after which a follower campaigns; the actual timeout
-    /// is drawn from n to 2n - 1. Ten heartbeat intervals are a good value. Default 10.
+    /// The number of ticks, n, without a message from a leader after which a follower campaigns.
+    /// The actual timeout is chosen at random from n to 2n - 1. Ten heartbeat intervals are a good
+    /// value. Default 10.
     pub election_timeout_ticks: u32,
     /// Ticks between a leader's heartbeats. Default 1.
     pub heartbeat_interval_ticks: u32,
-    /// How reads are confirmed: RAFTCORE_READ_ONLY_. Leases need check_quorum, and the same setting
-    /// on all members. Default safe.
+    /// How reads are confirmed: a RAFTCORE_READ_ONLY_ constant. Lease-based reads need
+    /// check_quorum, and the same setting on all members. Default RAFTCORE_READ_ONLY_SAFE.
     pub read_only: raftcore_read_only,
     /// The forms of the messages in a Ready: RAFTCORE_FORM_ bits. With 0, messages have only their
     /// numeric fields, which is enough for raftcore_node_deliver between members in one process.
@@ -86,45 +89,51 @@ pub struct raftcore_config {
     pub pre_vote: u32,
     /// Whether a follower passes proposals on to the leader. Default 1.
     pub forward_proposals: u32,
-    /// Whether a leader replaces a membership change that is not allowed in the current
-    /// configuration with an empty entry. Use 0 only if the application checks this itself. Default
-    /// 1.
+    /// Whether a leader replaces a membership change with an empty entry if the current
+    /// configuration does not allow that change. Use 0 only if the application checks this itself.
+    /// Default 1.
     pub validate_conf_changes: u32,
-    /// Whether a leader that is removed or demoted steps down when it applies the change. Keep it
-    /// running until the others have elected a leader: they may need its vote. 0: a removed leader
-    /// drops every proposal, and prevents an election until the program stops it. Default 1.
+    /// Whether a leader that is removed or demoted steps down when it applies the change. Keep that
+    /// node running until the other voters have elected a leader, because they may need its vote.
+    /// With 0, a removed leader drops every proposal, and prevents an election until the
+    /// application stops it. Default 1.
     pub step_down_on_removal: u32,
-    /// Whether requests for votes wait until the term, the vote and the log that they refer to are
-    /// durable. 0 is the behaviour of etcd's raft, where a candidate that crashes before its write
-    /// can restart and count a vote that was given to its longer log. Default 1.
+    /// Whether a candidate sends its vote requests only after its term, its vote and its log are
+    /// durable. 0 is the behaviour of etcd's raft, which has a risk. A candidate can send its
+    /// requests, crash before its log is durable, and restart with a shorter log. It may then count
+    /// a vote that was granted for the longer log. Default 1.
     pub votes_wait_for_sync: u32,
-    /// Whether the application persists and applies in threads of its own, and passes on the
-    /// responses that come with the work, instead of advancing each Ready: see "Asynchronous
+    /// Whether the application persists and applies entries in its own threads. If so, it reports
+    /// finished work with storage responses instead of advancing each Ready: see "Asynchronous
     /// storage writes". Default 0.
     pub async_storage_writes: u32,
-    /// Whether a leader builds its appends when the Ready is taken: one for each member, with
-    /// everything that was proposed, acknowledged and committed meanwhile. Likewise all reads that
-    /// were requested meanwhile share one round of heartbeats. 0 is the behaviour of etcd's raft:
-    /// each proposal, commit and read creates its own message. With 1, a follower also does not
-    /// respond to an append that only raises its commit index. Default 1.
+    /// Whether a leader delays building its append messages until the Ready is taken. Each member
+    /// then gets one append, which covers everything proposed, acknowledged and committed since the
+    /// last Ready. All reads requested since the last Ready share one round of heartbeats. A
+    /// follower also does not respond to an append that only raises its commit index. 0 is the
+    /// behaviour of etcd's raft: each proposal, commit and read creates its own message. Default 1.
     pub coalesce_appends: u32,
-    /// Whether each Ready is put into the memory storage as it is taken, so that
-    /// raftcore_node_persist need not be called. The memory storage is then ahead of the disk,
-    /// which is harmless: it is lost with the process, and nothing counts as durable before the
-    /// Ready is advanced. RAFTCORE_ERR_NOT_MEMORY with another storage. Default 0.
+    /// Whether each Ready is written to the memory storage when it is taken, so that
+    /// raftcore_node_persist need not be called. The memory storage is then ahead of the
+    /// application's disk. This is harmless, because the memory storage is lost with the process,
+    /// and nothing counts as durable before the Ready is advanced. With any other storage, this
+    /// option fails with RAFTCORE_ERR_NOT_MEMORY. Default 0.
     pub auto_persist: u32,
     /// Reserved; always zero.
     pub reserved: u32,
-    /// The index up to which the stored membership is valid: the last entry whose membership change
-    /// it contains, or that the application rejected. Store it together with the membership. Later
-    /// changes up to applied are read from the log. Default RAFTCORE_INDEX_UNKNOWN: if the
-    /// membership comes from the memory storage's snapshot, the node uses that snapshot's index.
-    /// Otherwise the node refuses to start unless the membership is the result of the changes up to
-    /// applied, or up to a later committed entry.
+    /// Tells the node how recent the stored membership is. Whenever you store the membership, also
+    /// store the index of the last change that you applied or rejected. Pass that index here. At
+    /// startup, the node replays the later changes from the log, up to raftcore_config.applied. The
+    /// default is RAFTCORE_INDEX_UNKNOWN. If the membership came from a memory storage's snapshot,
+    /// the node then uses that snapshot's index. If it did not, the node checks the membership
+    /// against the log. The membership must equal the result of all changes up to the applied
+    /// entry. The result at a later committed entry is also accepted. The node refuses to start if
+    /// this check fails.
     pub membership_index: u64,
-    /// Whether a request of an earlier term is always answered with the current term. 0 is the
-    /// behaviour of etcd's raft: without both check_quorum and pre_vote a leader or a candidate may
-    /// never learn of the later term, and the group can stall without a leader. Default 1.
+    /// Whether the node always responds to a request from an earlier term, so that the sender
+    /// learns the current term. 0 selects the behaviour of etcd's raft, which ignores some of these
+    /// requests. If check_quorum and pre_vote are both off as well, a leader or candidate may never
+    /// learn the current term, and the group can stall without a leader. Default 1.
     pub answer_stale_requests: u32,
     /// The number of ticks after which a leader assumes that a snapshot without a reported outcome
     /// is lost, and sends it again if the member still lacks it. The timeout doubles with each
@@ -149,8 +158,9 @@ pub unsafe extern "C" fn raftcore_config_init(
         if config.is_null() {
             return Err(Failure::null("config"));
         }
-        // SAFETY: `config` is not NULL, and the caller guarantees struct_size bytes. A valid size
-        // covers the struct_size field, and `out` rejects an invalid size.
+        // SAFETY: `config` is not NULL, and the caller guarantees that it points to `struct_size`
+        // bytes. `sized::out` reads the size from the struct's first field and validates it. So
+        // that field must be written first. The `if` ensures that the field fits.
         let out = unsafe {
             if struct_size >= size_of::<usize>() {
                 config.cast::<usize>().write(struct_size);
@@ -167,7 +177,7 @@ pub unsafe extern "C" fn raftcore_config_init(
 sized!(raftcore_config since async_storage_writes);
 
 impl raftcore_config {
-    /// The core's defaults, without an id and with the seed zero.
+    /// Returns the core's default configuration, with id and seed set to zero.
     fn defaults() -> Self {
         let core = Config::new(0, 0);
         Self {
@@ -240,21 +250,24 @@ impl raftcore_config {
     }
 }
 
-/// The settings of a node that this crate implements, not the core.
+/// The node settings that are implemented by this crate rather than by the core.
 #[derive(Clone, Copy)]
 pub(crate) struct Manner {
-    /// The `RAFTCORE_FORM_` bits that select the forms of messages.
+    /// The `RAFTCORE_FORM_` flags, which select whether a Ready's messages include their encoded
+    /// bytes, their decoded fields, or both.
     pub(crate) forms: u32,
-    /// Whether storage threads persist, so that several Readies may be outstanding.
+    /// Whether `async_storage_writes` is on, so that several Readies may be outstanding.
     pub(crate) is_async: bool,
-    /// Whether a Ready is put into the memory storage as it is taken.
+    /// Whether each Ready is written to the memory storage automatically when the application takes
+    /// that Ready.
     pub(crate) auto_persist: bool,
 }
 
-/// Reads the caller's configuration, and splits it into the settings of the core and of this crate.
+/// Reads the caller's configuration. Returns the core's settings as a `Config`, and the settings
+/// that only the C API uses as a `Manner`.
 ///
 /// # Safety
-/// `ptr` is NULL or points to a configuration whose struct_size is right.
+/// `ptr` must be NULL or point to a configuration with a correct `struct_size`.
 pub(crate) unsafe fn copy(ptr: *const raftcore_config) -> Result<(Config, Manner), Failure> {
     // SAFETY: the caller upholds this function's safety contract.
     let config = unsafe { sized::read(ptr, "config", raftcore_config::defaults()) }?;

@@ -1,6 +1,6 @@
 //! Log entries and hard state.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::borrow::Cow;
 use std::ffi::c_void;
@@ -22,21 +22,22 @@ pub type raftcore_entry_kind = i32;
 pub const RAFTCORE_ENTRY_NORMAL: raftcore_entry_kind = 0;
 /// A membership change of one member. Pass it to raftcore_node_apply_conf_change_entry.
 pub const RAFTCORE_ENTRY_CONF_CHANGE: raftcore_entry_kind = 1;
-/// A membership change in its general form; without data it leaves a joint configuration. Pass it
-/// to raftcore_node_apply_conf_change_entry.
+/// A membership change in its general form (etcd's ConfChangeV2). An entry with empty data means:
+/// leave the joint configuration. Pass the entry to raftcore_node_apply_conf_change_entry.
 pub const RAFTCORE_ENTRY_CONF_CHANGE_V2: raftcore_entry_kind = 2;
 
-/// One entry of the log. Later releases may append fields, so iterate with the array's stride. The
-/// library reads appended fields only from arrays, not where a call takes a single entry.
+/// One entry of the log. Later releases may add fields at the end of this struct. So step through
+/// an array of entries by the array's stride field, not by sizeof. The library reads such added
+/// fields only from entries in an array; a function that takes a single entry ignores them.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_entry {
-    /// The term of the leader that created it.
+    /// The term of the leader that created the entry.
     pub term: u64,
     /// The entry's log index, counted from 1.
     pub index: u64,
-    /// The payload. A NULL pointer with a nonzero length marks a payload that the program keeps:
-    /// see raftcore_node_propose_kept and raftcore_node_step_kept.
+    /// The payload. A NULL pointer with a nonzero length means that the payload stays in the
+    /// application's memory: see raftcore_node_propose_kept and raftcore_node_step_kept.
     pub data: raftcore_slice,
     /// The kind of the entry: a RAFTCORE_ENTRY_ constant.
     pub kind: raftcore_entry_kind,
@@ -64,7 +65,7 @@ pub struct raftcore_entries {
 pub struct raftcore_hard_state {
     /// The latest term this node has seen.
     pub term: u64,
-    /// The id of the member that this node voted for in that term, or zero.
+    /// The id of the member that this node voted for in its latest term, or zero.
     pub vote: u64,
     /// The highest index known to be committed.
     pub commit: u64,
@@ -86,9 +87,9 @@ pub unsafe extern "C" fn raftcore_entry_encode(
     })
 }
 
-/// Decodes count encoded entries, for a program that reads its log at start and gives it to
-/// raftcore_storage_append. The caller owns them and frees them with raftcore_entries_destroy.
-/// Fails with RAFTCORE_ERR_REFUSED when one of them cannot be decoded.
+/// Decodes count encoded entries, for an application that reads its own log at startup and passes
+/// the entries to raftcore_storage_append. The caller owns the entries and frees them with
+/// raftcore_entries_destroy. Fails with RAFTCORE_ERR_REFUSED when any entry cannot be decoded.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_entries_decode(
     encoded: *const raftcore_slice,
@@ -170,7 +171,9 @@ impl raftcore_entry {
         view
     }
 
-    /// As `of`, for an entry whose payload is known not to be kept in the program's own memory.
+    /// Returns a C view of an entry whose `data` is the actual payload. The `data` of an entry can
+    /// also be a placeholder for a payload that the application keeps in its own memory. `of`
+    /// checks for that case; this function does not.
     #[inline]
     fn of_bytes(entry: &Entry) -> Self {
         let (term, index, kind) = (entry.term.0, entry.index.0, entry.kind as i32);
@@ -191,7 +194,7 @@ impl raftcore_entry {
     }
 }
 
-// SAFETY: `repr(C)`, integers and a pointer.
+// SAFETY: the struct is `repr(C)` and contains only integers and a pointer.
 unsafe impl slice::Element for raftcore_entry {
     const NAME: &'static str = "raftcore_entry";
     const EMPTY: Self =
@@ -202,8 +205,9 @@ impl raftcore_entries {
     pub(crate) const EMPTY: Self =
         Self { items: ptr::null(), count: 0, stride: size_of::<raftcore_entry>() };
 
-    /// Points this array at `items`, which must outlive it. It writes in place, because returning
-    /// the three-word struct would add a copy that stalls on the stores.
+    /// Points this array at `items`, unless `items` is empty. `items` must outlive the array. The
+    /// method updates `self` instead of returning a new struct, because that is faster. A returned
+    /// struct would be copied right after its fields were written, which stalls the CPU.
     #[inline]
     pub(crate) const fn show(&mut self, items: &[raftcore_entry]) {
         if !items.is_empty() {
@@ -231,8 +235,8 @@ pub(crate) fn kind(number: raftcore_entry_kind) -> Result<EntryKind, Failure> {
     })
 }
 
-/// Copies the caller's entry and its payload. It reads only the fields of the first release, which
-/// every program's entry has.
+/// Copies the caller's entry and its payload. Reads only the fields that the struct had in the
+/// first release, because the caller may have been built with an older header.
 ///
 /// # Safety
 /// `ptr` is NULL or points to an entry whose data is valid.
@@ -281,10 +285,11 @@ pub(crate) unsafe fn copy_all(
     entries.collect::<Result<Vec<_>, _>>().map(Entries::from)
 }
 
-/// Reads the fields that this library knows from each element of the caller's array.
+/// Returns the elements of the caller's array of entries. The caller's struct may be larger than
+/// this library's, so only the fields that this library knows are read.
 ///
 /// # Safety
-/// The array has `count` elements, and is not modified during `'a`.
+/// `array` must have `count` elements, and must not be modified during `'a`.
 pub(crate) unsafe fn elements<'a>(
     array: raftcore_entries,
     name: &str,

@@ -1,6 +1,6 @@
 //! Membership.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -44,15 +44,16 @@ pub type raftcore_conf_change_kind = i32;
 pub const RAFTCORE_CONF_CHANGE_ADD_VOTER: raftcore_conf_change_kind = 0;
 /// Removes the member from the group.
 pub const RAFTCORE_CONF_CHANGE_REMOVE: raftcore_conf_change_kind = 1;
-/// Changes no role. The step carries a context for the application, for example a new address.
+/// Changes no role. Use it to pass the change's context, such as a new address, to the application.
 pub const RAFTCORE_CONF_CHANGE_UPDATE: raftcore_conf_change_kind = 2;
 /// Adds the member as a learner, or demotes a voter.
 pub const RAFTCORE_CONF_CHANGE_ADD_LEARNER: raftcore_conf_change_kind = 3;
 
 /// How a change of several members is carried out.
 pub type raftcore_transition = i32;
-/// A single step is applied directly. Several steps use a joint configuration, which the leader
-/// leaves automatically.
+/// A change consists of steps, and each step affects one member. A change with one step is applied
+/// directly. A change with several steps uses a joint configuration, which the leader leaves
+/// automatically.
 pub const RAFTCORE_TRANSITION_AUTO: raftcore_transition = 0;
 /// Always uses a joint configuration, which the leader leaves automatically.
 pub const RAFTCORE_TRANSITION_JOINT_IMPLICIT: raftcore_transition = 1;
@@ -62,12 +63,14 @@ pub const RAFTCORE_TRANSITION_JOINT_EXPLICIT: raftcore_transition = 2;
 
 /// The form in which a membership change is stored in the log.
 pub type raftcore_conf_change_form = i32;
-/// The one-member form if there is one step and the transition is AUTO; otherwise the general form.
+/// Chooses the form automatically. V1 is used if the change has just one step, such as adding one
+/// member, and its transition is AUTO. V2 is used for every other change.
 pub const RAFTCORE_CONF_CHANGE_FORM_AUTO: raftcore_conf_change_form = 0;
 /// The one-member form: exactly one step, transition AUTO. Its entry is a
 /// RAFTCORE_ENTRY_CONF_CHANGE.
 pub const RAFTCORE_CONF_CHANGE_FORM_V1: raftcore_conf_change_form = 1;
-/// The general form. Its entry is a RAFTCORE_ENTRY_CONF_CHANGE_V2.
+/// The general form, with any number of steps (etcd's ConfChangeV2). It is stored as a
+/// RAFTCORE_ENTRY_CONF_CHANGE_V2 entry.
 pub const RAFTCORE_CONF_CHANGE_FORM_V2: raftcore_conf_change_form = 2;
 
 /// One step of a membership change.
@@ -83,7 +86,8 @@ pub struct raftcore_conf_change_step {
     pub reserved: u32,
 }
 
-/// A membership change. Without steps and with transition AUTO it leaves a joint configuration.
+/// A membership change. A change with no steps and the transition AUTO makes the group leave its
+/// joint configuration.
 ///
 ///     raftcore_conf_change_step add = {.node = 4, .kind = RAFTCORE_CONF_CHANGE_ADD_VOTER};
 ///     raftcore_conf_change change = {
@@ -95,15 +99,16 @@ pub struct raftcore_conf_change {
     pub struct_size: usize,
     /// The stored form: a RAFTCORE_CONF_CHANGE_FORM_ constant.
     pub form: raftcore_conf_change_form,
-    /// The use of a joint configuration: a RAFTCORE_TRANSITION_ constant.
+    /// Whether and how the change uses a joint configuration: a RAFTCORE_TRANSITION_ constant.
     pub transition: raftcore_transition,
     /// The steps, in order; may be NULL when step_count is 0.
     pub steps: *const raftcore_conf_change_step,
-    /// The number of elements.
+    /// The number of elements in steps.
     pub step_count: usize,
     /// For the application's own use, for example the new member's address.
     pub context: raftcore_slice,
-    /// For the application's own use; stored only in the one-member form.
+    /// An id for the application's own use. It is stored only in the one-member form,
+    /// RAFTCORE_CONF_CHANGE_FORM_V1.
     pub id: u64,
 }
 
@@ -198,7 +203,8 @@ pub unsafe extern "C" fn raftcore_conf_state_destroy(conf_state: *mut raftcore_c
 sized!(raftcore_conf_state, raftcore_conf_change);
 
 impl raftcore_conf_state {
-    /// An empty membership, which supplies the fields that an older program lacks.
+    /// An empty membership. It supplies defaults for the fields that are missing when the caller
+    /// was built with an older header.
     pub(crate) const EMPTY: Self = Self {
         struct_size: size_of::<Self>(),
         voters: raftcore_ids::of(&[]),
@@ -237,7 +243,7 @@ pub(crate) fn give_state(state: ConfState) -> *mut raftcore_conf_state {
 /// Copies the caller's membership.
 ///
 /// # Safety
-/// `ptr` is NULL or points to a membership whose struct_size and arrays are right.
+/// `ptr` must be NULL or point to a membership with a correct `struct_size` and valid arrays.
 pub(crate) unsafe fn copy_state(
     ptr: *const raftcore_conf_state,
     name: &str,
@@ -296,7 +302,8 @@ fn give_change(change: AnyConfChange) -> *mut raftcore_conf_change {
 /// Copies the caller's membership change, in the form that its `form` field selects.
 ///
 /// # Safety
-/// `ptr` is NULL or points to a change whose struct_size, steps and context are right.
+/// `ptr` must be NULL or point to a change with a correct `struct_size`, and valid steps and
+/// context.
 pub(crate) unsafe fn copy_change(
     ptr: *const raftcore_conf_change,
     name: &str,
@@ -330,7 +337,8 @@ pub(crate) unsafe fn copy_change(
         }
         (RAFTCORE_CONF_CHANGE_FORM_V1, _) => Err(Failure::number(
             "form",
-            "V1, which requires exactly one step and the transition AUTO",
+            "RAFTCORE_CONF_CHANGE_FORM_V1: this form requires exactly one step and \
+             RAFTCORE_TRANSITION_AUTO",
         )),
         (form, _) => Err(Failure::number("form", form)),
     }

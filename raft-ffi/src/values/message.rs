@@ -5,7 +5,7 @@
 //! the format of etcd's raft) as they are, and passes what arrives to raftcore_node_step. The
 //! fields to and kind give the receiver and the kind of the message.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::ffi::c_void;
 
@@ -27,8 +27,8 @@ use crate::values::entry::{self, raftcore_entries, raftcore_entry};
 use crate::values::message_kind;
 use crate::values::snapshot::{self, SnapshotView, raftcore_snapshot};
 
-/// The kind of a message. The numbers are those on the wire. The last two never leave a node: they
-/// are the responses of storage threads.
+/// The kind of a message. The values are the same as in the wire format. The two STORAGE_ kinds are
+/// responses from a node's own storage threads, and are never sent to another node.
 pub type raftcore_message_kind = i32;
 /// A proposal that a follower forwards to the leader.
 pub const RAFTCORE_MESSAGE_PROPOSE: raftcore_message_kind = 2;
@@ -59,22 +59,25 @@ pub const RAFTCORE_MESSAGE_READ_INDEX_RESPONSE: raftcore_message_kind = 16;
 pub const RAFTCORE_MESSAGE_PRE_VOTE: raftcore_message_kind = 17;
 /// The response to a pre-vote request.
 pub const RAFTCORE_MESSAGE_PRE_VOTE_RESPONSE: raftcore_message_kind = 18;
-/// Reports to the same node that entries or a snapshot are durable. Only with asynchronous storage
-/// writes.
+/// Reports from the append thread to its own node that entries or a snapshot are durable. Used only
+/// with asynchronous storage writes.
 pub const RAFTCORE_MESSAGE_STORAGE_APPEND_RESPONSE: raftcore_message_kind = 20;
-/// Reports to the same node that entries are applied. Only with asynchronous storage writes.
+/// Reports from the apply thread to its own node that entries are applied. Used only with
+/// asynchronous storage writes.
 pub const RAFTCORE_MESSAGE_STORAGE_APPLY_RESPONSE: raftcore_message_kind = 22;
 
-/// A message from one member to another. Fields that its kind does not use are zero or empty. Later
-/// releases may append fields, so iterate with the array's stride. The library reads appended
-/// fields only from arrays, not where a call takes a single message.
+/// A message from one member to another. Fields that the message's kind does not use are zero or
+/// empty. Later releases may append fields to this struct. So step through an array by
+/// raftcore_messages.stride, not by sizeof. The stride also tells the library which fields the
+/// caller's messages have. A single message carries no size, so functions that take one will ignore
+/// the new fields.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_message {
     /// The receiver.
     pub to: u64,
-    /// The sender. In a leadership transfer it is the target, and in a forwarded proposal or read
-    /// it is the member where the request started.
+    /// The sender's id. In a leadership transfer request, this field holds the transfer's target.
+    /// In a forwarded proposal or read, it holds the member where the request started.
     pub from: u64,
     /// The sender's term. In a pre-vote it is the term that the election would have. Zero in
     /// proposals and reads.
@@ -95,17 +98,20 @@ pub struct raftcore_message {
     pub kind: raftcore_message_kind,
     /// 1 in a rejection; otherwise 0.
     pub reject: u32,
-    /// The whole message, ready to send. Empty without RAFTCORE_FORM_ENCODED.
+    /// The whole encoded message, ready to send. Empty unless the configuration's message_forms
+    /// includes RAFTCORE_FORM_ENCODED.
     pub encoded: raftcore_slice,
     /// In a heartbeat or a read: bytes that the response returns unchanged. In a vote request:
-    /// marks an election that a leadership transfer started. Empty without RAFTCORE_FORM_FIELDS.
+    /// marks an election that a leadership transfer started. Empty unless the configuration's
+    /// message_forms includes RAFTCORE_FORM_FIELDS.
     pub context: raftcore_slice,
     /// The entries that a proposal or an append carries. Empty without RAFTCORE_FORM_FIELDS.
     pub entries: raftcore_entries,
-    /// The snapshot that it carries, or NULL. NULL without RAFTCORE_FORM_FIELDS.
+    /// The snapshot that the message carries, or NULL. Always NULL without RAFTCORE_FORM_FIELDS.
     pub snapshot: *const raftcore_snapshot,
-    /// Nonzero only with asynchronous storage writes. Do not send such a message: pass this number
-    /// to raftcore_node_storage_response on the same node.
+    /// Nonzero if the message is a storage response, which occurs only with asynchronous storage
+    /// writes. Do not send a storage response: pass this number to raftcore_node_storage_response
+    /// on the node that produced the message.
     pub response_number: u64,
 }
 
@@ -160,9 +166,10 @@ pub unsafe extern "C" fn raftcore_message_decode(
     })
 }
 
-/// Encodes a message from its fields, for a program that changed or created one. The field encoded
-/// is ignored. The caller owns the buffer and frees it with raftcore_buffer_free. Fails with
-/// RAFTCORE_ERR_REFUSED when the fields do not form a valid message.
+/// Encodes a message from its fields, for a program that changed or created one. The function
+/// ignores any bytes already in message->encoded. The caller owns the buffer and frees it with
+/// raftcore_buffer_free. Fails with RAFTCORE_ERR_REFUSED when the fields do not form a valid
+/// message.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_message_encode(
     message: *const raftcore_message,
@@ -205,7 +212,7 @@ pub unsafe extern "C" fn raftcore_message_describe(
 }
 
 impl raftcore_messages {
-    /// Points this array at `items` in place. `items` must outlive it.
+    /// Makes this array point to `items`, unless `items` is empty. `items` must outlive the array.
     #[inline]
     pub(crate) const fn show(&mut self, items: &[raftcore_message]) {
         if !items.is_empty() {
@@ -221,7 +228,7 @@ impl raftcore_messages {
     }
 }
 
-// SAFETY: `repr(C)`, integers and pointers.
+// SAFETY: the struct is `repr(C)` and contains only integers and pointers.
 unsafe impl slice::Element for raftcore_message {
     const NAME: &'static str = "raftcore_message";
     const EMPTY: Self = Self::EMPTY;
@@ -248,8 +255,9 @@ impl raftcore_message {
         response_number: 0,
     };
 
-    /// Appends an empty message. It zeroes the slot and sets the stride, because copying `EMPTY`
-    /// would compile to a function call.
+    /// Appends an empty message to `list`. The message is built in place, by zeroing it and then
+    /// setting `entries.stride`. Copying `EMPTY` would be slower, because it compiles to a function
+    /// call.
     #[inline]
     pub(crate) fn add_empty(list: &mut Vec<Self>) -> Option<&mut Self> {
         list.reserve(1);
@@ -265,7 +273,7 @@ impl raftcore_message {
         Some(view)
     }
 
-    /// Copies the numeric fields of a message into this empty view.
+    /// Copies the numeric fields of `message` into this C struct, which must be empty.
     #[inline]
     pub(crate) fn show(&mut self, message: &Message) {
         (self.to, self.from) = (message.to.get(), message.from.get());
@@ -300,7 +308,8 @@ impl raftcore_message {
         }
     }
 
-    /// Returns a view with the numeric fields of a flat message. All other fields are empty.
+    /// Returns a C view with the numeric fields of `flat`, a message in its wire layout. All other
+    /// fields of the view are empty.
     pub(crate) const fn of_flat(flat: &schema::Message) -> Self {
         Self {
             to: flat.to,
@@ -397,7 +406,7 @@ pub(crate) unsafe fn copy_all(
 /// Copies the caller's message.
 ///
 /// # Safety
-/// `ptr` is NULL, or points to a message, and all that it points to is valid.
+/// `ptr` is NULL, or points to a valid message in which every pointer is valid.
 pub(crate) unsafe fn copy(
     ptr: *const raftcore_message,
     name: &str,
@@ -436,8 +445,8 @@ pub(crate) unsafe fn copy(
     Ok(flat)
 }
 
-/// Fast path: converts a view without entries, context or snapshot directly, if it is of a kind
-/// that replication sends for every entry.
+/// Fast path for the most frequent messages: converts an append or append response that has no
+/// entries, context or snapshot. Returns `None` for any other message.
 #[inline]
 pub(crate) fn plain(view: &raftcore_message) -> Option<Message> {
     let points_nowhere =
@@ -464,7 +473,7 @@ pub(crate) fn plain(view: &raftcore_message) -> Option<Message> {
 }
 
 /// # Safety
-/// As for [`copy`].
+/// `view.entries` and the entries' payloads must be valid, as [`copy`] requires.
 unsafe fn copy_entries(view: &raftcore_message) -> Result<Vec<schema::Entry>, Failure> {
     // SAFETY: the caller upholds this function's safety contract.
     let (views, mut block) = unsafe {
@@ -482,7 +491,7 @@ unsafe fn copy_entries(view: &raftcore_message) -> Result<Vec<schema::Entry>, Fa
 }
 
 /// # Safety
-/// As for [`copy`].
+/// `ptr` must be NULL or point to a valid snapshot, as [`copy`] requires.
 unsafe fn copy_snapshot(
     ptr: *const raftcore_snapshot,
 ) -> Result<Option<schema::Snapshot>, Failure> {

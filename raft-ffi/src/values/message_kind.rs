@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kind_matches_the_full_decoder() {
+    fn peeking_finds_the_same_message_kind_as_decoding() {
         let data = Bytes::from_static(&[0x08; 300]);
         let entries = Entries::from(vec![Entry { data, ..Entry::default() }; 3]);
         let prev = Position { term: Term(u64::MAX >> 1), index: Index(1) };
@@ -77,7 +77,8 @@ mod tests {
             let message = Message { to, from, term: Term(7), body };
             let bytes = wire::encode(&message);
             assert_eq!(kind_of(&bytes), Ok(message.body.kind()));
-            // A truncated message has either the kind that its remaining bytes give, or none.
+            // Truncate the message at every length. Whenever the full decoder accepts the truncated
+            // bytes, `kind_of` must return the same kind.
             for len in 0..bytes.len() {
                 let whole = wire::decode(bytes.slice(..len)).map(|m| m.body.kind());
                 if let Ok(kind) = whole {
@@ -92,7 +93,8 @@ mod tests {
         for bytes in [&[0x08][..], &[0xff; 11], &[0x0a, 5], &[0x0b], &[0x08, 99], &[0x08, 1], &[]] {
             assert!(kind_of(bytes).is_err(), "{bytes:x?}");
         }
-        // The last kind field wins, and fields of all wire types are skipped.
+        // If the kind field occurs twice, the last value counts. Other fields are skipped, whatever
+        // their wire type.
         let bytes = [0x08, 5, 0x79, 0, 0, 0, 0, 0, 0, 0, 0, 0x7d, 0, 0, 0, 0, 0x08, 8];
         assert_eq!(kind_of(&bytes), Ok(MessageKind::Heartbeat));
     }

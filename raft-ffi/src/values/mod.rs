@@ -1,4 +1,4 @@
-//! Values in C's form, and their conversion from and to the core's.
+//! The C representations of Raft values, and their conversion to and from the core's Rust types.
 
 pub mod config;
 pub mod entry;

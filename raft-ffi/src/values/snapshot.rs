@@ -1,6 +1,6 @@
 //! Snapshots.
 
-#![allow(non_camel_case_types, reason = "the names are those of the C header")]
+#![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
 use std::cell::UnsafeCell;
 use std::ffi::c_void;
@@ -21,11 +21,11 @@ use crate::values::membership::{self, raftcore_conf_state};
 pub struct raftcore_snapshot {
     /// sizeof(raftcore_snapshot), set by the code that fills the struct.
     pub struct_size: usize,
-    /// The index of the last entry that it contains.
+    /// The index of the last entry that the snapshot covers.
     pub index: u64,
-    /// The term of that entry.
+    /// The term of the last entry that the snapshot covers.
     pub term: u64,
-    /// The membership after that entry. Not NULL.
+    /// The membership as of the last entry that the snapshot covers. Never NULL.
     pub conf_state: *const raftcore_conf_state,
     /// The application's state, in the application's own format.
     pub data: raftcore_slice,
@@ -91,8 +91,8 @@ pub(crate) fn give(snapshot: Snapshot) -> *mut raftcore_snapshot {
     })
 }
 
-/// A C snapshot together with the membership that it points to. Call `address` only after this
-/// value has reached its final location.
+/// A C snapshot struct, together with the membership struct that it points to. Moving this value
+/// invalidates the pointer that `address` returns, so call `address` only after the last move.
 pub(crate) struct SnapshotView {
     conf_state: raftcore_conf_state,
     snapshot: UnsafeCell<raftcore_snapshot>,
@@ -123,7 +123,8 @@ impl SnapshotView {
 }
 
 impl raftcore_snapshot {
-    /// An empty snapshot, which supplies the fields that an older program lacks.
+    /// An empty snapshot. It supplies defaults for the fields that are missing when the caller was
+    /// built with an older header.
     pub(crate) const EMPTY: Self = Self {
         struct_size: size_of::<Self>(),
         index: 0,
@@ -149,7 +150,8 @@ impl raftcore_snapshot {
 /// Copies the caller's snapshot.
 ///
 /// # Safety
-/// `ptr` is NULL or points to a snapshot whose struct_size, membership and data are right.
+/// `ptr` must be NULL or point to a snapshot with a correct `struct_size`, and a valid membership
+/// and data.
 pub(crate) unsafe fn copy(ptr: *const raftcore_snapshot, name: &str) -> Result<Snapshot, Failure> {
     // SAFETY: the caller upholds this function's safety contract.
     unsafe {

@@ -4,14 +4,14 @@
 enum { WORK_MAX = 64 };
 
 struct worker {
-    const raftcore_ready *queue[WORK_MAX]; /* in order */
+    const raftcore_ready *queue[WORK_MAX]; /* Readies to process, oldest first */
     int first, last;
 };
 
 struct async_member {
     struct member base;
     struct worker append, apply;
-    int holders[WORK_MAX]; /* by Ready number: threads that still use it */
+    int holders[WORK_MAX]; /* per Ready number: how many threads still use it */
 };
 
 static struct async_member group[3];
@@ -133,7 +133,7 @@ int main(void)
     settle_async();
     CHECK_EQ(state_of(&at(1)->base).role, RAFTCORE_ROLE_LEADER);
 
-    /* Several Readies are outstanding while nothing is stored: nothing may be committed. */
+    /* While several Readies are outstanding and none is persisted, no entry may be committed. */
     uint64_t commit = state_of(&at(1)->base).commit;
     put(1, "a");
     CHECK_EQ(take(at(1)), 1);

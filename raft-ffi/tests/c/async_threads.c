@@ -31,7 +31,7 @@ static void push(struct queue *queue, struct work *work)
     queue->work[queue->last++] = work;
 }
 
-/* Returns the next work item, or NULL when the queue is closed. */
+/* Returns the next work item, or NULL when the queue is closed and empty. */
 static struct work *pop(struct queue *queue)
 {
     struct work *work = NULL;
@@ -56,7 +56,8 @@ static void respond(const raftcore_messages *messages)
 {
     const raftcore_message *message = NULL;
     while ((message = raftcore_message_next(messages, message)) != NULL) {
-        CHECK(message->response_number != 0); /* a single member sends nothing */
+        /* with no peers, every message is a storage response */
+        CHECK(message->response_number != 0);
         OK(raftcore_node_storage_response(node, message->response_number, &error));
     }
 }
@@ -91,7 +92,7 @@ static void *apply_thread(void *unused)
     return unused;
 }
 
-/* Takes Readies until it is woken. */
+/* Takes Readies in a loop, until raftcore_node_wake wakes this thread. */
 static void *take_thread(void *unused)
 {
     const raftcore_ready *ready;
@@ -143,7 +144,7 @@ int main(void)
     for (int i = 0; i < PROPOSERS; i++)
         CHECK(pthread_create(&proposers[i], NULL, propose_thread, NULL) == 0);
     for (int i = 0; i < PROPOSERS; i++) pthread_join(proposers[i], NULL);
-    while (committed() < PROPOSERS * PROPOSALS) { /* the threads do the work */
+    while (committed() < PROPOSERS * PROPOSALS) { /* wait for the other threads */
         struct timespec moment = {0, 1000000};
         nanosleep(&moment, NULL);
     }

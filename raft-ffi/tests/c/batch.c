@@ -1,11 +1,12 @@
-/* The batch calls: messages as structs or packed, packed payloads, and encoded membership
- * changes. */
+/* Tests the calls that take several messages or payloads at once. "Packed" items lie one after
+ * another in a single buffer. Also tests proposing a membership change that is already encoded. */
 #include "cluster.h"
 
 /* The Ready that is being handled. */
 static const raftcore_ready *driven;
 
-/* These transports deliver messages as structs, directly from a Ready, or as packed bytes. */
+/* Each deliver_ function below is a transport that uses a different call. This one passes each
+ * message as an array of one struct. */
 static void deliver_structs(struct cluster *cluster, const raftcore_messages *messages)
 {
     for (size_t i = 0; i < messages->count; i++) {
@@ -96,7 +97,7 @@ static void group_replicates_with_struct_and_packed_messages(void)
         OK(raftcore_node_propose_packed(cluster.members[0].node, "onetw", 5, lengths, 3, &proposed,
                                         &error));
         CHECK_EQ(proposed.last - proposed.first, 2);
-        /* A read goes through a follower, with its context. */
+        /* Request a read index at a follower, with "ctx" as the request context. */
         OK(raftcore_node_read_index(cluster.members[1].node, "ctx", 3, &error));
         settle_by(&cluster, ways[way]);
         for (int i = 0; i < 3; i++) CHECK(strcmp(cluster.members[i].text, "onetw") == 0);
@@ -134,7 +135,8 @@ static void invalid_batch_returns_an_error(void)
     CHECK_STATUS(raftcore_node_step_message(node, &message, &error), RAFTCORE_ERR_REFUSED);
     message.kind = RAFTCORE_MESSAGE_STORAGE_APPEND_RESPONSE;
     CHECK_STATUS(raftcore_node_step_messages(node, &one, NULL, &error), RAFTCORE_ERR_REFUSED);
-    /* A message without entries, context or snapshot takes the fast path, with the same results. */
+    /* The library has a fast path for messages without entries, context or snapshot. That path must
+     * refuse invalid messages with the same errors as the general path. */
     message.kind = RAFTCORE_MESSAGE_APPEND_RESPONSE;
     CHECK_STATUS(raftcore_node_step_message(node, &message, &error), RAFTCORE_ERR_REFUSED);
     message.to = 0;
@@ -190,9 +192,10 @@ static void invalid_batch_returns_an_error(void)
     CHECK_STATUS(raftcore_node_next(node, ready, &ready, &error), RAFTCORE_ERR_NOT_PERSISTED);
     OK(raftcore_node_persist_parts(node, ready, RAFTCORE_PERSIST_ENTRIES, &error));
     OK(raftcore_node_next(node, ready, &ready, &error));
-    CHECK(ready != NULL && ready->committed.count == 1); /* a single member commits now */
+    /* the only member commits once it has persisted */
+    CHECK(ready != NULL && ready->committed.count == 1);
 
-    /* A membership change that is encoded already. */
+    /* Propose a membership change in its encoded form. */
     raftcore_conf_change_step add = {.node = 2, .kind = RAFTCORE_CONF_CHANGE_ADD_LEARNER};
     raftcore_conf_change change = {
         .struct_size = sizeof change, .steps = &add, .step_count = 1};

@@ -10,7 +10,7 @@ struct disk {
     uint8_t payloads[LOG_MAX][PAYLOAD_MAX];
     uint64_t last;
     uint64_t voters[1];
-    raftcore_node *calls_back; /* a mistake: a callback that calls its own node */
+    raftcore_node *calls_back; /* if set, a callback wrongly calls this node */
     int fails, finalized;
 };
 
@@ -109,7 +109,7 @@ static raftcore_storage *storage_of(struct disk *disk)
     return storage;
 }
 
-/* Persists and applies Readies until none is left, and returns how much was applied. */
+/* Persists and applies Readies until none is left, and returns the number of applied entries. */
 static uint64_t run(struct disk *disk, raftcore_node *node)
 {
     const raftcore_ready *ready;
@@ -146,8 +146,8 @@ int main(void)
     CHECK_STATUS(raftcore_storage_compact(storage, 1, &error), RAFTCORE_ERR_NOT_MEMORY);
     raftcore_node_destroy(node);
 
-    /* The node restarts from the disk and reads the committed entries back, through a callback that
-     * fails at first. */
+    /* The node restarts from the disk, and reads the committed entries through a storage callback.
+     * The first read fails, and the retry succeeds. */
     const raftcore_ready *ready;
     OK(raftcore_node_create(&config, storage, &node, &error));
     disk.calls_back = node;
@@ -159,7 +159,7 @@ int main(void)
     disk.fails = 0;
     CHECK_EQ(run(&disk, node), 3);
     raftcore_storage_destroy(storage);
-    CHECK_EQ(disk.finalized, 0); /* the node still uses it */
+    CHECK_EQ(disk.finalized, 0); /* the node still uses the storage */
     raftcore_node_destroy(node);
     CHECK_EQ(disk.finalized, 1);
 

@@ -1,4 +1,4 @@
-"""Writes an authority and a certificate for 127.0.0.1 into a folder, as an administrator would.
+"""Writes a certificate authority and a certificate for 127.0.0.1 into a folder, using openssl.
 
     python3 certificates.py FOLDER
 """

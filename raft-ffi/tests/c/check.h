@@ -45,7 +45,8 @@ static inline int has_last_error(const raftcore_error *error)
     return strncmp(error->message, last, kept) == 0 && strcmp(error->message + kept, "[...]") == 0;
 }
 
-/* A failure's status, its error argument and the thread's last error must agree. */
+/* Checks that a call returned the expected status. If the call failed, also checks that `error` has
+ * that status and a message, and that it matches the thread's last error. */
 static inline void check_status(raftcore_status got, raftcore_status expected,
                                 const raftcore_error *error, const char *what, const char *file,
                                 int line)

@@ -11,7 +11,7 @@ struct member {
     uint64_t id;
     raftcore_node *node;
     raftcore_storage *storage;
-    raftcore_conf_state *conf_state; /* as of the last applied change, or NULL */
+    raftcore_conf_state *conf_state; /* membership after the last change, or NULL */
     uint64_t applied;                /* index */
     uint64_t snapshots;              /* restored */
     char text[APPLIED_MAX];          /* the applied payloads, concatenated */
@@ -31,7 +31,7 @@ static inline struct member *member(struct cluster *cluster, uint64_t id)
     return NULL;
 }
 
-/* The seed is the id, so that each run is the same. */
+/* Uses the member id as the random seed, so that the tests are deterministic. */
 static inline raftcore_config config_of(uint64_t id)
 {
     raftcore_config config;

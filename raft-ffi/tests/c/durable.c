@@ -4,7 +4,7 @@
 
 #include <signal.h>
 
-/* The storage of a program with one group. */
+/* Opens the on-disk storage, as an application with a single group does. */
 static raftcore_storage *open_storage(void)
 {
     const uint64_t voters[] = {1};
@@ -56,7 +56,7 @@ static void applied_entries_survive_a_restart(void)
                                         &error));
     CHECK(slice_is(made->data, "abc"));
     CHECK_EQ(made->conf_state->voters.count, 1);
-    /* The entry with "c" stays, for members that are a little behind. */
+    /* Keep the last applied entry ("c") in the log, for members that are slightly behind. */
     OK(raftcore_storage_compact(only->storage, only->applied - 1, &error));
     propose(&cluster, 1, "d");
     CHECK_EQ(made->index + 1, only->applied);
@@ -96,8 +96,8 @@ static void confirmed_entries_survive_a_kill(void)
 }
 #endif
 
-/* Drives groups of one folder: writes the Readies of all of them, and syncs once. Repeats that
- * until there is no Ready, and returns the number of rounds. */
+/* Handles the Readies of all groups in one data folder: writes each group's Ready, then syncs once.
+ * Repeats until no group has a Ready, and returns the number of rounds. */
 static uint64_t settle_together(struct cluster *cluster, raftcore_folder *folder)
 {
     uint64_t rounds = 0;
@@ -192,14 +192,15 @@ static void a_full_disk_loses_nothing(void)
     memset(large, 'x', sizeof large);
     OK(raftcore_node_propose(only->node, large, sizeof large, NULL, &error));
     OK(raftcore_node_ready(only->node, &ready, &error));
-    limit_files(1 << 16); /* the size of a log file: this entry needs a larger one */
+    limit_files(1 << 16); /* the proposed entry does not fit in a 64 KiB file */
     CHECK_STATUS(raftcore_node_persist(only->node, ready, &error), RAFTCORE_ERR_DISK_FULL);
     limit_files(0);
     OK(raftcore_node_persist(only->node, ready, &error));
     last = raftcore_entry_at(&ready->entries, 0)->index;
     OK(raftcore_node_advance(only->node, ready, &error));
 
-    /* After a failed write, the folder accepts no more writes until it is reopened. */
+    /* If a write to an existing log file fails, the folder accepts no more writes until it is
+     * reopened. */
     OK(raftcore_node_propose(only->node, "y", 1, NULL, &error));
     OK(raftcore_node_ready(only->node, &ready, &error));
     limit_files(1);
@@ -230,10 +231,12 @@ static void a_disk_that_fills_up_is_reported(void)
     OK(raftcore_folder_create_group(folder, 1, NULL, &storage, &error));
     append(storage, 1, 30000);
     CHECK_EQ(folder_state(folder).is_space_short, 0);
-    limit_files(60000); /* the reserve holds the next entries, but it cannot be filled up */
+    limit_files(60000); /* too small for the files that reserve spare disk space */
     append(storage, 2, 35000);
-    /* A file size limit takes effect when the next file is written, and the following sync reports
-     * it. A full disk is reported immediately. */
+    /* Append until the log reports that space is short. This takes several appends, because the
+     * test simulates a full disk with a file size limit. The log hits that limit only when it
+     * writes its next file, and reports the shortage at the following sync. A disk that is really
+     * full would be reported immediately. */
     uint64_t index = 3;
     for (; !folder_state(folder).is_space_short; index++) {
         CHECK(index < 40);

@@ -33,8 +33,8 @@ int main(void)
     settle(&cluster);
     CHECK(folder_state(folders[0]).bytes_in_memory <= 10000 + 50 * sizeof payload);
 
-    /* The member catches up without any tick, although each message holds only some of the
-     * entries. */
+    /* The member catches up within three ticks, although each message holds only some of the
+     * entries. The leader does not wait for a tick before it sends the next message. */
     cluster.members[2].is_cut_off = 0;
     tick_all(&cluster, 3);
     CHECK_EQ(state_of(&cluster.members[2]).last_index, state_of(&cluster.members[0]).last_index);

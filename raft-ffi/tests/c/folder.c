@@ -36,8 +36,8 @@ static void in_a_child(void (*act)(void))
     CHECK(child >= 0);
     if (child == 0) {
         act();
-        /* Exit through exec, or valgrind would report the memory of the parent's threads as
-         * leaked. */
+        /* End the child by running `true` instead of calling exit. On a normal exit, valgrind would
+         * report the memory of the parent's threads as leaked. */
         execlp("true", "true", (char *)NULL);
         _exit(2);
     }
@@ -168,14 +168,14 @@ static void torn_write_is_reported(void)
     CHECK_EQ(found.len, 0);
     raftcore_buffer_free(&found);
     raftcore_folder_destroy(folder);
-    CHECK_EQ(lines.is_closed, 0); /* the storage keeps it open */
+    CHECK_EQ(lines.is_closed, 0); /* the storage still holds a reference to the folder */
     raftcore_storage_destroy(storage);
     CHECK_EQ(lines.is_closed, 1);
     options.log_user_data = &lines;
     put_file("no-folder", "");
     CHECK_STATUS(raftcore_folder_open(path_to("no-folder"), &options, &folder, &error),
                  RAFTCORE_ERR_OS);
-    CHECK_EQ(lines.is_closed, 1); /* not for a folder that was not opened */
+    CHECK_EQ(lines.is_closed, 1); /* a failed open does not run the finalizer */
 }
 
 static void groups_are_created_listed_and_deleted(void)
@@ -210,7 +210,8 @@ static void groups_are_created_listed_and_deleted(void)
     CHECK(second == NULL);
     raftcore_storage_destroy(other);
 
-    /* Any handle keeps the folder open, and it is the same folder. */
+    /* raftcore_storage_folder returns a handle to the same data folder, and that handle alone keeps
+     * the folder open. */
     OK(raftcore_storage_folder(storage, &same, &error));
     raftcore_storage_destroy(storage);
     raftcore_folder_destroy(folder);
@@ -264,7 +265,8 @@ static void calls_for_another_kind_of_storage_are_refused(void)
     CHECK_STATUS(raftcore_storage_store_snapshot(durable, &foreign, &error),
                  RAFTCORE_ERR_TOO_LARGE);
 
-    /* Without records, raftcore_node_write also works on a memory storage. */
+    /* raftcore_node_write also works on a memory storage, provided that the call passes no
+     * application records. */
     OK(raftcore_node_create(&config, memory, &node, &error));
     OK(raftcore_node_bootstrap(node, &self, 1, &error));
     OK(raftcore_node_ready(node, &ready, &error));
@@ -274,7 +276,7 @@ static void calls_for_another_kind_of_storage_are_refused(void)
     CHECK_STATUS(raftcore_node_write(node, ready, NULL, 0, &error), RAFTCORE_ERR_STALE_READY);
     raftcore_node_destroy(node);
 
-    /* A log in a folder needs the payload bytes, so it refuses kept payloads. */
+    /* A log in a data folder needs the payload bytes, so it refuses kept (length-only) payloads. */
     const uint64_t length = 3;
     config.message_forms = 0;
     OK(raftcore_node_create(&config, durable, &node, &error));

@@ -1,4 +1,4 @@
-/* Folders on disk for the tests, with small files. */
+/* Test helpers that create data folders on disk, configured with small log files. */
 #ifndef FOLDER_H
 #define FOLDER_H
 

@@ -1,4 +1,4 @@
-/* Programs that were built with an older or a newer header. */
+/* Tests compatibility with programs that were built with an older or a newer header. */
 #include "cluster.h"
 
 #include <stddef.h>
@@ -41,8 +41,8 @@ static void nonzero_unknown_fields_are_refused(void)
     CHECK(node == NULL);
 }
 
-/* With the struct sizes of the first release, newer fields keep their defaults, and the library
- * writes nothing beyond struct_size. */
+/* A program passes the smaller struct sizes of the first release. Fields that were added later must
+ * get their defaults, and the library must write nothing beyond struct_size. */
 static void older_struct_size_gets_only_its_fields(void)
 {
     raftcore_config config;
@@ -83,7 +83,7 @@ static void unset_struct_size_is_an_error(void)
     config.struct_size = 0;
     CHECK_STATUS(raftcore_node_create(&config, NULL, &other, &error), RAFTCORE_ERR_STRUCT_SIZE);
 
-    /* An error argument without its size fails the call before it does anything. */
+    /* If the error argument's struct_size is not set, the call fails before it does anything. */
     raftcore_error unset = {.status = 5};
     CHECK_EQ(raftcore_node_campaign(node, &unset), RAFTCORE_ERR_STRUCT_SIZE);
     CHECK_EQ(unset.status, 5);
@@ -92,8 +92,8 @@ static void unset_struct_size_is_an_error(void)
     cluster_stop(&cluster);
 }
 
-/* In a newer program's error struct, the library fills the fields that it knows and zeroes the
- * rest. */
+/* A program built with a newer header passes a longer error struct. The library fills the fields
+ * that it knows and zeroes the rest. */
 static void longer_error_struct_is_filled_and_zeroed(void)
 {
     struct {
@@ -109,13 +109,14 @@ static void longer_error_struct_is_filled_and_zeroed(void)
     CHECK(strcmp(newer.known.message, "node is NULL") == 0);
     CHECK_EQ(newer.unknown[0], 0);
     CHECK_EQ(newer.unknown[1], 0);
-    newer.known.struct_size = SIZE_MAX; /* never set */
+    newer.known.struct_size = SIZE_MAX; /* garbage, as if the caller forgot to set the size */
     newer.known.status = 5;
     CHECK_EQ(raftcore_node_tick(NULL, &newer.known), RAFTCORE_ERR_STRUCT_SIZE);
     CHECK_EQ(newer.known.status, 5);
 }
 
-/* A newer program's array has longer elements, which the library finds by the stride. */
+/* A program built with a newer header passes arrays with longer elements. The library uses the
+ * stride to locate each element. */
 static void longer_array_elements_are_read_by_stride(void)
 {
     struct {
@@ -129,7 +130,7 @@ static void longer_array_elements_are_read_by_stride(void)
     for (uint64_t i = 0; i < 2; i++) {
         list[i].known.term = 1;
         list[i].known.index = i + 1;
-        list[i].unknown = 7; /* the library ignores unknown fields of elements */
+        list[i].unknown = 7; /* the library must ignore this field, which it does not know */
     }
     OK(raftcore_storage_create_memory(NULL, &storage, &error));
     OK(raftcore_storage_append(storage, &entries, &error));
@@ -144,14 +145,16 @@ static void longer_array_elements_are_read_by_stride(void)
     CHECK(raftcore_entry_next(&entries, NULL) == NULL);
 }
 
-/* An older program's array has shorter elements, without the newer fields. */
+/* A program built with an older header passes arrays with shorter elements, which do not have the
+ * newer fields. */
 static void shorter_array_elements_get_defaults(void)
 {
     enum { OLDER = offsetof(raftcore_message, response_number) };
     struct cluster cluster;
     cluster_start(&cluster, 2);
     settle(&cluster);
-    uint64_t room[2 * OLDER / sizeof(uint64_t)]; /* exactly two elements */
+    /* fits exactly two messages of the older, shorter layout */
+    uint64_t room[2 * OLDER / sizeof(uint64_t)];
     for (int i = 0; i < 2; i++) {
         raftcore_message heartbeat = RAFTCORE_MESSAGE_INIT;
         heartbeat.kind = RAFTCORE_MESSAGE_HEARTBEAT;

@@ -1,4 +1,5 @@
-/* A group of one host: calls and their answers, sessions, events, a restart, a fork. */
+/* Tests a group that has one host: calls and their results, sessions, events, a restart, and use
+ * after fork(). */
 #include "host.h"
 
 #include <pthread.h>
@@ -48,7 +49,7 @@ static void calls_return_the_state_machine_result(void)
     raftcore_group_destroy(group);
 }
 
-/* This test reuses the folder of the previous test. */
+/* This test reuses the data folder of the previous test. */
 static void restart_restores_the_state(void)
 {
     struct list list = {.len = 0};
@@ -130,7 +131,8 @@ static void a_session_applies_a_command_once(void)
     WAIT_FOR(answered(&answers) == 2);
     CHECK(answers.good == 2 && strcmp(answers.last, "1") == 0);
     READ(group, "a\nb\n");
-    /* The session has dropped the result of an earlier command, but does not apply it again. */
+    /* After later commands, the session has forgotten the result of "a". Repeating "a" then reports
+     * an unknown outcome, and does not apply it again. */
     OK(raftcore_session_propose(session, "c", 1, NULL, NULL, &error));
     CHECK_STATUS(raftcore_session_repeat(session, number, "a", 1, &answer, &error),
                  RAFTCORE_ERR_OUTCOME_UNKNOWN);
@@ -182,7 +184,8 @@ static void failing_state_machine_stops_only_its_group(void)
     raftcore_state_machine machine = machine_of(&second);
     OK(raftcore_group_open(host, 2, &machine, &other, &error));
     WAIT_FOR(has_happened(&events, &events.leader));
-    /* The outcome is unknown, because other members may have applied the command. */
+    /* The command "fail" stops the state machine. The outcome is reported as unknown, because other
+     * members may have applied the command. */
     CHECK_STATUS(raftcore_group_propose(group, "fail", 4, 0, NULL, &error),
                  RAFTCORE_ERR_OUTCOME_UNKNOWN);
     CHECK(strstr(raftcore_last_error(), "on purpose") != NULL);

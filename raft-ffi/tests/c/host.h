@@ -1,4 +1,5 @@
-/* Hosts for the tests: a state machine that keeps every command, and folders and addresses. */
+/* Helpers for the host tests: a state machine that stores every command, temporary data folders,
+ * and free addresses. */
 #ifndef HOST_H
 #define HOST_H
 
@@ -93,7 +94,7 @@ static inline raftcore_state_machine machine_of(struct list *list)
                                     .finalizer = list_finalize};
 }
 
-/* A folder of this test, with its number in the name. */
+/* Returns the path of a data folder for this test, with `number` in its name. */
 static inline const char *folder_of(int number)
 {
     static char paths[8][300];
@@ -141,7 +142,7 @@ static inline raftcore_host_options options_of(uint64_t id, const raftcore_addre
                                    .election_timeout_ms = 300};
 }
 
-/* A host that is the only member of its groups, in folder `number`. */
+/* Opens a host that is the only member of its groups. Its data folder is folder_of(number). */
 static inline raftcore_host *alone(int number)
 {
     static const raftcore_address self = {1, "127.0.0.1:0"};
@@ -167,7 +168,8 @@ static inline raftcore_group *group_of(raftcore_host *host, struct list *list)
         CHECK_TEXT(&answer, expected); \
     } while (0)
 
-/* Reads the list, and checks that it is `expected`. */
+/* Reads the state of the group's `list` state machine, and checks that the state equals
+ * `expected`. */
 #define READ(group, expected) \
     do { \
         raftcore_buffer answer = RAFTCORE_BUFFER_INIT; \

@@ -1,4 +1,4 @@
-/* Three hosts in one process. */
+/* Test helpers that run a cluster of three hosts in one process. */
 #ifndef HOST_CLUSTER_H
 #define HOST_CLUSTER_H
 
@@ -11,7 +11,7 @@ struct cluster {
     raftcore_host *hosts[HOSTS];
     raftcore_group *groups[HOSTS];
     struct list lists[HOSTS];
-    const char *certificates; /* a folder, or NULL */
+    const char *certificates; /* directory of the TLS files; NULL for no TLS */
 };
 
 static inline void start(struct cluster *cluster, int at, size_t members, int folder)
@@ -26,7 +26,8 @@ static inline void start(struct cluster *cluster, int at, size_t members, int fo
         options.tls_authority = files[0];
         options.tls_certificate = files[1];
         options.tls_key = files[2];
-        /* Under an emulator, a handshake of a debug build takes about a second. */
+        /* Under a CPU emulator, a TLS handshake takes about a second in a debug build, so use a
+         * long election timeout. */
         options.election_timeout_ms = 3000;
     }
     options.listen = cluster->addresses[at].address;

@@ -1,4 +1,5 @@
-/* Functions of a state machine that fail or hang, and a host that is closed meanwhile. */
+/* Tests state machine functions that fail or hang, and closing a host while such a function is
+ * running. */
 #include "host.h"
 
 #include <pthread.h>
@@ -36,7 +37,8 @@ static void note_answer(void *user_data, const raftcore_answer *answer)
     if (answer->status == RAFTCORE_ERR_REJECTED) note(answer->message);
 }
 
-/* Opens a host that takes a snapshot after five entries, and clears the recorded notes. */
+/* Opens a host that takes a snapshot after five entries, and records its events in `notes`. Clears
+ * `notes` first. */
 static raftcore_host *noting(int folder)
 {
     static const raftcore_address self = {1, "127.0.0.1:0"};
@@ -158,7 +160,7 @@ static void close_reports_a_hung_callback_and_completes_later(void)
     raftcore_host *host = noting(3);
     raftcore_group *group = NULL;
     OK(raftcore_group_open(host, 1, &machine, &group, &error));
-    /* Commands fill the log until a snapshot is due. */
+    /* Keep proposing commands until the host starts to save a snapshot. */
     WAIT_FOR(is_noted("save runs") ||
              raftcore_group_propose_async(group, "x", 1, 0, note_answer, NULL, NULL));
     raftcore_error why = RAFTCORE_ERROR_INIT;

@@ -18,7 +18,9 @@ static void prepare(void)
     }
 }
 
-/* The call fails, opens nothing, and finalizes the state machines before and after the bad one. */
+/* Checks that raftcore_group_open_many opens no group when the second of three is invalid. The call
+ * must still run the finalizers (clean-up callbacks) of the two valid state machines.
+ * `bad_one_finalized` says whether the second group's finalizer must run too. */
 static void refuses(raftcore_host *host, raftcore_status expected, int bad_one_finalized)
 {
     raftcore_group *groups[3] = {NULL, NULL, NULL};
@@ -59,7 +61,8 @@ static void an_empty_list_opens_nothing(raftcore_host *host)
     OK(raftcore_group_open_many(host, &none, NULL, &error));
 }
 
-/* The elements are longer than the library's, as those of a newer program are. */
+/* This test passes array elements that are larger than the library's raftcore_new_group, as a
+ * program built with a newer header would. */
 static void closing_finalizes_one_group_only(raftcore_host *host)
 {
     struct {

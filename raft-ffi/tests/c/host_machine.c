@@ -1,4 +1,5 @@
-/* The optional features of a state machine: batches, frozen copies, and its own durable storage. */
+/* Tests the optional features of a state machine: applying in batches, frozen copies (point-in-time
+ * views for snapshots), and its own durable storage. */
 #include "host.h"
 
 #include <pthread.h>
@@ -105,7 +106,7 @@ static void commands_come_in_batches(void)
     WAIT_FOR(answers_of(&batches) == 1000);
     CHECK(batches.rejected == 1 && batches.sum == 999 * 1000 / 2);
     CHECK(batches.calls < 500);
-    /* A command of a session is a batch of its own. */
+    /* A command that is proposed through a session is applied in a batch by itself. */
     raftcore_buffer answer = RAFTCORE_BUFFER_INIT;
     OK(raftcore_session_propose(session, "a", 1, NULL, &answer, &error));
     CHECK_TEXT(&answer, "1000");
@@ -167,7 +168,8 @@ static void frozen_copy_is_saved_instead_of_the_state(void)
     raftcore_group *group = NULL;
     OK(raftcore_group_open(host, 1, &machine, &group, &error));
     for (int i = 0; i < 30; i++) OK(raftcore_group_propose(group, "x", 1, 0, NULL, &error));
-    /* The second frozen copy is taken only after the first is stored. */
+    /* Wait until a snapshot is stored. The second frozen (point-in-time) copy of the state proves
+     * that, because the host takes it only after it has stored the first copy as a snapshot. */
     WAIT_FOR(frozen_copies_taken() >= 2);
     close_host(host, group);
     CHECK(list.saves == 0 && frozen_copies.saved > 0);

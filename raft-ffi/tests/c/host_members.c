@@ -1,4 +1,4 @@
-/* Members that join, lead and leave, and a lost quorum. */
+/* Tests adding and removing members, transferring leadership, and recovering from a lost quorum. */
 #include "host_cluster.h"
 
 #include <pthread.h>
@@ -24,14 +24,16 @@ static uint64_t leader(raftcore_group *group)
     return host;
 }
 
-/* On a busy machine an election may follow the transfer. */
+/* Transfers leadership to `host`, and returns whether that host is then the leader. On a busy
+ * machine, a new election may follow the transfer. */
 static int is_led_after_transfer(raftcore_group *group, uint64_t host)
 {
     OK(raftcore_group_transfer_leadership(group, host, 0, &error));
     return leader(group) == host;
 }
 
-/* On a busy machine the leader may consider live voters dead, and refuse the removal. */
+/* Tries to remove `host`, and returns whether that succeeded. On a busy machine, the leader may
+ * consider live voters dead and refuse the removal. */
 static int is_removed(raftcore_group *group, uint64_t host)
 {
     raftcore_error why = RAFTCORE_ERROR_INIT;

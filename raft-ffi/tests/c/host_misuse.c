@@ -159,14 +159,14 @@ static void ignore_found(void *user_data, const raftcore_answer *answer,
 static raftcore_status no_sink(void *user_data, raftcore_slice data)
 {
     (void)user_data, (void)data;
-    CHECK(!"a refused call has used its sink");
+    CHECK(!"a refused call must not call its sink callback");
     return RAFTCORE_OK;
 }
 
 static raftcore_status no_source(void *user_data, void *buffer, size_t size, size_t *len)
 {
     (void)user_data, (void)buffer, (void)size, (void)len;
-    CHECK(!"a refused call has used its source");
+    CHECK(!"a refused call must not call its source callback");
     return RAFTCORE_OK;
 }
 
@@ -210,7 +210,8 @@ static void null_is_refused_by_the_calls_of_an_operator(raftcore_group *group)
     CHECK(found == NULL && recovered == NULL);
 }
 
-/* The finalizer is called for every kind of invalid callback table. */
+/* Opening a group with an invalid state machine (a table of callbacks) fails, and still calls the
+ * state machine's finalizer. */
 static void tables_are_checked(raftcore_host *host)
 {
     struct list list = {.len = 0};
@@ -269,7 +270,8 @@ static void options_are_checked(void)
     CHECK(host == NULL);
 }
 
-/* An older program's options end before first_start, and the memory after them is not read. */
+/* In a program built with an older header, the options struct ends before the field first_start.
+ * The library must not read past that end. */
 static void options_of_an_older_program_are_accepted(void)
 {
     static const raftcore_address self = {1, "127.0.0.1:0"};
@@ -319,8 +321,7 @@ static int is_done(void)
     return done;
 }
 
-static void blocking_call_inside_a_callback_is_refused(raftcore_host *host,
-                                                         raftcore_group *group)
+static void blocking_call_inside_a_callback_is_refused(raftcore_host *host, raftcore_group *group)
 {
     inside.host = host;
     inside.group = group;

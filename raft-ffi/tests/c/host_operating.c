@@ -1,5 +1,5 @@
-/* What an operator does: backups, upgrades, comparing states, skipping a command, recovering. The
- * guide shows the marked part. */
+/* Tests operator tasks: backups, upgrades, comparing the members' states, skipping a failed
+ * command, and recovery. The user guide includes the code between the ANCHOR comments. */
 #include "host.h"
 
 #include <pthread.h>
@@ -54,7 +54,7 @@ static int take_answer(void)
     return is_there;
 }
 
-/* Begins a call, and waits for an answer with this status. */
+/* Starts an asynchronous call, and waits for it to complete with the status `expected`. */
 #define ANSWERS(call, expected) \
     do { \
         OK(call); \
@@ -144,7 +144,7 @@ static void a_backup_becomes_a_new_cluster(raftcore_host *host)
     CHECK(index == 1 && last.number == 2);
     close_group(group);
 
-    /* One byte too many at the end is damage, and is refused. */
+    /* A backup with one extra byte at the end counts as corrupt, so restoring it fails. */
     fputc(0, other);
     rewind(other);
     CHECK_STATUS(
@@ -207,7 +207,8 @@ static void an_upgrade_tells_the_state_machine_its_version(raftcore_host *host)
     close_group(group);
 }
 
-/* The memory after an older program's shorter callback table is not read. */
+/* A program built with an older header has a shorter raftcore_state_machine struct. The library
+ * must not read past its end. */
 static void the_table_of_an_older_program_has_version_one(raftcore_host *host)
 {
     static struct list list;
@@ -230,7 +231,8 @@ static raftcore_status digest(void *user_data, raftcore_output *output)
     return digest_status;
 }
 
-/* Returns how many hosts gave no digest. */
+/* Verifies the group while the state_digest callback returns `status`. Returns how many hosts
+ * reported no digest. */
 static size_t silent_with(raftcore_group *group, raftcore_status status)
 {
     raftcore_verification *found = NULL;
@@ -262,7 +264,7 @@ static void state_digest_replaces_save_when_available(raftcore_host *host)
 
 /* ---- Failing commands */
 
-/* The command "fail" fails alone, and the command "batch" fails its whole batch. */
+/* The command "fail" makes only itself fail. The command "batch" makes its whole batch fail. */
 static void apply_many(void *user_data, const raftcore_commands *commands,
                        raftcore_applied *applied)
 {
@@ -274,7 +276,8 @@ static void apply_many(void *user_data, const raftcore_commands *commands,
     }
 }
 
-/* Callbacks run on the engine's thread, so these three proposals usually form one batch. */
+/* Proposes three commands in quick succession. The host batches the commands that are waiting when
+ * it checks its queue. So these three usually end up in one batch. */
 static void propose_three(void *group, const raftcore_answer *answer)
 {
     CHECK_EQ(answer->status, RAFTCORE_OK);

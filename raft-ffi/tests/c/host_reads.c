@@ -1,5 +1,5 @@
-/* raftcore_group_read_fn owns its data: the finalizer runs exactly once, for every outcome of the
- * read. */
+/* raftcore_group_read_fn takes ownership of its user data: the finalizer runs exactly once, for
+ * every outcome of the read. */
 #include "host.h"
 
 #include <pthread.h>

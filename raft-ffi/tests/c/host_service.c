@@ -1,5 +1,5 @@
-/* What a service needs from a host: leader-only work, timers, request ids and their limits. The
- * guide shows the marked parts. */
+/* Tests the host features that a service needs: leader-only work, timers, request ids and their
+ * limits. The user guide includes the code between the ANCHOR comments. */
 #include "host.h"
 
 #include <pthread.h>
@@ -9,7 +9,7 @@
 
 /* ANCHOR: timer */
 struct lease {
-    uint64_t expires_us; /* 0: nobody holds it */
+    uint64_t expires_us; /* 0 if nobody holds the lease */
 };
 
 static raftcore_status take(void *it, const raftcore_command *command, raftcore_output *answer)
@@ -68,7 +68,7 @@ static void is_held(void *it, raftcore_output *answer)
 
 static raftcore_status ask(raftcore_group *group, struct query asked, raftcore_buffer *answer)
 {
-    struct query *query = malloc(sizeof *query); /* the read frees it */
+    struct query *query = malloc(sizeof *query); /* freed by raftcore_group_read_fn */
     if (query == NULL) return RAFTCORE_ERR_NOT_ACCEPTED;
     *query = asked;
     return raftcore_group_read_fn(group, is_held, query, free, 0, answer, NULL);
@@ -126,7 +126,8 @@ static void a_failed_timer_stops_the_member(raftcore_host *host)
     raftcore_group_destroy(group);
 }
 
-/* The memory after an older program's shorter struct is not read. */
+/* A program built with an older header has a shorter raftcore_state_machine struct, without the
+ * timer callbacks. The library must not read past its end. */
 static void the_table_of_an_older_program_has_no_timers(raftcore_host *host)
 {
     static struct lease lease;
@@ -165,7 +166,8 @@ static void bad_options_are_refused(void)
     options.metadata.len = 0;
     options.balance_leaders = 2;
     CHECK_STATUS(raftcore_host_open(folder_of(1), &options, &host, &error), RAFTCORE_ERR_ENUM);
-    /* An older program's options do not have the field `metadata`. */
+    /* Imitate a program built with an older header, whose options struct ends before the field
+     * `metadata`. */
     options.struct_size = offsetof(raftcore_host_options, metadata);
     OK(raftcore_host_open(folder_of(1), &options, &host, &error));
     OK(raftcore_host_close(host, &error));
@@ -183,7 +185,7 @@ static void do_one_step(raftcore_group *group, uint64_t term)
 /* ANCHOR: lead */
 static void *lead(void *group)
 {
-    uint64_t term = 0; /* 0: this member does not lead */
+    uint64_t term = 0; /* 0 if this member is not the leader */
     for (;;) {
         raftcore_status status = raftcore_group_watch_leadership(group, term, 100, &term, NULL);
         if (status == RAFTCORE_ERR_OUTCOME_UNKNOWN) term = 0;

@@ -1,4 +1,4 @@
-/* The threads that run callbacks: the option single_thread, and their stack size. */
+/* Tests the threads that run callbacks: their stack size, and the option single_thread. */
 #define _GNU_SOURCE
 #include "host.h"
 

@@ -1,4 +1,5 @@
-/* Hosts that talk with encryption. The argument is a folder that certificates.py wrote. */
+/* Tests hosts that communicate over TLS. The command-line argument is a directory of certificates
+ * that certificates.py wrote. */
 #include "host_cluster.h"
 
 static void hosts_talk_with_encryption(const char *certificates)

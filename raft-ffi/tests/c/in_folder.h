@@ -1,5 +1,5 @@
-/* `run` includes this file before a test, to replace its memory storages with storages in a folder.
- * That one call is all that a program has to change. */
+/* The script `run` includes this file before a test's source, to replace the test's memory storages
+ * with on-disk storages. Only the call to raftcore_storage_create_memory has to be replaced. */
 #include <raftcore.h>
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
-/* Kept payloads: the library stores only their lengths, and returns entries without bytes. */
+/* Tests kept payloads (entry data that the application stores itself). The library stores only
+ * their lengths, and returns entries without data. */
 #include "check.h"
 
 struct one {
@@ -79,7 +80,7 @@ static void a_leader(void)
                  RAFTCORE_ERR_TOO_LARGE);
     OK(raftcore_node_propose_kept(one.node, lengths, 3, &proposed, &error));
     CHECK_EQ(proposed.first, 2);
-    /* The lengths of kept payloads count against the limits. */
+    /* The lengths of kept (application-stored) payloads count against the node's size limits. */
     CHECK_STATUS(raftcore_node_propose_kept(one.node, lengths, 1, NULL, &error),
                  RAFTCORE_ERR_DROPPED);
     const raftcore_ready *ready = take(one);
@@ -116,7 +117,8 @@ static void a_follower(void)
     is_kept(&ready->entries, 0, 1, 3);
     is_kept(&ready->entries, 1, 2, 4);
     give_back(one, ready);
-    /* There is no entry 7 yet. */
+    /* The node's log does not contain this append's previous entry (index 7), so the node accepts
+     * none of the entries. */
     head.index = 7;
     head.log_term = 1;
     OK(raftcore_node_step_kept(one.node, &head, terms, lengths, 2, &taken, &error));
@@ -133,7 +135,9 @@ static void a_follower(void)
     stop(one);
 }
 
-/* A node that encodes its messages needs the payload bytes. */
+/* For a kept payload, the library gets only the length, and the application keeps the bytes. A node
+ * with RAFTCORE_FORM_ENCODED needs those bytes to encode its messages. So it refuses kept
+ * payloads. */
 static void encoding_node_refuses_kept_payloads(void)
 {
     struct one one = start(1, 1, RAFTCORE_FORM_FIELDS | RAFTCORE_FORM_ENCODED);
@@ -160,8 +164,9 @@ static void deliver(struct one from, raftcore_node *const nodes[2])
     OK(raftcore_node_advance(from.node, ready, &error));
 }
 
-/* A node that encodes also refuses kept payloads from another node in the process, or from a
- * storage. */
+/* A "kept" payload stays in the application's memory, and the library has only its length. A node
+ * that encodes its messages must therefore refuse entries with kept payloads, whether they come
+ * from another node in the same process or from a storage. */
 static void encoding_node_refuses_kept_payloads_from_peers_and_storage(void)
 {
     struct one keeps = start(1, 2, RAFTCORE_FORM_FIELDS);

@@ -47,7 +47,7 @@ static void a_group_of_one_commits_and_restarts(void)
     raftcore_proposed proposed = {.struct_size = sizeof proposed};
     OK(raftcore_node_propose(one->node, "abc", 3, &proposed, &error));
     CHECK_EQ(proposed.outcome, RAFTCORE_OUTCOME_APPENDED);
-    CHECK_EQ(proposed.first, 3); /* after the bootstrap's entry and the new leader's */
+    CHECK_EQ(proposed.first, 3); /* 1 is the bootstrap entry, 2 the new leader's empty entry */
     CHECK_EQ(proposed.last, 3);
     CHECK_EQ(proposed.term, 2);
     settle(&cluster);
@@ -63,7 +63,8 @@ static void a_group_of_one_commits_and_restarts(void)
     CHECK_EQ(state.last_index, 3);
     CHECK_EQ(state.faulted, 0);
 
-    /* The storage outlives the node, and the next node returns the same entries again. */
+    /* The storage outlives the node. A new node on that storage returns the committed entries
+     * again, to be applied. */
     raftcore_node_destroy(one->node);
     raftcore_config config = config_of(1);
     OK(raftcore_node_create(&config, one->storage, &one->node, &error));
@@ -72,7 +73,8 @@ static void a_group_of_one_commits_and_restarts(void)
     settle(&cluster);
     CHECK(strcmp(one->text, "abc") == 0);
 
-    /* With config.applied set, the node does not return them again. */
+    /* With config.applied set, the restarted node does not return the entries that were already
+     * applied. */
     raftcore_node_destroy(one->node);
     config.applied = 3;
     OK(raftcore_storage_set_conf_state(one->storage, one->conf_state, &error));

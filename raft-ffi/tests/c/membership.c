@@ -84,7 +84,8 @@ static void a_joint_change_is_left_by_an_empty_one(struct cluster *cluster)
     members_are(member(cluster, 1), 3, 1, 0);
 }
 
-/* The change uses a joint configuration although it has one step, and leaves it automatically. */
+/* The membership change uses a joint configuration although it has only one step. The group leaves
+ * the joint configuration automatically. */
 static void implicit_joint_configuration_is_left_automatically(struct cluster *cluster)
 {
     raftcore_conf_change_step step = {.node = 3, .kind = RAFTCORE_CONF_CHANGE_ADD_VOTER};
@@ -97,10 +98,12 @@ static void implicit_joint_configuration_is_left_automatically(struct cluster *c
     CHECK_EQ(proposed.outcome, RAFTCORE_OUTCOME_APPENDED);
     settle(cluster);
     members_are(member(cluster, 1), 4, 0, 0);
-    CHECK_EQ(member(cluster, 1)->applied, proposed.last + 1); /* the entry that leaves */
+    /* The leader appended one extra entry to leave the joint configuration. */
+    CHECK_EQ(member(cluster, 1)->applied, proposed.last + 1);
 }
 
-/* The membership does not change, and every member receives the context. */
+/* A configuration change of the kind "update" leaves the membership unchanged, and delivers its
+ * context bytes to every member. */
 static void an_update_carries_a_context(struct cluster *cluster)
 {
     raftcore_proposed update = change_one(cluster, RAFTCORE_CONF_CHANGE_UPDATE, 2, "moved");
@@ -171,7 +174,8 @@ static void changes_and_memberships_can_be_stored(void)
     raftcore_buffer_free(&buffer);
 }
 
-/* The application vetoes a step by setting its node to zero on every member. */
+/* The application vetoes one step of a configuration change by setting the step's node id to zero
+ * on every member. */
 static void a_step_can_be_vetoed(void)
 {
     struct cluster cluster;

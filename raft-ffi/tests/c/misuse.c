@@ -34,7 +34,7 @@ static void a_ready_is_taken_once_and_advanced_once(void)
                  RAFTCORE_ERR_STALE_READY);
     CHECK(text.data == NULL && text.owner == NULL);
     CHECK_STATUS(raftcore_node_advance(node, first, &error), RAFTCORE_ERR_STALE_READY);
-    cluster_stop(&cluster); /* with a Ready outstanding */
+    cluster_stop(&cluster); /* destroys a node whose Ready was not advanced */
 }
 
 static void invalid_configurations_are_refused(void)
@@ -110,11 +110,11 @@ static void malformed_messages_are_refused(void)
     raftcore_slice whole = raftcore_message_at(&ready->messages, 0)->encoded;
     raftcore_node_state before = state_of(&cluster.members[1]);
     CHECK(whole.len < sizeof bytes);
-    for (size_t len = 0; len < whole.len; len++) { /* truncated everywhere */
+    for (size_t len = 0; len < whole.len; len++) { /* truncate the message at every length */
         memcpy(bytes, whole.data, len);
         raftcore_node_step(cluster.members[1].node, bytes, len, NULL);
     }
-    for (size_t at = 0; at < whole.len; at++) { /* every byte wrong once */
+    for (size_t at = 0; at < whole.len; at++) { /* corrupt each byte of the message in turn */
         memcpy(bytes, whole.data, whole.len);
         bytes[at] ^= 0xff;
         raftcore_node_step(cluster.members[1].node, bytes, whole.len, NULL);
@@ -130,7 +130,7 @@ static void malformed_messages_are_refused(void)
     cluster_stop(&cluster);
 }
 
-static void invalid_enum_values_are_errors(void)
+static void invalid_ids_and_enum_values_are_errors(void)
 {
     struct cluster cluster;
     cluster_start(&cluster, 1);
@@ -160,7 +160,7 @@ static void invalid_enum_values_are_errors(void)
     cluster_stop(&cluster);
 }
 
-/* A nonzero reserved field is an error, so that a later release can give it a meaning. */
+/* A nonzero reserved field is an error, so that a later release can give the field a meaning. */
 static void nonzero_reserved_fields_are_errors(void)
 {
     raftcore_config config = config_of(1);
@@ -193,7 +193,8 @@ static void nonzero_reserved_fields_are_errors(void)
 static void length_too_large_to_allocate_is_refused(void)
 {
     const size_t lengths[] = {SIZE_MAX, SIZE_MAX / 2 + 1, SIZE_MAX / 2, SIZE_MAX / 4 + 1};
-    /* Skip the last two sizes on 32-bit systems, where they can be allocated. */
+    /* Skip the last two test sizes on 32-bit systems, where allocations of those sizes can
+     * succeed. */
     const size_t count = sizeof(size_t) > 4 ? 4 : 2;
     struct cluster cluster;
     cluster_start(&cluster, 1);
@@ -220,7 +221,7 @@ int main(void)
     invalid_configurations_are_refused();
     a_group_is_bootstrapped_once_and_with_members();
     malformed_messages_are_refused();
-    invalid_enum_values_are_errors();
+    invalid_ids_and_enum_values_are_errors();
     nonzero_reserved_fields_are_errors();
     length_too_large_to_allocate_is_refused();
     return 0;

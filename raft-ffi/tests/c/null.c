@@ -240,7 +240,8 @@ static void storage_functions(raftcore_storage *storage)
     IS_NULL(raftcore_storage_set_hard_state(storage, NULL, &error));
     IS_NULL(raftcore_storage_apply_snapshot(NULL, &snapshot, &error));
     IS_NULL(raftcore_storage_apply_snapshot(storage, NULL, &error));
-    IS_NULL(raftcore_storage_apply_snapshot(storage, &snapshot, &error)); /* its conf_state */
+    /* snapshot.conf_state is NULL */
+    IS_NULL(raftcore_storage_apply_snapshot(storage, &snapshot, &error));
     IS_NULL(raftcore_storage_create_snapshot(NULL, 1, NULL, "", 0, NULL, &error));
     IS_NULL(raftcore_storage_create_snapshot(storage, 1, NULL, NULL, 1, NULL, &error));
     IS_NULL(raftcore_storage_compact(NULL, 1, &error));

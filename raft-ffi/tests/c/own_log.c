@@ -1,5 +1,5 @@
-/* Three members with custom storages whose callbacks fail in every way, with and without
- * asynchronous storage writes. */
+/* Tests three members whose custom storages have callbacks that fail in every possible way. Runs
+ * with and without asynchronous storage writes. */
 #include "check.h"
 
 enum { MEMBERS = 3, LOG_MAX = 64 };
@@ -8,15 +8,15 @@ enum { INITIAL_STATE = 1, ENTRIES = 2, TERM = 4, FIRST = 8, LAST = 16, SNAPSHOT 
 struct member {
     raftcore_node *node;
     raftcore_storage *storage;
-    const raftcore_ready *unfinished; /* its advance failed */
+    const raftcore_ready *unfinished; /* a Ready for which raftcore_node_advance failed */
     raftcore_hard_state hard_state;
-    raftcore_entry log[LOG_MAX]; /* entry i has index i */
-    char bytes[LOG_MAX];         /* its payload: one byte or none */
-    uint64_t before, last;       /* the log goes from the one after `before` to `last` */
+    raftcore_entry log[LOG_MAX]; /* log[i] is the entry with index i */
+    char bytes[LOG_MAX];         /* the payload of each entry: at most one byte */
+    uint64_t before, last;       /* the log's index range is [before + 1, last] */
     raftcore_conf_state conf_state;
     char text[LOG_MAX]; /* the applied payloads */
     uint64_t read;
-    int fails; /* which callbacks fail */
+    int fails; /* bit mask of the storage callbacks that fail */
     int is_busy, is_reading, is_cut_off, finalized;
 };
 static struct member members[MEMBERS];
@@ -28,14 +28,15 @@ static raftcore_status answer(const struct member *at, int function, raftcore_er
     CHECK_EQ(error->struct_size, sizeof *error);
     if (!(at->fails & function)) return RAFTCORE_OK;
     snprintf(error->message, sizeof error->message, "function %d of the disk", function);
-    return RAFTCORE_ERR_GAP; /* not allowed from a callback: counts as RAFTCORE_ERR_STORAGE */
+    return RAFTCORE_ERR_GAP; /* forbidden on purpose: must become RAFTCORE_ERR_STORAGE */
 }
 
 static raftcore_status initial_state(void *it, raftcore_hard_state *hard_state,
                                      raftcore_conf_state *conf_state, raftcore_error *error)
 {
     struct member *at = it;
-    CHECK(hard_state->term == 0 && conf_state->voters.count == 0); /* outputs come empty */
+    /* the library zeroes the outputs first */
+    CHECK(hard_state->term == 0 && conf_state->voters.count == 0);
     CHECK_EQ(conf_state->struct_size, sizeof *conf_state);
     *hard_state = at->hard_state;
     conf_state->voters = at->conf_state.voters;
@@ -143,7 +144,7 @@ static void pass_on(struct member *from, const raftcore_messages *messages)
     }
 }
 
-/* Handles one Ready. Returns 1 if there was one. */
+/* Handles one Ready. Returns 1 if there was one, and no storage error interrupted it. */
 static int drive(struct member *at)
 {
     const raftcore_ready *ready = at->unfinished;
@@ -184,7 +185,8 @@ static void all_have(const char *text)
 {
     for (int i = 0; i < MEMBERS; i++)
         if (strcmp(members[i].text, text) != 0) {
-            fprintf(stderr, "member %d has %s, not %s\n", i + 1, members[i].text, text);
+            fprintf(stderr, "member %d has applied %s, expected %s\n", i + 1, members[i].text,
+                    text);
             exit(1);
         }
 }
@@ -197,8 +199,8 @@ static void group_runs_on_custom_storages(raftcore_read_only read_only)
     OK(raftcore_node_campaign(leader->node, &error));
     settle(1);
 
-    /* Each storage callback fails in turn and is repaired. Nothing is lost, and the node
-     * continues. */
+    /* Make each storage callback except initial_state fail in turn, and then let it work again. The
+     * node must continue, and lose no proposal. */
     for (leader->fails = ENTRIES; leader->fails <= SNAPSHOT; leader->fails *= 2) {
         int fails = leader->fails;
         OK(raftcore_node_propose(leader->node, "x", 1, NULL, &error));
@@ -238,7 +240,8 @@ static void group_runs_on_custom_storages(raftcore_read_only read_only)
     settle(0);
     all_have("xxxxxz");
 
-    /* A member that is behind the compacted log gets the snapshot once it is available. */
+    /* A member that needs entries which were compacted gets the snapshot, once the storage can
+     * provide the snapshot. */
     behind->is_cut_off = 1;
     OK(raftcore_node_propose(leader->node, "y", 1, NULL, &error));
     settle(1);

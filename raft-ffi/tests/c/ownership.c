@@ -14,18 +14,19 @@ static void node_and_storage_can_be_destroyed_in_either_order(void)
                  RAFTCORE_ERR_STORAGE_IN_USE);
     CHECK(second == NULL);
     OK(raftcore_node_bootstrap(node, &peer, 1, &error));
-    raftcore_node_destroy(node); /* first the node; the storage can be used again */
+    raftcore_node_destroy(node); /* destroy the node first; its storage stays usable */
     OK(raftcore_storage_last_index(storage, &last, &error));
     CHECK_EQ(last, 0);
     OK(raftcore_node_create(&config, storage, &node, &error));
-    raftcore_storage_destroy(storage); /* first the storage */
+    raftcore_storage_destroy(storage); /* destroy the storage before its node */
     OK(raftcore_node_bootstrap(node, &peer, 1, &error));
     const raftcore_ready *ready;
     OK(raftcore_node_ready(node, &ready, &error));
     OK(raftcore_node_persist(node, ready, &error));
     OK(raftcore_node_advance(node, ready, &error));
     raftcore_node_destroy(node);
-    /* A failed raftcore_node_create releases the storage. */
+    /* A failed raftcore_node_create does not keep the storage in use, so another node can be
+     * created on it. */
     OK(raftcore_storage_create_memory(NULL, &storage, &error));
     config.applied = 7;
     CHECK_STATUS(raftcore_node_create(&config, storage, &node, &error), RAFTCORE_ERR_CONFIG);
@@ -53,7 +54,8 @@ static void input_arguments_are_copied(void)
     cluster_stop(&cluster);
 }
 
-/* A Ready stays as it is until it is advanced, whatever happens meanwhile. */
+/* A Ready's contents stay unchanged until the Ready is advanced, even if other calls are made on
+ * the node. */
 static void a_ready_outlives_other_calls(void)
 {
     struct cluster cluster;
@@ -116,7 +118,7 @@ static void returned_objects_belong_to_the_caller(void)
     CHECK_EQ(again->conf_state->voters.items[2], 3);
     CHECK(slice_is(again->data, "state"));
     CHECK_STATUS(raftcore_snapshot_decode("\xff", 1, &again, &error), RAFTCORE_ERR_REFUSED);
-    CHECK(slice_is(again->data, "state")); /* an output is written only on success */
+    CHECK(slice_is(again->data, "state")); /* the failed decode left `again` unchanged */
     raftcore_snapshot_destroy(again);
     raftcore_snapshot_destroy(snapshot);
     raftcore_buffer_free(&buffer);
@@ -133,7 +135,8 @@ static void count_line(void *user_data, raftcore_log_level level, const char *te
     raftcore_node *node = *(raftcore_node **)user_data;
     raftcore_node_state state = {.struct_size = sizeof state};
     CHECK(level >= RAFTCORE_LOG_INFO && strlen(text) == len && len > 0);
-    OK(raftcore_node_status(node, &state, &error)); /* the node is not locked */
+    /* the log callback may call the node: no lock is held */
+    OK(raftcore_node_status(node, &state, &error));
     lines++;
 }
 
@@ -158,7 +161,7 @@ static void log_function_gets_events_and_is_finalized_once(void)
     OK(raftcore_node_set_log(node, RAFTCORE_LOG_INFO, count_line, box, free_box, &error));
     CHECK_EQ(replaced, 1);
     elect(&cluster, 1);
-    CHECK(lines >= 2); /* it campaigns, it leads */
+    CHECK(lines >= 2); /* one log line for campaigning, one for becoming leader */
     cluster_stop(&cluster);
     CHECK_EQ(finalized, 1);
 }

@@ -1,4 +1,5 @@
-/* Waiting for a Ready: with a thread, with a time-out, with a descriptor. */
+/* Tests the ways to wait for a Ready: blocking a thread, waiting with a timeout, and polling a file
+ * descriptor. */
 #include "cluster.h"
 #include "system.h"
 
@@ -22,7 +23,8 @@ static void poll_ready_times_out(struct member *one)
     CHECK(now_ms() - start >= 50);
 }
 
-/* Takes and advances Readies until it is woken without one. */
+/* Polls for Readies and handles each one. Returns when a poll yields no Ready, which happens after
+ * a call of raftcore_node_wake. */
 static void *wait_for_all(void *argument)
 {
     struct cluster *cluster = argument;
@@ -58,7 +60,8 @@ static void a_wake_up_is_not_lost(struct member *one)
     OK(raftcore_node_wake(one->node, &error));
     OK(raftcore_node_poll_ready(one->node, -1, &ready, &error));
     CHECK(ready == NULL);
-    OK(raftcore_node_poll_ready(one->node, 10, &ready, &error)); /* already consumed */
+    /* the previous poll consumed the wake-up */
+    OK(raftcore_node_poll_ready(one->node, 10, &ready, &error));
     CHECK(ready == NULL && now_ms() - start >= 10);
 }
 
@@ -77,7 +80,8 @@ static void wake_up_reaches_all_waiting_threads(struct member *one)
         CHECK_EQ(pthread_create(&threads[i], NULL, wait_once, one), 0);
     sleep_ms(100);
     OK(raftcore_node_wake(one->node, &error));
-    /* A thread that started waiting late needs another wake-up. */
+    /* A thread that was slow to start may have missed the first wake-up, so wake the threads
+     * again. */
     sleep_ms(100);
     OK(raftcore_node_wake(one->node, &error));
     for (int i = 0; i < 3; i++) {
@@ -111,7 +115,7 @@ static void descriptor_readability_matches_has_ready(struct member *one)
         OK(raftcore_node_persist(one->node, ready, &error));
         apply(one, ready);
         OK(raftcore_node_advance(one->node, ready, &error));
-        CHECK_EQ(is_readable(fd), 1); /* new work arrived meanwhile */
+        CHECK_EQ(is_readable(fd), 1); /* new work arrived while the Ready was outstanding */
         for (;;) {
             OK(raftcore_node_ready(one->node, &ready, &error));
             if (ready == NULL) break;
@@ -123,7 +127,7 @@ static void descriptor_readability_matches_has_ready(struct member *one)
     }
     raftcore_node_destroy(one->node);
     one->node = NULL;
-    CHECK(!is_open_here_only(fd)); /* closed with the node */
+    CHECK(!is_open_here_only(fd)); /* destroying the node closed the descriptor */
 }
 
 /* A descriptor that is created while a Ready is pending is readable immediately. */

@@ -22,7 +22,8 @@ static long threads(void)
     return stat("/proc/self/task", &tasks) == 0 ? (long)tasks.st_nlink - 2 : 1;
 }
 
-/* Runs a node's life cycle with every event that a library might print a message about. */
+/* Runs a node's whole life cycle, including every event at which a library might be tempted to
+ * print a message. */
 static void live(void)
 {
     struct cluster cluster;
@@ -40,7 +41,7 @@ static void library_leaves_the_process_state_unchanged(void)
 {
     struct sigaction before[32], after;
     int files = open_files();
-    long threads_before = threads(); /* an emulator has one of its own */
+    long threads_before = threads(); /* a CPU emulator adds a thread of its own */
     for (int number = 1; number < 32; number++) sigaction(number, NULL, &before[number]);
     live();
     for (int number = 1; number < 32; number++) {
@@ -73,7 +74,8 @@ static void run_life_cycle_without_output(void)
     if (fstat(fileno(heard), &size) != 0 || size.st_size != 0) _exit(3);
 }
 
-/* After a fork, one process may keep using a node if the other does not touch it. */
+/* After a fork, either the parent or the child may keep using a node, provided that the other
+ * process does not use it. */
 static struct cluster forked;
 
 static void go_on(void)
@@ -89,7 +91,8 @@ static void node_keeps_working_in_one_process_after_fork(void)
     cluster_start(&forked, 3);
     settle(&forked);
     CHECK_EQ(exit_code_of(go_on), 0);
-    cluster_stop(&forked); /* destroying the nodes is allowed */
+    /* the forked child used its copies of the nodes; the parent can still destroy its own */
+    cluster_stop(&forked);
 }
 
 #ifdef RAFTCORE_DEBUG_BUILD
@@ -125,7 +128,8 @@ static void use_after_destroy_is_detected(void)
     CHECK_EQ(exit_code_of(destroy_a_node_twice), 128 + SIGABRT);
 }
 #else
-static void use_after_destroy_is_detected(void) {} /* a release build cannot tell */
+/* a release build cannot detect use after destroy */
+static void use_after_destroy_is_detected(void) {}
 #endif
 
 int main(void)

@@ -1,14 +1,16 @@
-/* Provokes every detail code for refused messages, dropped proposals and invalid configurations,
- * and the statuses that no other test checks. tests/abi.rs checks that no code is missing. */
+/* Triggers every error detail code for refused messages, dropped proposals and invalid
+ * configurations. Also triggers the status codes that no other test checks. tests/abi.rs checks
+ * that no code is missing. */
 #include "cluster.h"
 #include "system.h"
 
 #include <errno.h>
 
 static struct cluster cluster;
-static uint64_t term, last; /* of the group, once it has a leader */
+static uint64_t term, last; /* the group's term and last index after the election */
 
-/* The first member has low limits, and the third does not forward proposals. */
+/* Starts three members with low limits on pending reads and uncommitted bytes. Member 3 does not
+ * forward proposals. */
 static void start(void)
 {
     raftcore_peer peers[3];
@@ -23,7 +25,7 @@ static void start(void)
         config.max_pending_reads = 1;
         config.max_uncommitted_bytes = 64;
         config.forward_proposals = id != 3;
-        config.step_down_on_removal = 0; /* needed for RAFTCORE_DROP_NOT_A_MEMBER */
+        config.step_down_on_removal = 0; /* needed to trigger RAFTCORE_DROP_NOT_A_MEMBER */
         OK(raftcore_storage_create_memory(NULL, &new->storage, &error));
         OK(raftcore_node_create(&config, new->storage, &new->node, &error));
         OK(raftcore_node_bootstrap(new->node, peers, 3, &error));
@@ -118,7 +120,8 @@ static void invalid_forwarded_proposals_and_reads_are_refused(void)
     m.context.data = (const uint8_t *)"never sent";
     m.context.len = 10;
     REFUSED(m, RAFTCORE_REFUSAL_BAD_READ_POSITION);
-    /* A read without its context: kind 15, to 1, from 2. */
+    /* The bytes encode a read index request (message kind 15) from node 2 to node 1, without the
+     * required context. */
     FAILS(raftcore_node_step(member(&cluster, 1)->node, "\x08\x0f\x10\x01\x18\x02", 6, &error),
           RAFTCORE_ERR_REFUSED, RAFTCORE_REFUSAL_BAD_READ_REQUEST);
 }
@@ -196,7 +199,7 @@ static void busy_leader_drops_requests(void)
     DROPPED(propose_bytes(1, 1, &error), RAFTCORE_DROP_TRANSFERRING);
     FAILS(raftcore_node_transfer_leader(leader, 9, &error), RAFTCORE_ERR_UNKNOWN_PEER, 0);
     FAILS(raftcore_node_propose(leader, "x", SIZE_MAX, NULL, &error), RAFTCORE_ERR_TOO_LARGE, 0);
-    /* The transfer is aborted after an election timeout. */
+    /* The leadership transfer is aborted after an election timeout. */
     member(&cluster, 2)->is_cut_off = 0;
     tick_all(&cluster, 30);
 }

@@ -1,4 +1,4 @@
-/* Three members replicate through encoded bytes. */
+/* Tests replication among three members that exchange their messages as encoded bytes. */
 #include "cluster.h"
 
 static void all_members_apply_the_same_entries(struct cluster *cluster)
@@ -28,7 +28,8 @@ static void a_ready_describes_itself(struct cluster *cluster)
     CHECK_EQ(raftcore_node_has_ready(leader->node), 1);
     OK(raftcore_node_ready(leader->node, &ready, &error));
     CHECK_EQ(raftcore_node_has_ready(leader->node), 0);
-    CHECK(ready->struct_size >= sizeof *ready); /* larger with an older header */
+    /* The library's struct is larger than this test's if the test is built with an older header. */
+    CHECK(ready->struct_size >= sizeof *ready);
     CHECK_EQ(ready->entries.count, 1);
     CHECK_EQ(ready->entries.stride, sizeof(raftcore_entry));
     CHECK(slice_is(raftcore_entry_at(&ready->entries, 0)->data, "f"));
@@ -38,7 +39,8 @@ static void a_ready_describes_itself(struct cluster *cluster)
     CHECK(strstr((const char *)text.data, "MustSync=true") != NULL);
     raftcore_buffer_free(&text);
 
-    /* A leader's append may be sent before the sync. It has both fields and encoded bytes. */
+    /* A leader's append message may be sent before the log is synced. The message is available both
+     * as struct fields and as encoded bytes. */
     CHECK_EQ(ready->messages.count, 2);
     CHECK_EQ(ready->messages_after_sync.count, 0);
     const raftcore_message *message = raftcore_message_at(&ready->messages, 1);
@@ -66,7 +68,8 @@ static void a_ready_describes_itself(struct cluster *cluster)
     raftcore_message_destroy(decoded);
     deliver(cluster, leader, &ready->messages);
     OK(raftcore_node_persist(leader->node, ready, &error));
-    OK(raftcore_node_persist(leader->node, ready, &error)); /* twice is harmless */
+    /* persisting a Ready twice is harmless */
+    OK(raftcore_node_persist(leader->node, ready, &error));
     apply(leader, ready);
     OK(raftcore_node_advance(leader->node, ready, &error));
     settle(cluster);
@@ -80,10 +83,10 @@ static void many_messages_in_one_call(struct cluster *cluster)
     raftcore_status statuses[3];
     OK(raftcore_node_propose(leader->node, "g", 1, NULL, &error));
     OK(raftcore_node_ready(leader->node, &ready, &error));
-    slices[0] = raftcore_message_at(&ready->messages, 0)->encoded; /* for member 2 */
+    slices[0] = raftcore_message_at(&ready->messages, 0)->encoded; /* addressed to member 2 */
     slices[1].data = (const uint8_t *)"no message";
     slices[1].len = 10;
-    slices[2] = raftcore_message_at(&ready->messages, 1)->encoded; /* for member 3 */
+    slices[2] = raftcore_message_at(&ready->messages, 1)->encoded; /* addressed to member 3 */
     CHECK_STATUS(raftcore_node_step_many(follower->node, slices, 3, statuses, &error),
                  RAFTCORE_ERR_REFUSED);
     CHECK_EQ(statuses[0], RAFTCORE_OK);
@@ -101,7 +104,7 @@ static void many_messages_in_one_call(struct cluster *cluster)
 
 static void a_read_is_answered_with_its_context(struct cluster *cluster)
 {
-    for (uint64_t id = 1; id <= 2; id++) { /* at the leader and at a follower */
+    for (uint64_t id = 1; id <= 2; id++) { /* read on the leader, then on a follower */
         struct member *reader = member(cluster, id);
         memset(&reader->read, 0, sizeof reader->read);
         OK(raftcore_node_read_index(reader->node, "token", 5, &error));

@@ -1,11 +1,12 @@
-/* Restarts from the application's own state, with different applied indexes and stored
- * memberships. */
+/* Tests restarting a node when the application has stored its own state, with different applied
+ * indexes and stored memberships. */
 #include "cluster.h"
 
 static const uint64_t founder[1] = {1};
 static const raftcore_conf_state alone = {.struct_size = sizeof alone, .voters = {founder, 1}};
 
-/* Returns the storage of a group that one member founded and two others joined. */
+/* Returns the storage of a group that started with one member, to which two more members were
+ * added. */
 static raftcore_storage *stored(uint64_t commit)
 {
     raftcore_hard_state hard_state = {.term = 1, .vote = 1, .commit = commit};
@@ -37,7 +38,7 @@ static void starts_with(raftcore_config config, raftcore_storage *storage, uint6
     OK(raftcore_node_details(node, &details, &error));
     CHECK_EQ(details->membership->voters.count, voters);
     raftcore_details_destroy(details);
-    OK(raftcore_node_ready(node, &ready, &error)); /* nothing is applied twice */
+    OK(raftcore_node_ready(node, &ready, &error)); /* expect no Ready: no entry may be reapplied */
     CHECK(ready == NULL);
     raftcore_node_destroy(node);
 }
@@ -65,8 +66,8 @@ static uint64_t voters_in_snapshot(raftcore_storage *storage, uint64_t index)
     return count;
 }
 
-/* A node returns both membership changes. The program stores the first membership, and applies
- * `count` changes. */
+/* Creates a node whose log holds two committed membership changes. Stores the initial membership,
+ * applies `count` of the changes, and returns the number of voters in a new snapshot. */
 static uint64_t voters_after_applying(size_t count)
 {
     raftcore_storage *storage = stored(2);
@@ -92,7 +93,9 @@ static void a_snapshot_lacks_only_the_changes_that_were_vetoed(void)
     CHECK_EQ(voters_after_applying(0), 1);
     CHECK_EQ(voters_after_applying(2), 3);
 
-    raftcore_storage *storage = stored(2); /* without a node, nothing shows a veto */
+    /* This storage has no node, and only a node knows which changes were vetoed. So the snapshot
+     * includes both members that the log adds. */
+    raftcore_storage *storage = stored(2);
     OK(raftcore_storage_set_conf_state(storage, &alone, &error));
     CHECK_EQ(voters_in_snapshot(storage, 2), 3);
     raftcore_storage_destroy(storage);
@@ -122,10 +125,13 @@ int main(void)
     a_snapshot_lacks_only_the_changes_that_were_vetoed();
     changes_that_are_taken_from_the_log_are_reported();
 #ifdef raftcore_storage_create_memory
-    return 0; /* built with in_folder.h: a folder always knows the index of its membership */
+    /* The remaining tests need a storage that does not know the log index of its membership. In
+     * this build, in_folder.h substitutes an on-disk storage, which always knows that index. So
+     * skip them. */
+    return 0;
 #endif
 
-    /* The commit index was written without a sync, and the power failed. */
+    /* Simulate a power failure that lost the commit index, which was written without a sync. */
     raftcore_storage *storage = stored(0);
     raftcore_config config = config_of(1);
     CHECK(config.membership_index == RAFTCORE_INDEX_UNKNOWN);
@@ -133,11 +139,11 @@ int main(void)
     is_refused(config, storage, RAFTCORE_CONFIG_MEMBERSHIP_OUTDATED);
     raftcore_config older = config;
     older.struct_size = offsetof(raftcore_config, membership_index);
-    older.membership_index = 0; /* the library does not look at it */
+    older.membership_index = 0; /* ignored, because it is beyond struct_size */
     is_refused(older, storage, RAFTCORE_CONFIG_MEMBERSHIP_OUTDATED);
     config.membership_index = 0;
     starts_with(config, storage, 3);
-    config.membership_index = 2; /* the application rejected both */
+    config.membership_index = 2; /* still one voter at index 2, so both additions were vetoed */
     starts_with(config, storage, 1);
     config.membership_index = 3;
     is_refused(config, storage, RAFTCORE_CONFIG_MEMBERSHIP_INDEX);

@@ -1,5 +1,5 @@
-/* A callback storage that keeps its log in a memory storage, which shows that callbacks may call
- * other storages. The test can make reads fail. */
+/* A storage that is implemented by callbacks, and keeps its log in an inner memory storage. It
+ * shows that callbacks may call other storages. A test can make its reads fail. */
 #ifndef SCHEDULE_STORAGE_H
 #define SCHEDULE_STORAGE_H
 
@@ -99,8 +99,8 @@ static void faulty_finalize(void *user_data)
     free(at);
 }
 
-/* Creates the callback storage. Reads go through the callbacks; writes go directly to the inner
- * storage, which lives as long. */
+/* Creates a callback-based storage that wraps a memory storage. Reads go through the callbacks.
+ * Writes go directly to the memory storage, which lives as long as the wrapper. */
 static inline raftcore_storage *faulty_create(struct faulty **out, int *finalized)
 {
     struct faulty *at = calloc(1, sizeof *at);

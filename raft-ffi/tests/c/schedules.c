@@ -1,6 +1,7 @@
-/* Replays the simulator's recorded schedules (raft-sim/SCHEDULES.md) through the C API: same
- * inputs, same outputs, byte for byte. Each storage is a table of callbacks; a file that asks for
- * no fault is played once more on the library's own memory storage.
+/* Replays the simulator's recorded schedules (raft-sim/SCHEDULES.md) through the C API, and checks
+ * that the outputs match the recording byte for byte. Each node's storage is implemented by
+ * callbacks. A schedule that injects no storage fault is replayed a second time on the library's
+ * own memory storage.
  *
  *   schedules FILE...
  */
@@ -10,7 +11,8 @@
 
 enum { NODES_MAX = 16, QUEUE_MAX = 4096 };
 
-/* The storage threads' work from one Ready. */
+/* The work that one Ready gives to the log-writing and applying threads, with asynchronous storage
+ * writes. */
 struct work {
     const raftcore_ready *ready;
     int holders;
@@ -23,9 +25,9 @@ struct queue {
 
 struct replica {
     raftcore_config config;
-    struct faulty *faulty;     /* NULL on a memory storage */
+    struct faulty *faulty;     /* NULL if the node uses a plain memory storage */
     raftcore_storage *storage; /* the node reads this storage */
-    raftcore_storage *log;     /* the test writes this storage */
+    raftcore_storage *log;     /* the memory storage that the test writes to */
     raftcore_node *node;
     const raftcore_ready *ready;
     struct queue writes, applies;
@@ -59,7 +61,8 @@ static void hash_buffer(raftcore_buffer *buffer)
     raftcore_buffer_free(buffer);
 }
 
-/* Hashes a status by its hundreds digit, which is the kind of result that a schedule records. */
+/* Hashes only the hundreds digit of a status code. That digit is the result category that a
+ * simulator schedule records. */
 static void hash_result(raftcore_status status)
 {
     CHECK(status <= 0 && status > -600);
@@ -359,7 +362,7 @@ static raftcore_status apply_conf_change(struct replica *at, uint64_t index)
     while ((entry = raftcore_entry_next(&ready->committed, entry)) != NULL)
         if (entry->index == index)
             return raftcore_node_apply_conf_change_entry(at->node, entry, NULL, NULL);
-    CHECK(!"an entry with this index");
+    CHECK(!"the Ready has no committed entry with this index");
     return RAFTCORE_OK;
 }
 
@@ -371,7 +374,7 @@ static raftcore_status apply_response(struct replica *at)
     return raftcore_node_storage_response(at->node, response, NULL);
 }
 
-/* Executes a schedule line that calls the node. */
+/* Executes one line of a simulator schedule file, for the commands that call a node function. */
 static raftcore_status call(struct replica *at, const char *command, char **words)
 {
     raftcore_node *node = at->node;
@@ -445,7 +448,8 @@ static char *read_file(const char *path)
     return text;
 }
 
-/* Replays a schedule file. Returns 0 if it needs a fault that this storage cannot inject. */
+/* Replays a simulator schedule file. Returns 0 if the schedule needs a storage fault that the
+ * storage in use cannot inject. */
 static int play(const char *path)
 {
     char *text = read_file(path), *next, *words[64];
@@ -491,6 +495,6 @@ int main(int argc, char **argv)
     for (on_memory = 0; on_memory < 2; on_memory++)
         for (int i = 1; i < argc; i++) played[on_memory] += play(argv[i]);
     CHECK(played[0] == argc - 1 && played[1] > 0);
-    CHECK(made > 0 && finalized == made); /* each finalizer exactly once */
+    CHECK(made > 0 && finalized == made); /* each storage's finalizer ran exactly once */
     return 0;
 }

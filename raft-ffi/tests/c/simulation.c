@@ -1,4 +1,5 @@
-/* The test kit accepts a correct state machine, and reports one whose restore forgets a field. */
+/* The simulation test kit must accept a correct state machine, and must report a state machine
+ * whose `restore` omits a field. */
 #include "check.h"
 
 #include <raftcore_host.h>

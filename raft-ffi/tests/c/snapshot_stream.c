@@ -119,11 +119,13 @@ int main(void)
                  RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE);
     OK(raftcore_storage_compact(leader->storage, leader->applied, &error));
     CHECK_STATUS(raftcore_storage_store_snapshot(behind->storage, own, &error),
-                 RAFTCORE_ERR_UNKNOWN_SNAPSHOT); /* the contents are not in that folder */
+                 /* fails, because the snapshot's data is only in the leader's folder */
+                 RAFTCORE_ERR_UNKNOWN_SNAPSHOT);
     contents_are_complete(leader->storage, own);
     raftcore_snapshot_destroy(own);
 
-    /* The follower receives the snapshot, restores its state, and still has it after a restart. */
+    /* The follower receives the snapshot and restores its state from it. The snapshot survives a
+     * restart of the follower. */
     behind->is_cut_off = 0;
     int is_restored = 0;
     for (int tick = 0; tick < 30 && !is_restored; tick++) {
@@ -161,8 +163,8 @@ int main(void)
     CHECK_EQ(snapshot->conf_state->voters.count, 3);
     raftcore_snapshot_destroy(snapshot);
 
-    /* An abandoned snapshot leaves no file, and a snapshot whose data is not a valid reference
-     * cannot be opened. */
+    /* An abandoned snapshot writer leaves no file behind. A snapshot cannot be opened if its `data`
+     * is not a valid reference to a snapshot file. */
     const raftcore_conf_state nobody = RAFTCORE_CONF_STATE_INIT;
     raftcore_snapshot_writer *writer;
     about.index = 100;

@@ -28,7 +28,7 @@ static void log_is_appended_overwritten_and_compacted(void)
     OK(raftcore_storage_append(storage, &entries, &error));
     bounds_are(storage, 1, 3);
 
-    list[0] = entry_of(3, 3, "d"); /* replaces from its index on */
+    list[0] = entry_of(3, 3, "d"); /* overwrites the log from index 3 onwards */
     entries.count = 1;
     OK(raftcore_storage_append(storage, &entries, &error));
     bounds_are(storage, 1, 3);
@@ -45,7 +45,7 @@ static void log_is_appended_overwritten_and_compacted(void)
     CHECK(slice_is(raftcore_entry_at(read, 1)->data, "d"));
     raftcore_entries_destroy(read);
     OK(raftcore_storage_entries(storage, 1, 4, 1, &read, &error));
-    CHECK_EQ(read->count, 1); /* at least one */
+    CHECK_EQ(read->count, 1); /* one entry is returned even if it exceeds the size limit */
     raftcore_entries_destroy(read);
     CHECK_STATUS(raftcore_storage_entries(storage, 1, 5, 1, &read, &error),
                  RAFTCORE_ERR_UNAVAILABLE);
@@ -127,7 +127,8 @@ static void a_member_that_is_behind_the_log_gets_the_snapshot(void)
     tick_all(&cluster, 5);
     CHECK(strcmp(behind->text, "abcd") == 0);
     CHECK_EQ(behind->snapshots, 1);
-    bounds_are(behind->storage, leader->applied, leader->applied); /* only "d" is in its log */
+    /* the follower's log holds only "d" */
+    bounds_are(behind->storage, leader->applied, leader->applied);
 
     /* The member restarts from the snapshot. */
     raftcore_config config = config_of(3);

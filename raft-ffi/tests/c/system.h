@@ -45,11 +45,11 @@ static inline void remove_test_folder(void)
     const char *remove = "rm -rf '%s'";
 #endif
     snprintf(command, sizeof command, remove, test_folder_path);
-    if (system(command) != 0) fputs("the test's folder was not removed\n", stderr);
+    if (system(command) != 0) fputs("could not remove the test's temporary folder\n", stderr);
 }
 
-/* The folder for this test's files: made by the first call, and removed when the test returns from
- * main. */
+/* Returns the temporary folder for this test's files. The first call creates the folder, and it is
+ * removed when the test returns from main. */
 static inline const char *test_folder(void)
 {
     if (test_folder_path[0] != '\0') return test_folder_path;
@@ -80,7 +80,8 @@ static inline int is_readable(int32_t fd)
     return count;
 }
 
-/* Whether the descriptor is open and would not be inherited by a child process. */
+/* Whether the descriptor is open, and would not be inherited by a program that this process
+ * starts. */
 static inline int is_open_here_only(int32_t fd)
 {
 #ifdef _WIN32

@@ -1,5 +1,5 @@
-/* Encoding, decoding and describing all values that are sent or stored, and the initialiser
- * macros. */
+/* Tests encoding, decoding and text descriptions of all values that are sent or stored. Also tests
+ * the initialiser macros. */
 #include "cluster.h"
 
 static void text_is(raftcore_buffer *text, const char *expected)
@@ -10,7 +10,7 @@ static void text_is(raftcore_buffer *text, const char *expected)
     }
     CHECK_EQ(text->len, strlen(expected));
     raftcore_buffer_free(text);
-    raftcore_buffer_free(text); /* it is empty now */
+    raftcore_buffer_free(text); /* freeing twice is safe: the first call emptied the buffer */
 }
 
 static void entries_and_hard_states_round_trip(void)
@@ -33,7 +33,7 @@ static void entries_and_hard_states_round_trip(void)
     CHECK_EQ(raftcore_entry_at(decoded, 1)->index, 5);
     CHECK(slice_is(raftcore_entry_at(decoded, 0)->data, "x"));
     raftcore_entries_destroy(decoded);
-    slices[1].len = 1; /* cut in a field */
+    slices[1].len = 1; /* truncate the encoded entry in the middle of a field */
     CHECK_STATUS(raftcore_entries_decode(slices, 2, &decoded, &error), RAFTCORE_ERR_REFUSED);
     for (int i = 0; i < 2; i++) raftcore_buffer_free(&encoded[i]);
     list[0].kind = 3;

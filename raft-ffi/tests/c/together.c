@@ -1,10 +1,11 @@
-/* Members in one process: auto_persist, and direct delivery of messages between nodes. */
+/* Tests members that run in one process: the auto_persist option, and direct delivery of messages
+ * between nodes. */
 #include "cluster.h"
 #include "schedule_storage.h"
 
 #include <stdint.h>
 
-static raftcore_node *nodes[4]; /* one element is NULL */
+static raftcore_node *nodes[4]; /* indexed by member id, so nodes[0] is NULL */
 
 static void start(struct cluster *cluster)
 {
@@ -23,10 +24,12 @@ static void start(struct cluster *cluster)
     }
 }
 
-/* Whether messages are delivered by raftcore_node_next_among, or by raftcore_node_deliver. */
+/* Nonzero if messages are delivered by raftcore_node_next_among, zero if by
+ * raftcore_node_deliver. */
 static int among;
 
-/* Each call for the next Ready also advances the previous one. */
+/* Handles the Readies of all members until none is left. Each call that fetches the next Ready also
+ * advances the previous Ready. */
 static void settle_together(struct cluster *cluster)
 {
     const raftcore_ready *ready[3] = {NULL, NULL, NULL};
@@ -72,7 +75,7 @@ static void group_replicates_within_one_process(void)
     for (int i = 0; i < 5; i++) {
         OK(raftcore_node_propose(cluster.members[0].node, "ab", 2, &proposed, &error));
         OK(raftcore_node_propose(cluster.members[0].node, "", 0, NULL, &error));
-        if (i == 3) /* an entry may be compacted between two Readies that show it */
+        if (i == 3) /* the storage may be compacted while proposals are pending */
             OK(raftcore_storage_compact(cluster.members[0].storage,
                                         cluster.members[0].applied, &error));
         settle_together(&cluster);
@@ -84,7 +87,8 @@ static void group_replicates_within_one_process(void)
     cluster_stop(&cluster);
 }
 
-/* The second member's log function calls back into a node, which is allowed during any delivery. */
+/* Member 2's log callback calls a function of node 1. Such a call is allowed even while node 1 is
+ * delivering its messages. */
 static int lines;
 static void log_line(void *user_data, raftcore_log_level level, const char *text, size_t len)
 {
@@ -119,7 +123,7 @@ static void failed_delivery_returns_an_error(void)
     raftcore_node *first = nodes[1];
     OK(raftcore_node_campaign(first, &error));
     OK(raftcore_node_ready(first, &ready, &error));
-    const raftcore_messages *votes = &ready->messages; /* before a vote comes a pre-vote */
+    const raftcore_messages *votes = &ready->messages; /* these messages are pre-vote requests */
     raftcore_messages less = *votes, nothing = RAFTCORE_MESSAGES_INIT;
     CHECK_EQ(votes->count, 2);
     less.count = 1;
@@ -128,15 +132,16 @@ static void failed_delivery_returns_an_error(void)
     CHECK_STATUS(raftcore_node_deliver(nodes[2], ready, votes, nodes, 4, &error),
                  RAFTCORE_ERR_STALE_READY);
     OK(raftcore_node_deliver(first, ready, &nothing, nodes, 4, &error));
-    OK(raftcore_node_deliver(first, ready, votes, NULL, 0, &error)); /* no local receivers */
+    /* An empty list of nodes is allowed, because the receivers may be in other processes. */
+    OK(raftcore_node_deliver(first, ready, votes, NULL, 0, &error));
     OK(raftcore_node_deliver(first, ready, votes, nodes, 4, &error));
     OK(raftcore_node_advance(first, ready, &error));
     CHECK_STATUS(raftcore_node_deliver(first, ready, &nothing, nodes, 4, &error),
                  RAFTCORE_ERR_STALE_READY);
     settle_together(&cluster);
 
-    /* One message is dropped because its receiver knows no leader; the others are still
-     * delivered. */
+    /* A forwarded proposal is dropped because its receiver knows no leader. The other messages are
+     * still delivered. */
     raftcore_config config = config_of(1);
     raftcore_node *stranger, *strange[] = {NULL, nodes[2], NULL};
     OK(raftcore_node_create(&config, NULL, &stranger, &error));
@@ -153,8 +158,9 @@ static void failed_delivery_returns_an_error(void)
     cluster_stop(&cluster);
 }
 
-/* A custom storage runs callbacks, so its node gets messages only when no other node's lock is
- * held. */
+/* Delivering a message to a node with a custom storage can run the application's storage callbacks.
+ * The library therefore releases the locks of all other nodes before such a delivery. Check that
+ * the messages still arrive. */
 static void node_with_a_callback_storage_gets_messages(void)
 {
     struct cluster cluster;
@@ -176,13 +182,14 @@ static void node_with_a_callback_storage_gets_messages(void)
     OK(raftcore_node_ready(nodes[1], &ready, &error));
     OK(raftcore_node_deliver(nodes[1], ready, &ready->messages, nodes, 4, &error));
     OK(raftcore_node_advance(nodes[1], ready, &error));
-    CHECK_EQ(raftcore_node_has_ready(nodes[3]), 1); /* it was asked for its vote */
+    CHECK_EQ(raftcore_node_has_ready(nodes[3]), 1); /* node 3 received the vote request */
     cluster_stop(&cluster);
     raftcore_storage_destroy(storage);
     CHECK_EQ(finalized, 1);
 }
 
-/* Exactly the messages for members outside the process stay in the Ready, in their order. */
+/* After local delivery, a Ready holds only the messages for members outside the process, in their
+ * original order. */
 static void messages_for_remote_members_stay_in_the_ready(void)
 {
     struct cluster cluster;
@@ -213,7 +220,8 @@ static void messages_for_remote_members_stay_in_the_ready(void)
     CHECK(shown > 4);
     for (int i = 0; i < 3; i++) CHECK(strcmp(cluster.members[i].text, "x") == 0);
 
-    /* A Ready that is not outstanding is refused, and nothing is delivered. */
+    /* Delivery is refused for a Ready that is not the node's current (not yet advanced) Ready, and
+     * no message is delivered. */
     OK(raftcore_node_propose(nodes[1], "y", 1, NULL, &error));
     OK(raftcore_node_ready(nodes[1], &ready[1], &error));
     CHECK_STATUS(raftcore_node_next_among(nodes[1], ready[1] + 1, nodes, 4, &ready[0], &error),
@@ -223,8 +231,8 @@ static void messages_for_remote_members_stay_in_the_ready(void)
     cluster_stop(&cluster);
 }
 
-/* Without auto_persist, messages_after_sync stay in the Ready until the program has persisted
- * it. */
+/* Without auto_persist, raftcore_node_next_among does not deliver messages_after_sync. The
+ * application must persist the Ready, and then deliver those messages itself. */
 static void without_auto_persist_messages_after_sync_are_not_delivered(void)
 {
     struct cluster cluster;
@@ -247,7 +255,7 @@ static void without_auto_persist_messages_after_sync_are_not_delivered(void)
     OK(raftcore_node_persist(both[1], ready, &error));
     OK(raftcore_node_deliver(both[1], ready, &ready->messages_after_sync, both, 2, &error));
     OK(raftcore_node_advance(both[1], ready, &error));
-    CHECK_EQ(raftcore_node_has_ready(both[0]), 1); /* it is committed */
+    CHECK_EQ(raftcore_node_has_ready(both[0]), 1); /* the leader has committed the entry */
     settle(&cluster);
     for (int i = 0; i < 2; i++) CHECK(strcmp(cluster.members[i].text, "x") == 0);
     cluster_stop(&cluster);
@@ -265,7 +273,7 @@ static void refused_message_does_not_fail_the_sender(void)
     settle_together(&cluster);
     OK(raftcore_node_campaign(nodes[1], &error));
     settle_together(&cluster);
-    OK(raftcore_node_create(&config, NULL, &stranger, &error)); /* knows no leader */
+    OK(raftcore_node_create(&config, NULL, &stranger, &error)); /* this new node knows no leader */
     OK(raftcore_node_propose(nodes[2], "x", 1, NULL, &error));
     OK(raftcore_node_next_among(nodes[2], NULL, &stranger, 1, &ready, &error));
     CHECK_EQ(ready->messages.count, 0);
@@ -283,7 +291,8 @@ static void run_out(raftcore_node *node)
     while (ready != NULL);
 }
 
-/* The program's own writes to the storage can make auto_persist fail. */
+/* auto_persist can fail if the application also writes to the storage directly. This test causes
+ * such a failure. */
 static void auto_persist_failure_is_reported_by_a_later_call(void)
 {
     raftcore_config config = config_of(1);
@@ -319,7 +328,7 @@ static void auto_persist_failure_is_reported_by_a_later_call(void)
     CHECK_EQ(last_index(storage), proposed.last);
     raftcore_entries_destroy(stored);
 
-    /* A Ready's entries stay valid whatever the program does to the log. */
+    /* A Ready's entries stay valid even if the application changes the stored log. */
     if (ready != NULL) OK(raftcore_node_advance(node, ready, &error));
     run_out(node);
     raftcore_buffer text;

@@ -1,7 +1,8 @@
-/* raftcore_node_ready_word: a flag that shows without a call whether there is a Ready. */
+/* Tests raftcore_node_ready_word. It provides a flag in memory that shows, without a function call,
+ * whether the node has a Ready. */
 #include "cluster.h"
 
-/* Checks that the flag and raftcore_node_has_ready agree. */
+/* Checks that both the ready flag `*word` and raftcore_node_has_ready equal `expected`. */
 static void says(const int32_t *word, raftcore_node *node, int expected)
 {
     CHECK_EQ(*word, expected);
@@ -30,18 +31,18 @@ int main(void)
     OK(raftcore_node_ready_word(node, &word, &error));
     OK(raftcore_node_ready_word(node, &same, &error));
     CHECK(word == same);
-    says(word, node, 1); /* the flag is correct even if requested late */
+    says(word, node, 1); /* the flag also shows a Ready that is older than the flag */
     elect(&cluster, 1);
     for (int round = 0; round < 3; round++) {
         says(word, node, 0);
         OK(raftcore_node_propose(node, "a", 1, NULL, &error));
         says(word, node, 1);
         const raftcore_ready *ready = take(node);
-        says(word, node, 0); /* zero while a Ready is outstanding */
+        says(word, node, 0); /* the flag stays zero while a Ready is outstanding */
         OK(raftcore_node_propose(node, "b", 1, NULL, &error));
         says(word, node, 0);
         give_back(node, ready);
-        says(word, node, 1); /* new work arrived meanwhile */
+        says(word, node, 1); /* new work arrived while the Ready was outstanding */
         while ((ready = take(node)) != NULL) give_back(node, ready);
     }
     cluster_stop(&cluster);

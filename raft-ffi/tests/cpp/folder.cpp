@@ -1,4 +1,5 @@
-// Folders: stored data survives a restart, and handles free themselves.
+// Tests on-disk data folders: stored data survives a restart, and handles free their resources on
+// destruction.
 #include "temporary.hpp"
 
 using raftcore::folder;
@@ -23,8 +24,8 @@ static void node_continues_after_a_restart(const temporary &root)
         // ANCHOR_END: open
         settle(node);
         OK(node.campaign());
-        // Each restart adds the new leader's empty entry and one proposal, and applies the whole
-        // log again.
+        // Each loop iteration adds two entries: the new leader's empty entry and one proposal. The
+        // restarted node applies the whole log from the start.
         settle(node);
         OK(node.propose("x"));
         settle(node);

@@ -1,4 +1,5 @@
-// The host: a state machine as a class, its answers, sessions, snapshots, options and events.
+// Tests the host's C++ API: a state machine written as a class, call results, sessions, snapshots,
+// options and events.
 #include "temporary.hpp"
 
 #include <atomic>
@@ -13,7 +14,7 @@ using raftcore::applied;
 using raftcore::group;
 using raftcore::host;
 
-/// Long enough for any answer, under the sanitizers too.
+/// A timeout that is long enough for any call, even under the sanitizers.
 static constexpr auto PATIENCE = 60s;
 
 /// A state machine that stores each command as a line.
@@ -46,7 +47,8 @@ struct list : raftcore::state_machine {
     std::function<void(std::ostream &)> freeze() const override
     {
         if (!uses_freeze) return {};
-        return [copy = text, count = const_cast<std::atomic<int> *>(&frozen_copies)](std::ostream &out) {
+        return [copy = text,
+                count = const_cast<std::atomic<int> *>(&frozen_copies)](std::ostream &out) {
             ++*count;
             out << copy;
         };
@@ -120,7 +122,9 @@ static void snapshot_restores_the_state(const temporary &root)
             host all = host::open(path, options).value();
             group jobs = all.open_group(1, first).value();
             for (int i = 0; i < 30; ++i) OK(jobs.propose(long_command));
-            // Closing does not wait for a frozen copy that is being written.
+            // Wait for a snapshot to be stored before the host closes. Closing would not wait for a
+            // snapshot that is still being written from a frozen copy (point-in-time view) of the
+            // state.
             wait_until([&] { return is_stored.load(); });
         }
         CHECK(first.use_count() == 1 && (first->frozen_copies > 0) == uses_freeze);
@@ -168,7 +172,8 @@ static void a_batch_without_results_stops_the_group(const temporary &root)
     FAILS(jobs.propose("b"), RAFTCORE_ERR_CANNOT_CONTINUE);
 }
 
-/// A state machine that blocks in "hold", and returns two results for "twice" and none for "skip".
+/// A state machine that blocks on the command "hold". It wrongly returns two results for the
+/// command "twice", and no result for "skip".
 struct miscounting : list {
     std::promise<void> holds, may_return;
 
@@ -202,7 +207,8 @@ static void no_caller_gets_the_result_of_another_command(const temporary &root)
     }
 }
 
-/// A state machine that stores the mark given to `persist`, as a database would.
+/// A durable state machine. Like a database, it stores the mark (opaque metadata) that the host
+/// passes to `persist`.
 struct durable : list {
     std::string mark;
     bool is_durable() const override { return true; }
@@ -303,7 +309,9 @@ static void a_backup_becomes_a_new_cluster_unless_a_stream_fails(const temporary
     first.str(first.str().substr(0, 40));
     FAILS(raftcore::restore_backup(first, folder, 1, alone().members), RAFTCORE_ERR_MISUSE);
 #ifndef RAFTCORE_NO_EXCEPTIONS
-    // A write first flushes the tied stream, whose exception leaves `tied` in a good state.
+    // Make writes throw without setting the stream's error flag. Each write to `tied` first flushes
+    // the stream `log`, and that flush throws. The backup must not report success while writing
+    // nothing.
     struct : std::streambuf {
         int sync() override { return -1; }
     } full;
@@ -321,8 +329,9 @@ static void a_backup_becomes_a_new_cluster_unless_a_stream_fails(const temporary
     CHECK(all.open_group(1, std::make_shared<list>()).value().read().value() == "a\nb\n");
 }
 
-/// A state machine that blocks in "hold". Its batch throws in the command "throw", and after the
-/// result of "late".
+/// A state machine that blocks on the command "hold", and throws on the command "throw". With
+/// `has_own_batches`, a batch that ends with the command "late" also throws, but only after all its
+/// results are produced.
 struct batching : list {
     std::promise<void> holds, may_return;
     bool has_own_batches = false;
@@ -341,8 +350,8 @@ struct batching : list {
     }
 };
 
-/// Stops a group with the third command of a batch, and returns the index that is reported as
-/// failed.
+/// Proposes a batch whose third command makes the state machine fail or throw, which stops the
+/// group. Returns the command index that the group reports as failed.
 static uint64_t named_after(host &all, uint64_t id, const char *third, bool has_own_batches)
 {
     auto machine = std::make_shared<batching>();
@@ -368,7 +377,8 @@ static void the_failed_command_of_a_batch_is_named(const temporary &root)
 }
 
 #ifndef RAFTCORE_NO_EXCEPTIONS
-/// Throws in the function that `where` names.
+/// A state machine that throws in the member function whose name is `where`. For "frozen_copy", it
+/// throws in the function that `freeze` returns.
 struct throwing : list {
     explicit throwing(std::string name) : where(std::move(name)) {}
     const std::string where;
@@ -400,7 +410,7 @@ static void exception_in_a_read_or_callback_does_not_stop_the_group(const tempor
     CHECK(jobs.propose("b").value() == "1");
 }
 
-/// Proposes commands until the events have contained all these strings.
+/// Proposes commands until each string in `texts` has appeared in a host event.
 static void fill_until(const std::string &path, const char *where,
                        std::initializer_list<const char *> texts)
 {
@@ -408,7 +418,7 @@ static void fill_until(const std::string &path, const char *where,
     std::string told;
     raftcore::host_options options = alone();
     options.snapshot_entries = 5;
-    // A snapshot that failed is tried again after this time.
+    // The host retries a failed snapshot after `call_timeout`, so keep that timeout short.
     options.call_timeout = 1s;
     options.on_event = [&](const raftcore::event &event) {
         const std::lock_guard held(lock);
@@ -506,7 +516,7 @@ template <class Act> static std::string warnings_of(Act act)
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Woverloaded-virtual"
 struct mistaken : list {
-    uint32_t machine_version() { return 2; } // It lacks `const`.
+    uint32_t machine_version() { return 2; } // Missing `const`: overrides nothing.
     void persist(std::string_view) noexcept override {}
 };
 #pragma GCC diagnostic pop

@@ -1,5 +1,5 @@
-// The loop: the order of its steps, what ends it, reads that wait until they can be answered, and
-// a group whose new member gets a snapshot.
+// Tests the C++ loop that drives a node: the order of its steps, the conditions that end it, and
+// reads that wait until they can be answered. Also tests a group whose new member gets a snapshot.
 #include "check.hpp"
 
 #include <map>
@@ -86,7 +86,8 @@ static void an_error_of_the_application_ends_the_loop()
     }
 }
 
-/// Members whose messages wait in outboxes until they are delivered.
+/// A test group whose members put their messages in outboxes, where they wait until the test
+/// delivers them.
 struct group {
     struct member {
         recorder app;

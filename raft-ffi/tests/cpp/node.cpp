@@ -1,4 +1,4 @@
-// Every call of a node, its errors on misuse, and the accessors of a Ready.
+// Tests every method of a node, the errors that misuse returns, and the accessors of a Ready.
 #include "check.hpp"
 
 #ifdef _WIN32
@@ -23,7 +23,8 @@ static void single_member_leader_accepts_every_kind_of_request()
     CHECK(leader.propose_many(payloads).value().last == one.last + 2);
     CHECK(leader.propose_packed("fourfive", {4, 4}).value().last == one.last + 4);
     FAILS(leader.propose_packed("fourfive", {4}), RAFTCORE_ERR_MISUSE);
-    FAILS(leader.propose_kept({4}), RAFTCORE_ERR_MISUSE); /* the node encodes messages */
+    /* propose_kept passes only lengths, but this node needs the payloads to encode its messages */
+    FAILS(leader.propose_kept({4}), RAFTCORE_ERR_MISUSE);
     CHECK(leader.has_ready());
 
     raftcore::ready ready = leader.next_ready().value();
@@ -53,7 +54,8 @@ static void the_membership_changes()
     node leader = leader_of_one();
     const auto change = raftcore::conf_change().add_learner(2).context("host:2");
     OK(leader.propose(change));
-    // A second change is replaced, because the first is still pending.
+    // The leader replaces a second configuration change with an empty entry, because the first
+    // change is still pending.
     const raftcore::proposed second = leader.propose(raftcore::conf_change().remove(2)).value();
     CHECK(second.outcome == RAFTCORE_OUTCOME_REPLACED);
     CHECK(second.replace_reason == RAFTCORE_REPLACE_PENDING);
@@ -78,7 +80,7 @@ static void the_membership_changes()
     ready = leader.next(ready).value();
     CHECK(ready && ready.committed().size() == 1);
     auto altered = raftcore::conf_change::decode(kind, ready.committed()[0].data).value();
-    altered.steps()[0].node = 0; // the application's veto
+    altered.steps()[0].node = 0; // node id 0 vetoes this step of the change
     CHECK(leader.apply(altered).value() == now);
     OK(leader.advance(ready));
     FAILS(leader.propose(raftcore::conf_change().add_voter(UINT64_MAX)), RAFTCORE_ERR_CONF_CHANGE);
@@ -240,7 +242,8 @@ static void poll_ready_returns_on_a_ready_or_a_wake_up()
     settle(leader);
     OK(leader.wake());
     CHECK(!leader.poll_ready(std::chrono::hours(24 * 365)).value());
-    // A negative timeout below the range of int32_t must still mean no limit.
+    // A negative timeout means "wait without limit", even if the value is too negative to fit in an
+    // int32_t.
     other = std::thread([&] {
         std::this_thread::sleep_for(20ms);
         OK(leader.propose("in a while"));

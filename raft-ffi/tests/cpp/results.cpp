@@ -1,4 +1,4 @@
-// Results, errors, bytes and ranges: the parts that need no node.
+// Tests the types that need no node: results, errors, bytes and ranges.
 #include "check.hpp"
 
 #include <algorithm>
@@ -33,7 +33,8 @@ static void error_predicates_match_the_status_group()
 static void long_message_is_kept_and_truncated_only_for_c()
 {
     const std::string beginning(RAFTCORE_ERROR_MESSAGE_SIZE - 7, 'x');
-    const std::string text = beginning + "\xc3\xa9 and the cure"; // one of the two bytes would fit
+    // the size limit falls inside the two-byte character
+    const std::string text = beginning + "\xc3\xa9 and the cure";
     CHECK(raftcore::error(RAFTCORE_ERR_STORAGE, text).message() == text);
     raftcore_error raw{};
     raftcore::error::write(raw, text);
@@ -136,7 +137,8 @@ static void bytes_view_accepts_every_byte_container()
     static_assert(!std::is_constructible_v<bytes_view, std::vector<int>>, "not of bytes");
 }
 
-/// An entry from a later library, with a field that this header does not declare.
+/// An entry as a newer library version would return it, with an extra field that this header does
+/// not declare.
 struct grown_entry {
     raftcore::entry known;
     uint64_t later;

@@ -1,5 +1,5 @@
-// What a service needs from a host: typed commands, reads by lambda, timers, leader-only work and
-// many groups. The guide shows the marked parts.
+// Tests the host features that a service needs: typed commands, reads by lambda, timers,
+// leader-only work and many groups. The user guide includes the code between the ANCHOR comments.
 #include "temporary.hpp"
 
 #include <atomic>
@@ -31,7 +31,7 @@ struct text_codec {
 
 // ANCHOR: machine
 struct lease : raftcore::typed_state_machine<take, uint64_t, text_codec> {
-    std::string owner; // empty: nobody
+    std::string owner; // empty if nobody holds the lease
     std::chrono::microseconds expires{};
 
     raftcore::result<uint64_t> execute(const take &command, raftcore::position at) override
@@ -89,7 +89,8 @@ static void commands_and_reads_have_their_own_types(host &all)
     CHECK(!refused && refused.error().status() == RAFTCORE_ERR_REJECTED);
     CHECK(std::strstr(refused.error().message(), "held by ada") != nullptr);
 
-    // A capture and a result may be move-only, a reference is copied, and void is a result.
+    // A read lambda may have move-only captures and a move-only result. If the lambda returns a
+    // reference, the value is copied. It may also return void.
     auto moved = [it = std::make_unique<int>(7)](const lease &) mutable { return std::move(it); };
     CHECK(*group.local(token).value().read_async(std::move(moved)).get().value() == 7);
     auto name = group.read([](const lease &state) -> const std::string & { return state.owner; });
@@ -187,14 +188,15 @@ static void groups_open_all_or_none_and_release_their_state_machines(host &all)
     OK(typed.close());
     CHECK(first.use_count() == 1 && second.use_count() == 2);
 
-    // The old handle must not show the old state machine as the state of the new group.
+    // After the group is closed and reopened, a read through the old handle must fail, rather than
+    // return the old state machine's state.
     lease_group again = open_lease(all, 6);
     const auto owner = [](const lease &state) { return state.owner; };
     FAILS(typed.read(owner), RAFTCORE_ERR_MISUSE);
     CHECK(again.read(owner).value() == "ada");
 }
 
-/// A second version of the lease, which fails for the owner "bad".
+/// Version 2 of the lease state machine. It fails on a command whose owner is "bad".
 struct newer_lease : lease {
     uint32_t version = 1;
     uint32_t machine_version() const override { return 2; }

@@ -1,4 +1,5 @@
-// Storages: the memory storage in full, and logs of the program's own, which may throw.
+// Tests storages: the whole API of the memory storage, and logs that the application implements,
+// which may throw.
 #include "check.hpp"
 
 #include <stdexcept>
@@ -153,7 +154,8 @@ static void node_runs_on_a_custom_log()
         CHECK(snapshot->index == 2 && membership(*snapshot->conf_state) == membership({1, 2}));
         CHECK(raftcore::text(snapshot->data) == "state");
         CHECK(handle->initial_state().value().members == membership({1}));
-        // The last owner, storage or node, releases the log.
+        // The storage handle and the node share ownership of the log, so the log is freed only when
+        // both are destroyed.
         handle.reset();
         log.reset();
         CHECK(ended == 0);
@@ -183,7 +185,7 @@ static void check_each(const std::function<result<>(const char *)> &trouble,
     is_said(raftcore::node::create(raftcore::config(1), handle).error());
 }
 
-static void custom_log_error_is_returned_by_the_node_call()
+static void custom_log_error_is_returned_by_the_calling_function()
 {
     const raftcore::error torn(RAFTCORE_ERR_STORAGE, "the disk is torn");
     check_each([&](const char *) { return result<>(torn); }, RAFTCORE_ERR_STORAGE,
@@ -245,7 +247,7 @@ int main()
     memory_storage_supports_every_operation();
     memory_storage_reports_invalid_calls();
     node_runs_on_a_custom_log();
-    custom_log_error_is_returned_by_the_node_call();
+    custom_log_error_is_returned_by_the_calling_function();
 #ifndef RAFTCORE_NO_EXCEPTIONS
     custom_log_exception_becomes_a_storage_error();
 #endif

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <random>
 
-/// A new folder that is removed at the end.
+/// A new temporary folder, which the destructor removes.
 struct temporary {
     const std::filesystem::path path = std::filesystem::temp_directory_path() /
                                        ("raftcore-cpp-" + std::to_string(std::random_device()()));

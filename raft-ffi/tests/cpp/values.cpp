@@ -1,4 +1,5 @@
-// Memberships, changes, the configuration, and what is encoded and decoded.
+// Tests the value types: memberships, membership changes, the node configuration, and their
+// encoding and decoding.
 #include "check.hpp"
 
 using raftcore::conf_change;

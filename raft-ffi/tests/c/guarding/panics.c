@@ -59,7 +59,7 @@ static raftcore_node *member(raftcore_storage *storage)
     return node;
 }
 
-/* Makes one of the node calls into which the test injects a panic. */
+/* Calls the node function that `which` selects. The test makes each of these functions panic. */
 static raftcore_status call(raftcore_node *node, int which, raftcore_error *error)
 {
     const raftcore_ready *ready;
@@ -98,8 +98,8 @@ static void a_panic_in_a_node_faults_that_node_and_no_other(void)
         CHECK_EQ(call(node, which, &error), RAFTCORE_ERR_PANIC);
         CHECK(strstr(error.message, "report it: planted"));
         CHECK_EQ(logged, 1);
-        /* From now on every call that acts fails with RAFTCORE_ERR_FAULTED, but the node's status
-         * can still be read. */
+        /* After the panic, every call that changes the node fails with RAFTCORE_ERR_FAULTED, but
+         * the node's status can still be read. */
         CHECK_STATUS(raftcore_node_tick(node, &error), RAFTCORE_ERR_FAULTED);
         CHECK_STATUS(raftcore_node_propose(node, "x", 1, NULL, &error), RAFTCORE_ERR_FAULTED);
         const raftcore_ready *ready;

@@ -1,4 +1,5 @@
-"""Prints a C call with zero arguments for every export. panics.c injects a panic into each."""
+"""Prints a C call for every exported function, with 0 for each argument except the error output.
+panics.c injects a panic into each call."""
 
 import re
 from pathlib import Path
@@ -16,4 +17,4 @@ for name in (ROOT / "raft-ffi/exports.txt").read_text().split():
     kind = "FAILS" if zeros[-1:] == ["&error"] else "RETURNS"
     print(f"{kind}({name}({', '.join(zeros)}))")
     if kind == "FAILS" and "raftcore_status" not in result:
-        raise SystemExit(f"{name} takes an error and returns no status")
+        raise SystemExit(f"{name} takes a raftcore_error, but does not return raftcore_status")

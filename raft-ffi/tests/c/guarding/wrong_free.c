@@ -1,5 +1,5 @@
-/* Needs the guarding allocator. Freeing memory with the wrong function must abort the process, and
- * correct use must leak nothing. */
+/* This test needs the library built with the guarding allocator (see guarding/run). Freeing memory
+ * with the wrong function must abort the process, and correct use must leak nothing. */
 #include "../cluster.h"
 
 #include <sys/wait.h>
@@ -29,7 +29,7 @@ static raftcore_buffer text(void)
     return buffer;
 }
 
-static void free_library_memory_with_c_free(void) { free((void *)text().data); }
+static void pass_a_library_buffer_to_plain_free(void) { free((void *)text().data); }
 
 static void free_c_memory_with_the_library(void)
 {
@@ -54,7 +54,8 @@ static void free_with_the_function_of_another_type(void)
     raftcore_entries_destroy((raftcore_entries *)copy);
 }
 
-/* One full life cycle. Allocations that remain after the first cycle belong to the Rust runtime. */
+/* Creates, uses and frees a cluster and a buffer. The first call of this function leaves some
+ * allocations of the Rust runtime behind. Later calls must leave none. */
 static void a_life(void)
 {
     struct cluster cluster;
@@ -69,7 +70,7 @@ static void a_life(void)
 
 int main(void)
 {
-    must_die(free_library_memory_with_c_free);
+    must_die(pass_a_library_buffer_to_plain_free);
     must_die(free_c_memory_with_the_library);
     must_die(twice);
     must_die(free_with_the_function_of_another_type);
