@@ -1,5 +1,5 @@
-//! The macOS linker rejects undefined symbols by default. Python's symbols are resolved when the
-//! module is loaded.
+//! By default the macOS linker rejects undefined symbols. An extension module must leave Python's
+//! symbols undefined, because they are resolved when the module is loaded.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

@@ -1,4 +1,5 @@
-"""Replicated programs, on a Raft core that is wire-compatible with etcd's raft.
+"""A library for building replicated applications. Its Raft core is wire-compatible with etcd's
+raft.
 
 `Host` turns a `StateMachine` into a replicated service, with a log on disk and a network layer.
 `raftcore.aio.Host` is the same for asyncio.

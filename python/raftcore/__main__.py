@@ -1,4 +1,5 @@
-"""Lists and checks the folder of a DurableStorage while no program has it open."""
+"""Lists and checks the data folder of a DurableStorage. No other process may have the folder
+open."""
 
 import argparse
 import sys

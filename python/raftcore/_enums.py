@@ -94,7 +94,8 @@ class SnapshotStatus(IntEnum):
 
 
 class DropReason(IntEnum):
-    """Why a proposal or a read was dropped. Nothing was appended or sent."""
+    """Why a proposal or a read request was dropped. In every case, nothing was appended to the log
+    or sent."""
 
     NO_LEADER = 0
     TRANSFERRING = 1
@@ -113,7 +114,7 @@ class ConfChangeRefusal(IntEnum):
 
 
 class FolderErrorReason(IntEnum):
-    """Why a call on a DurableStorage or its folder failed."""
+    """Why a call on a DurableStorage or its data folder failed."""
 
     # A system call failed. Nothing was changed.
     IO = 0
@@ -125,19 +126,19 @@ class FolderErrorReason(IntEnum):
     # Stored data is corrupt. Replace this member. Restore a backup only if the group has no other
     # member.
     DAMAGED = 3
-    # A file of the folder is missing.
+    # A file is missing from the data folder.
     MISSING_FILE = 4
     # Another process, or another StorageFolder in this process, has the folder open.
     LOCKED = 5
-    # The folder belongs to another program.
+    # The data folder belongs to another application.
     FOREIGN_FOLDER = 6
-    # A newer release of raftcore wrote the folder.
+    # A newer release of raftcore wrote the data folder, in a format that this release cannot read.
     NEWER_FORMAT = 7
-    # The folder, or a file in it, cannot be written.
+    # The data folder, or a file in it, is not writable.
     READ_ONLY = 8
-    # The folder has no group with this id.
+    # The data folder has no group with the given id.
     UNKNOWN_GROUP = 9
-    # The folder already has a group with this id.
+    # The data folder already has a group with the given id.
     GROUP_EXISTS = 10
     # The snapshot was replaced by a newer one, or was never stored in this folder.
     UNKNOWN_SNAPSHOT = 11

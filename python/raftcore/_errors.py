@@ -1,4 +1,5 @@
-"""The exceptions, sorted by what the caller should do. All of them can be pickled."""
+"""The exceptions of raftcore. Their classes reflect how the caller should react. All exceptions can
+be pickled."""
 
 from __future__ import annotations
 
@@ -20,7 +21,7 @@ class ConfigError(RaftError, ValueError):
 
 
 class DecodeError(RaftError, ValueError):
-    """Bytes cannot be decoded. Drop them, and check their sender."""
+    """The given bytes cannot be decoded. Discard them, and check the peer that sent them."""
 
 
 class InvalidMessage(RaftError):
@@ -75,7 +76,8 @@ class ConfChangeRefused(RaftError):
 class StorageError(RaftError):
     """The storage failed and nothing was changed: fix the cause and call again.
 
-    If your own storage raised an exception, that is the `__cause__`.
+    If the application's own storage raised an exception, that exception is the `__cause__` of this
+    error.
     """
 
 
@@ -96,7 +98,7 @@ class SnapshotOutOfDate(StorageError):
 
 
 class FolderError(StorageError):
-    """A DurableStorage or its folder failed; `reason` tells why.
+    """An operation on a DurableStorage or its data folder failed. `reason` gives the cause.
 
     `file`, `offset` and `group` locate the error, where known. If a system call failed, the
     `__cause__` is an OSError.
@@ -142,8 +144,8 @@ class ReentryError(UsageError):
 class ClosedError(UsageError):
     """The node, storage, host or simulation is closed.
 
-    A call on a group raises StoppedError instead if its host is closed, and UsageError if only the
-    group is closed.
+    Calls on a group do not raise ClosedError. They raise StoppedError if the group's host is
+    closed, and UsageError if only the group is closed.
     """
 
 
@@ -158,7 +160,7 @@ class FaultedError(RaftError):
 class NotAccepted(RaftError):
     """A host did not accept a call, so the call had no effect and never will. It is safe to retry.
 
-    If unresponsive hosts were the reason, `silent` lists them.
+    If the call was not accepted because some hosts did not respond, `silent` lists those hosts.
     """
 
     def __init__(self, text: str = "", silent: Iterable[int] = ()) -> None:
@@ -167,10 +169,12 @@ class NotAccepted(RaftError):
 
 
 class OutcomeUnknown(RaftError):
-    """A proposal may or may not be committed, now or later.
+    """The outcome of a proposal is unknown: it may be committed already, be committed later, or
+    never be committed.
 
-    When a host raises it, `silent` lists the hosts that did not respond. In a session, `number` is
-    the command's number, for `Session.repeat`.
+    When a host raises OutcomeUnknown, `silent` lists the hosts that did not respond. If the command
+    was proposed in a session, `number` identifies it: pass that number to `Session.repeat` to
+    retry.
     """
 
     def __init__(self, text: str = "", silent: Iterable[int] = ()) -> None:
@@ -182,8 +186,10 @@ class OutcomeUnknown(RaftError):
 class Rejected(RaftError):
     """The state machine rejected a command without changing its state.
 
-    Raise it in `StateMachine.apply`. The caller of `propose` gets it with the same `reason`, which
-    is a string, another plain value, or a value that the state machine's codec supports.
+    To refuse a command, such as an overdraft, raise Rejected in `StateMachine.apply` before
+    changing anything. The caller of `propose` then gets a Rejected with the same `reason`. The
+    reason can be a string or another plain value, such as an int or a dict. It can also be a value
+    that the state machine's codec supports.
     """
 
     def __init__(self, reason: Any = "") -> None:

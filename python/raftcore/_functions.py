@@ -1,4 +1,5 @@
-"""Rejects callbacks whose body a plain call would never run: coroutines and generators."""
+"""Helpers that reject a callback if it is a coroutine or generator function. Calling such a
+function does not run its body."""
 
 from types import CodeType
 
@@ -9,7 +10,8 @@ _CO_ASYNC_GENERATOR = 0x200
 
 
 def check_not_async(name: str, function: object, cure: str = "use `def`") -> None:
-    """Raise TypeError for an `async def` function: in a thread, its body would never run."""
+    """Raise TypeError if the callback is an `async def` function. A thread calls it without
+    awaiting it, so its body would never run."""
     if _has_flag(function, _CO_COROUTINE):
         raise TypeError(f"{name} runs in a thread, so it cannot be `async def`: {cure}")
 
@@ -22,8 +24,8 @@ def check_not_generator(name: str, function: object) -> None:
 
 
 def _has_flag(function: object, flags: int) -> bool:
-    # Avoid `inspect`: it is slow to import, and the import may fail after a program has dropped its
-    # privileges.
+    # Read the code flags without the `inspect` module: it is slow to import, and the import may
+    # fail after the process has dropped its privileges.
     function = getattr(function, "func", function)  # Unwrap a functools.partial.
     codes = (getattr(it, "__code__", None) for it in (function, type(function).__call__))
     return any(isinstance(code, CodeType) and code.co_flags & flags for code in codes)

@@ -8,7 +8,8 @@ from ._raftcore import _run_tool
 
 def main() -> int:
     """Run the command-line tool, and return its exit status."""
-    # Python's own handler of Ctrl-C would wait until the native code returns.
+    # Restore the default action for Ctrl-C, because Python's own handler would not run until the
+    # native code returns.
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
     return _run_tool(["raftcore", *sys.argv[1:]])

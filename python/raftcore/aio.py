@@ -1,12 +1,13 @@
-"""The host and a driver of the core, for asyncio.
+"""The asyncio API: the host, and `Node`, which drives the Raft core.
 
 `Host` is the asyncio version of `raftcore.Host`. `Node` drives a `RawNode`: it ticks, persists,
-sends and applies, and returns results to callers. Use it as
+sends and applies, and returns results to callers. Use `Node` like this:
 
     async with Node(config, storage=..., transport=..., apply=...) as node:
         result = await node.propose(b"...")
 
-or leave out `apply` and drive it yourself with `async for ready in node`.
+Alternatively, create the `Node` without `apply`, and drive it yourself with
+`async for ready in node`.
 """
 
 from __future__ import annotations
@@ -88,13 +89,15 @@ for _public in (Group, Host, Session, Storage):
 
 _log = logging.getLogger("raftcore")
 
-# Timeouts for events that may never happen, in election timeouts or in seconds.
+# `_RETRY_ELECTIONS` is the delay before a read is retried. `_TRANSFER_ELECTIONS` is the timeout of
+# a leadership transfer, and `_LIMIT_ELECTIONS` is the timeout of a storage call. All three are
+# measured in election timeouts. `_CLOSE_SECONDS` is the timeout of `close`.
 _RETRY_ELECTIONS = 2
 _TRANSFER_ELECTIONS = 3
 _LIMIT_ELECTIONS = 10
 _CLOSE_SECONDS = 60.0
 
-# A failing transport is logged once for each member within this many election timeouts.
+# A failure to send to a member is logged at most once within this many election timeouts.
 _WARNING_ELECTIONS = 60
 
 Apply = Callable[[Entry], Any]
@@ -103,13 +106,14 @@ Restore = Callable[[Snapshot], Any]
 
 @runtime_checkable
 class Transport(Protocol):
-    """Sends messages to the other members. Received messages go into `Node.step`."""
+    """Sends messages to the other members. Pass received messages to `Node.step`."""
 
     def send(self, to: int, messages: Sequence[bytes]) -> None:
         """Send messages to a member, in order, without waiting. They may get lost.
 
-        If it raises, the messages count as lost, and the node logs a warning and continues. It can
-        be called for a new member before the program has seen the `MembersChanged` event.
+        If `send` raises, the messages count as lost, and the node logs a warning and continues.
+        `send` can be called for a new member before the application has seen the `MembersChanged`
+        event.
         """
         ...
 
@@ -117,7 +121,8 @@ class Transport(Protocol):
 class SnapshotTransport(Transport, Protocol):
     """A transport that sends snapshots in its own way, for example as a stream.
 
-    Without `send_snapshot`, a snapshot is read into memory and sent like any other message.
+    If a transport has no `send_snapshot`, a snapshot is read into memory and sent like any other
+    message.
     """
 
     def send_snapshot(self, to: int, message: Message) -> None:
@@ -150,7 +155,8 @@ class RoleChanged:
 class MembersChanged:
     """A membership change was applied. `change.context` has the proposer's context.
 
-    Store `members` and `index` together, for `Config.membership_index` at the next start.
+    Persist `members` and `index` together. When the node next starts, pass `index` as
+    `Config.membership_index`.
     """
 
     members: ConfState
@@ -170,7 +176,7 @@ Event = LeaderChanged | RoleChanged | MembersChanged | SnapshotRestored
 
 
 class _Waiter:
-    """A caller that waits for the entry it proposed at an index."""
+    """A caller that is waiting for its proposed entry to be applied."""
 
     __slots__ = ("future", "term")
 
@@ -185,22 +191,22 @@ class _Waiter:
     def fail(self, error: BaseException) -> None:
         if not self.future.done():
             self.future.set_exception(error)
-            # Mark the exception as retrieved, so that asyncio does not log it if the caller has
-            # left.
+            # Mark the exception as retrieved, so that asyncio does not log it if no caller awaits
+            # the future any more.
             self.future.exception()
 
 
 class Node:
     """One member of a group, driven by the running event loop.
 
-    `storage` keeps the log: a DurableStorage on disk, a MemoryStorage until the process exits.
-    `transport` sends messages. `apply(entry)` is called for each committed payload in order, and
-    may be a coroutine function; `propose` returns its result. `restore(snapshot)` replaces the
-    application's state with the snapshot's. Without `apply`, your program drives the node with
-    `async for ready in node`.
+    `storage` holds the log. A DurableStorage keeps it on disk, and a MemoryStorage keeps it only
+    until the process exits. `transport` sends messages. `apply(entry)` is called for each committed
+    payload in order, and may be a coroutine function; `propose` returns the result of `apply`.
+    `restore(snapshot)` replaces the application's state with the snapshot's. Without `apply`, your
+    program drives the node with `async for ready in node`.
 
-    `apply` and `restore` must not wait for the node, which would deadlock: such a call raises
-    ReentryError. `wait_for_leader` is allowed there if a leader is already known.
+    `apply` and `restore` must not make a call that waits for this node. Such a call would deadlock,
+    so it raises ReentryError. Calling `wait_for_leader` is allowed if a leader is already known.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
     quorum was lost permanently: see `RawNode.recover_lost_quorum`.
@@ -247,7 +253,8 @@ class Node:
         self._results: dict[int, object] = {}
         self._applied = config.applied
         self._ticks = 0
-        # The node's role and term at the last check of whether pending proposals must fail.
+        # The node's role and term at the last check in `_check_leadership`, the method that decides
+        # whether the pending proposals must fail.
         self._checked: tuple[Role, int] | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._process = os.getpid()
@@ -295,8 +302,8 @@ class Node:
     async def close(self) -> None:
         """Stop the node. Pending calls raise StoppedError. Closing twice is harmless.
 
-        Raises StoppedError if the storage, `apply` or `restore` does not return within a minute.
-        In a forked child it does nothing: the node runs in the parent process.
+        Raises StoppedError if a storage call, `apply` or `restore` does not return within a minute.
+        In a forked child, `close` does nothing, because the node runs in the parent process.
         """
         self._is_closed = True
         if self._process != os.getpid():
@@ -314,14 +321,14 @@ class Node:
         if pending:
             done, pending = await asyncio.wait(pending, timeout=_CLOSE_SECONDS)
             for future in done:
-                # Ignore the storage error: a write that fails during `close` was never
-                # acknowledged.
+                # Retrieve any exception and ignore it. That is safe because a storage write that
+                # fails during `close` was never acknowledged.
                 _ = future.cancelled() or future.exception()
         self._log.stop_thread()
         if self._raw is not None:
             self._raw.close()
         if pending:
-            text = "the storage, apply or restore did not return"
+            text = "a storage call, `apply` or `restore` did not return"
             raise StoppedError(f"{text} within {_CLOSE_SECONDS:g} seconds")
 
     # The public API.
@@ -356,7 +363,8 @@ class Node:
         return self._open().status()
 
     def raw(self) -> RawNode:
-        """Return the RawNode, for calls that have no method here. Call `wake` afterwards."""
+        """Return the underlying RawNode, for methods that `Node` does not wrap. Call `wake` after
+        using it."""
         return self._open()
 
     def wake(self) -> None:
@@ -369,18 +377,20 @@ class Node:
         self._wake.set()
 
     def report_snapshot(self, member: int, status: SnapshotStatus) -> None:
-        """Report whether a snapshot was delivered: for a SnapshotTransport."""
+        """Report whether a snapshot was delivered. A SnapshotTransport must call this when a
+        transfer ends."""
         self._open().report_snapshot(member, status)
         self._wake.set()
 
     async def propose(self, data: Buffer) -> Any:
-        """Propose a payload on the leader, wait until it is applied here, return apply's result.
+        """Propose a payload on the leader, wait until this node has applied it, and return the
+        result of `apply`.
 
-        Raises NotLeader on other nodes, and ProposalDropped if the proposal was not accepted.
-        Raises OutcomeUnknown if leadership was lost before the entry was applied, or if the storage
-        hangs; the node never retries a proposal. Cancelling stops the wait, not the proposal. With
-        `check_quorum` off, a leader waits for a majority indefinitely. Raises FolderError, and
-        proposes nothing, while a DurableStorage has only its reserved space left.
+        Raises NotLeader if this node is not the leader, and ProposalDropped if the proposal was not
+        accepted. Raises OutcomeUnknown if leadership was lost before the entry was applied, or if
+        the storage hangs; the node never retries a proposal. Cancelling the call does not withdraw
+        the proposal. With `check_quorum` off, a leader waits for a majority indefinitely. Raises
+        FolderError, and proposes nothing, while a DurableStorage has only its reserved space left.
         """
         return await self._expect(self._open_to_propose().propose(data))
 
@@ -391,7 +401,7 @@ class Node:
         return await asyncio.gather(*[self._expect(position) for position in span])
 
     async def change_members(self, change: ConfChange | ConfChangeV2) -> ConfState:
-        """Propose a membership change on the leader and wait until it is applied here.
+        """Propose a membership change on the leader, and wait until this node has applied it.
 
         Raises the same exceptions as `propose`, and ConfChangeRefused.
         """
@@ -402,15 +412,15 @@ class Node:
         return applied.conf_state
 
     async def add_voter(self, member: int, context: Buffer = b"") -> ConfState:
-        """Make this member a voter."""
+        """Make `member` a voter."""
         return await self.change_members(ConfChange(ConfChangeKind.ADD_VOTER, member, context))
 
     async def add_learner(self, member: int, context: Buffer = b"") -> ConfState:
-        """Make this member a learner."""
+        """Make `member` a learner."""
         return await self.change_members(ConfChange(ConfChangeKind.ADD_LEARNER, member, context))
 
     async def remove(self, member: int) -> ConfState:
-        """Remove this member from the group."""
+        """Remove `member` from the group."""
         return await self.change_members(ConfChange(ConfChangeKind.REMOVE, member))
 
     async def transfer_leader(self, to: int) -> None:
@@ -434,9 +444,10 @@ class Node:
                     await self._changed.wait()
 
     async def read_index(self) -> int:
-        """Wait until a read of the local state is linearizable; return the index it reflects.
+        """Wait until a read of the local state is linearizable, and return the read index.
 
-        It retries indefinitely while there is no leader or no response: use `asyncio.timeout`.
+        `read_index` retries indefinitely while there is no leader or no response. Use
+        `asyncio.timeout` to limit the wait.
         """
         self._open_to_wait()
         read: asyncio.Future[int] = asyncio.get_running_loop().create_future()
@@ -464,9 +475,10 @@ class Node:
     def compact(self, index: int, data: Buffer, keep: int = 0) -> Snapshot:
         """Store a snapshot of the state at `index`, and drop the log up to `index - keep`.
 
-        Your own `Storage` is not called, and has to compact itself: see `Storage.load`. With a
-        DurableStorage this call blocks while the snapshot is written, so write a large state in
-        another thread, with `DurableStorage.write_snapshot`.
+        With an application-defined `Storage`, `compact` changes only the in-memory log, and the
+        storage must compact its own copy: see `Storage.load`. With a DurableStorage, `compact`
+        blocks while it writes the snapshot. To avoid blocking on a large state, call
+        `DurableStorage.write_snapshot` in another thread.
         """
         snapshot = self._log.create_snapshot(index, data, self.status().conf_state)
         if index - keep >= self.storage.first_index():
@@ -501,8 +513,9 @@ class Node:
             if not (self._is_closed and is_end):
                 self._fail(error)
             task = asyncio.current_task()
-            # `apply` may raise CancelledError because a task that it awaited was cancelled, which
-            # is an ordinary failure. Only a cancellation of this task must propagate.
+            # `apply` may raise CancelledError merely because some other task that it awaited was
+            # cancelled. Treat that as an ordinary failure. Re-raise CancelledError only if the
+            # current task itself is being cancelled.
             is_cancelled = isinstance(error, asyncio.CancelledError) and task and task.cancelling()
             if is_cancelled or isinstance(error, KeyboardInterrupt | SystemExit):
                 raise
@@ -533,7 +546,8 @@ class Node:
                 self._emit(MembersChanged(applied.conf_state, change, entry.index))
             elif entry.data and self._apply is not None:
                 self._results[entry.index] = await self._call(self._apply, entry)
-            # Update the index after each entry: a snapshot may be taken while `apply` is suspended.
+            # Update the applied index after each entry, because a snapshot may be taken while a
+            # later `apply` call is suspended.
             self._applied = entry.index
 
     async def _send(self, ready: Ready, *, after_sync: bool) -> None:
@@ -561,8 +575,9 @@ class Node:
         for to, batch in batches.items():
             is_sent = self._try_send(self._transport.send, to, batch)
             if to in with_snapshot:
-                # The transport does not confirm that the snapshot arrived, but the next heartbeat
-                # response reveals the state of the member's log.
+                # Report a snapshot as delivered once it is sent, because the transport does not
+                # confirm its arrival. The next heartbeat response shows the leader the actual state
+                # of the member's log.
                 status = SnapshotStatus.FINISHED if is_sent else SnapshotStatus.FAILED
                 self._open().report_snapshot(to, status)
 
@@ -632,7 +647,8 @@ class Node:
         return self._raw
 
     def _open_to_wait(self) -> RawNode:
-        """Like `_open`, for a call that waits. Raises if the wait would deadlock."""
+        """Return the RawNode for a call that will wait for the node. Raise if the node is not
+        running, or if waiting would deadlock."""
         raw = self._open()
         if asyncio.get_running_loop() is not self._loop:
             raise UsageError("this node runs in another event loop")
@@ -641,7 +657,8 @@ class Node:
         return raw
 
     def _open_to_propose(self) -> RawNode:
-        """Like `_open_to_wait`, for a proposal. Raises if the disk is almost full."""
+        """Return the RawNode for a proposal. In addition to the checks of `_open_to_wait`, raise if
+        the disk is almost full."""
         raw = self._open_to_wait()
         if self._log.is_space_short and self.is_leader:
             text = f"{self._log.read!r}: the disk is almost full: nothing was proposed"
@@ -655,7 +672,7 @@ class Node:
         return future
 
     def _request_read(self, context: bytes) -> None:
-        # Without a leader the request is dropped. It is retried when a leader is known.
+        # Without a leader, the read request is dropped. It is sent again once a leader is known.
         with contextlib.suppress(ProposalDropped):
             self._open().read_index(context)
         self._wake.set()
@@ -680,7 +697,7 @@ class Node:
             self._expire_calls()
             is_idle = not self._raw.has_ready()
         except Exception:
-            # The driver loop will hit the same error and stop the node.
+            # Only log the error. The driver loop will hit the same error and stop the node.
             _log.exception("node %d: a tick failed", self.id)
             is_idle = False
         if not is_idle:
@@ -688,7 +705,7 @@ class Node:
         self._schedule_tick()
 
     def _expire_calls(self) -> None:
-        """Fail calls that have waited too long for a storage that hangs."""
+        """Fail all pending proposals and reads if a storage call has been hanging for too long."""
         if self._log.tick(self._limit_ticks):
             text = f"the storage did not finish a write within {self._limit_ticks} ticks"
             self._fail_waiters(lambda: OutcomeUnknown(text))

@@ -19,39 +19,46 @@ from ._host.typed.unvalidated import accepted
 
 __all__ = ["MsgspecCodec"]
 
-# A stored value is a list with these items. Empty trailing items are omitted.
+# `MsgspecCodec` stores a value as a list of up to five items, numbered from 0 below. Empty items at
+# the end are left out. If item 4 is present, decoding uses only that item.
 #
-#   0. the name of its class
-#   1. its annotated form, without the fields that equal their defaults
-#   2. the unset fields of its pydantic models
-#   3. the omitted defaults
-#   4. its exact form, if the annotated form would lose data or run the program's code
+#   0. the name of the value's class
+#   1. the value's fields without types (see `annotated.py`), except those that equal their defaults
+#   2. the names of the unset fields of the pydantic models in the value
+#   3. the fields that were omitted from item 1 because they equal their defaults
+#   4. the value with all its types (see `exact.py`), if decoding item 1 would lose data or run
+#      application code
 #
-# Release 0.1.2 reads only the first three items. If those would decode to a different value, this
-# string replaces the class name, so that 0.1.2 stops with "the class ... is not among those given".
-# The string is stored data, and must not change.
+# Release 0.1.2 reads only items 0 to 2 of this list. Some values can be decoded correctly only from
+# item 4, so that release must refuse them. The codec therefore stores `_ONLY_EXACT` as their class
+# name. Release 0.1.2 knows no such class, and puts the name into its error message. The message
+# then says "the class that only a later release of raftcore reads is not among those given".
+# `_ONLY_EXACT` is stored data, so its text must not change.
 _ONLY_EXACT = "that only a later release of raftcore reads"
 
 
 class MsgspecCodec(Codec):
-    """Stores a value as the name of its class and its fields.
+    """Stores a value as its class name and its field values.
 
-    It supports datetime, date, time, timedelta, Decimal and UUID, the given classes, and the
-    classes in their fields: dataclasses, enums, named tuples, msgspec Structs and pydantic models.
-    It never instantiates any other class.
+    MsgspecCodec supports datetime, date, time, timedelta, Decimal and UUID, the classes passed to
+    it, and the classes of their fields. These can be dataclasses, enums, named tuples, msgspec
+    Structs and pydantic models. The codec never instantiates any other class.
 
-    A value either decodes to an identical one, or raises TypeError when it is encoded. Annotations
-    and validators check a command once, when it is proposed.
+    The codec refuses to encode a value unless decoding would reproduce it exactly. A command must
+    also satisfy its type annotations and validators when it is proposed. If a validator rejects it
+    later, decoding tries to do without that validator. For example, a stored command stays readable
+    after a date in it has expired.
 
-    A class is stored under its `__name__`. Pass it by keyword to choose the stored name, for
-    example to keep the old name after a rename.
+    A class is stored under its `__name__`. To choose another stored name, pass the class as a
+    keyword argument with that name. This lets a renamed class keep its old stored name, for
+    example.
     """
 
     def __init__(self, *classes: type, **named: type) -> None:
         self._classes = Classes(classes, named)
 
     def encode(self, value: Any) -> Any:
-        """Return a plain value that `decode` converts back to an identical value."""
+        """Encode a value as built-in types that `decode` converts back to an identical value."""
         if value.__class__ is WholeState:
             return self._only_exact(value.state)
         name = self._classes.names.get(value.__class__)
@@ -80,8 +87,9 @@ class MsgspecCodec(Codec):
             with suppress(Exception):
                 again = self._validated(name, annotated.merged(fields, defaults), unset)
                 check_identical(value, again, keeps_sharing=keeps_sharing)
-                # For a union of pydantic models, decoding may choose another class when default
-                # fields are omitted.
+                # `fields` omits the fields that have their default value; those are in `defaults`.
+                # Check that `fields` alone also decodes to the original value. In a union of
+                # pydantic models, omitting fields may make the decoder choose a different class.
                 if has_models and defaults:
                     check_equal(value, self._validated(name, fields, unset))
                 return [name, fields, unset, defaults][: 4 if defaults else 3 if unset else 2]
@@ -100,7 +108,9 @@ class MsgspecCodec(Codec):
                 check_equal(value, self._validated(name, whole, unset))
                 start = [name, whole, unset]
         except Exception:
-            # A state must be saved even if it no longer passes the validators.
+            # The type annotations or the application's validators rejected or changed the value. If
+            # the value is a command, raise the error. If it is a state, continue, because even an
+            # invalid state must be saved.
             if is_command:
                 raise
             start = [_ONLY_EXACT, None, {}]
@@ -108,8 +118,9 @@ class MsgspecCodec(Codec):
             nodes = exact.write(value, self._classes, keeps_sharing=not is_command)
             return [*start, None, nodes]
         except Exception:
-            # The program's validators may be able to rebuild parts that the exact form cannot
-            # store.
+            # `exact.write` failed, so try to store the fields without their types. Decoding must
+            # then rebuild the value from its class's annotations and validators (pydantic's, for
+            # example). Accept this form only if a trial decoding gives an identical value.
             with suppress(Exception):
                 again = self._validated(name, whole, unset)
                 if is_identical(value, again, keeps_sharing=not is_command):
@@ -132,7 +143,8 @@ class MsgspecCodec(Codec):
         kept = annotated.to_plain(value)
         if kept != whole:
             counts = annotated.count_paths(kept)
-            # msgspec ignores unknown fields, which would make this member diverge from newer ones.
+            # Raise if the stored value has a field that this class does not know. msgspec would
+            # ignore the field, and this member would diverge from members that run newer code.
             if lost := annotated.count_paths(whole, defaults) - counts:
                 path = next(iter(lost))
                 raise TypeError(f"the class {name} of this program has no field `${path}`")
@@ -149,8 +161,11 @@ class MsgspecCodec(Codec):
         return kind.encode is MsgspecCodec.encode and kind.decode is MsgspecCodec.decode
 
     def _as_digested(self, value: object) -> object:
-        # State digests must be equal across raftcore releases, so they ignore the exact form of a
-        # value, which old releases lack.
+        # A state must have the same digest in every raftcore release. The base class digests the
+        # result of `encode` followed by `decode`. That result may come from item 4 (see the top of
+        # this file), which old releases lack. So convert the value through its plain fields
+        # instead. If a subclass overrides `encode` or `decode`, `_checks_itself` is false and the
+        # base class does the work.
         if self._checks_itself():
             if value.__class__ in self._classes.names:
                 with suppress(Exception):

@@ -1,7 +1,8 @@
 """`raftcore.aio.Node` for threaded programs. Its event loop runs in a dedicated thread.
 
-The coroutine methods of `aio.Node` return a `concurrent.futures.Future` here. `apply` and `restore`
-are called in the node's thread, and must not wait for the node.
+Proposals, reads, membership changes and leadership transfers return a `concurrent.futures.Future`
+instead of a coroutine. `apply` and `restore` are called in the node's thread, and must not wait for
+the node.
 """
 
 from __future__ import annotations
@@ -45,12 +46,14 @@ _Result = TypeVar("_Result")
 
 _FORKED = "this node was started before a fork and runs in the parent process"
 
-# This exceeds `aio._CLOSE_SECONDS`, after which the node's own `close` times out.
+# How long `close` waits for the node's thread to end. That thread first waits up to
+# `aio._CLOSE_SECONDS` in `aio.Node.close`, so this timeout is longer.
 _JOIN_SECONDS = 90.0
 
 
 class _Future(Future[_Result]):
-    """The future of a call on the node. `result` raises instead of deadlocking."""
+    """The future of a call on the node. If waiting for it would deadlock, `result` raises an
+    exception."""
 
     def __init__(self, node: Node) -> None:
         super().__init__()
@@ -95,13 +98,13 @@ class _Future(Future[_Result]):
 class Node:
     """One member of a group, driven by a dedicated thread: see `raftcore.aio.Node`.
 
-    `transport.send` is called in that thread and must not block; if it raises, the messages are
-    lost and a warning is logged. `step` may be called in any thread. While `max_pending` calls are
-    pending, a new call blocks until one completes; after ten election timeouts its future raises
-    ProposalDropped.
+    `transport.send` is called in the node's thread and must not block; if it raises, the messages
+    are lost and a warning is logged. `step` may be called in any thread. While `max_pending` calls
+    are pending, a new call blocks until one completes. If none completes within ten election
+    timeouts, the new call's future raises ProposalDropped.
 
-    To found a group, bootstrap the empty storage before creating this node: call `bootstrap` on a
-    RawNode, persist its first Ready, and close it.
+    To create a new group, bootstrap the empty storage before creating this node: call `bootstrap`
+    on a RawNode, persist its first Ready, and close the RawNode.
     """
 
     def __init__(
@@ -159,8 +162,8 @@ class Node:
     def close(self) -> None:
         """Stop the node and wait for its thread. Raises StoppedError if the node had failed.
 
-        Pending calls raise StoppedError. In a forked child this does nothing: the node runs in the
-        parent process.
+        Pending calls raise StoppedError. In a forked child, `close` does nothing, because the node
+        runs in the parent process.
         """
         if self._thread is None or self._process != os.getpid():
             return
@@ -171,7 +174,7 @@ class Node:
         self._call_soon(self._set_stop)
         self._thread.join(_JOIN_SECONDS)
         if self._thread.is_alive():
-            text = "the storage, apply or restore did not return"
+            text = "a storage call, `apply` or `restore` did not return"
             raise StoppedError(f"{text} within {_JOIN_SECONDS:g} seconds")
         self._end.result()
 
@@ -193,24 +196,26 @@ class Node:
         self._call_soon(node.wake)
 
     def report_snapshot(self, member: int, status: SnapshotStatus) -> None:
-        """Report whether a snapshot was delivered: for an `aio.SnapshotTransport`."""
+        """Report whether a snapshot was delivered. An `aio.SnapshotTransport` must call this when a
+        transfer ends."""
         node = self._running()
         node.raw().report_snapshot(member, status)
         self._call_soon(node.wake)
 
     def propose(self, data: Buffer) -> Future[Any]:
-        """Propose a payload on the leader; the future has apply's result."""
+        """Propose a payload on the leader. The future resolves to the result of `apply`."""
         return self._submit(aio.Node.propose, bytes(memoryview(data)))
 
     def propose_many(self, payloads: Iterable[Buffer]) -> Future[list[Any]]:
-        """Propose payloads as one batch; the future has apply's results."""
+        """Propose payloads as one batch. The future resolves to the list of results of `apply`."""
         copies = [bytes(memoryview(data)) for data in payloads]
         return self._submit(aio.Node.propose_many, copies)
 
     def read_index(self) -> Future[int]:
-        """Wait until a read of the local state is linearizable; the future has its index.
+        """Return a future that resolves to the read index once a read of the local state is
+        linearizable.
 
-        It waits indefinitely for a leader, so cancel the future if you stop waiting for it.
+        The read waits indefinitely for a leader, so cancel the future if you stop waiting for it.
         """
         return self._submit(aio.Node.read_index)
 
@@ -219,15 +224,15 @@ class Node:
         return self._submit(aio.Node.change_members, change)
 
     def add_voter(self, member: int, context: Buffer = b"") -> Future[ConfState]:
-        """Make this member a voter."""
+        """Make `member` a voter."""
         return self._submit(aio.Node.add_voter, member, context)
 
     def add_learner(self, member: int, context: Buffer = b"") -> Future[ConfState]:
-        """Make this member a learner."""
+        """Make `member` a learner."""
         return self._submit(aio.Node.add_learner, member, context)
 
     def remove(self, member: int) -> Future[ConfState]:
-        """Remove this member from the group."""
+        """Remove `member` from the group."""
         return self._submit(aio.Node.remove, member)
 
     def transfer_leader(self, to: int) -> Future[None]:
@@ -242,7 +247,8 @@ class Node:
         try:
             return future.result(timeout)
         finally:
-            # An abandoned call must not count against `max_pending`.
+            # Cancel the call in case it timed out, so that it does not keep counting against
+            # `max_pending`.
             future.cancel()
 
     @property
@@ -293,7 +299,8 @@ class Node:
             raise ForkedError(_FORKED)
         future: _Future[_Result] = _Future(self)
         with self._calls:
-            # The node's own thread cannot wait for calls that only it can finish.
+            # Do not enforce `max_pending` in the node's own thread. That thread would wait for
+            # calls that only it can complete.
             is_own = threading.current_thread() is self._thread
             if not is_own and not self._calls.wait_for(self._has_room, self._patience_seconds):
                 text = f"{self._max_pending} calls are pending already, and none completed in time"

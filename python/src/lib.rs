@@ -1,8 +1,8 @@
 //! The native module of the Python package `raftcore`: thin wrappers around the core and the host.
 //!
-//! `core` and `host` both import `common`, and not each other. Enums and exceptions are ordinary
-//! Python classes (`raftcore/_enums.py`, `raftcore/_errors.py`). The asyncio and threading nodes
-//! are written in Python too.
+//! The modules `core` and `host` both import `common`, and do not import each other. Enums and
+//! exceptions are ordinary Python classes (`raftcore/_enums.py`, `raftcore/_errors.py`). The
+//! asyncio and threading `Node` classes are also written in Python.
 #![deny(unsafe_code)]
 #![deny(clippy::unwrap_used, clippy::expect_used, clippy::indexing_slicing)]
 
@@ -15,8 +15,8 @@ use pyo3::prelude::*;
 use pyo3::types::PyDict;
 use raftcore::{MessageKind, RefusalKind};
 
-/// Returns the names of the core's enum variants in order, so that a test can compare Python's
-/// enums.
+/// Returns the names of the core's enum variants in order, so that a test can check that the Python
+/// enums match them.
 #[pyfunction]
 fn _numbered_names(py: Python<'_>) -> PyResult<Bound<'_, PyDict>> {
     let kinds = 0..MessageKind::COUNT as i32;
@@ -34,7 +34,7 @@ fn _run_tool(py: Python<'_>, words: Vec<std::ffi::OsString>) -> u8 {
     py.detach(|| raftcore_cli::run(words))
 }
 
-/// The native part of raftcore. Import from raftcore itself.
+/// The native extension module of raftcore. Do not import it directly: use the package `raftcore`.
 #[pymodule(gil_used = false)]
 mod _raftcore {
     #[pymodule_export]
@@ -79,7 +79,7 @@ mod _raftcore {
 
     /// The version of the package.
     #[pymodule_export]
-    #[allow(non_upper_case_globals, reason = "its name in Python")]
+    #[allow(non_upper_case_globals, reason = "Python expects the name `__version__`")]
     const __version__: &str = env!("CARGO_PKG_VERSION");
 
     #[pymodule_init]

@@ -19,7 +19,8 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support/python"
 
 import processes
 
-# Each run tries the same examples, and none fails because the machine is slow.
+# Make Hypothesis try the same examples in every test run, and never fail a test because the machine
+# is slow.
 hypothesis.settings.register_profile(
     "repeatable", derandomize=True, suppress_health_check=[hypothesis.HealthCheck.too_slow]
 )
@@ -139,7 +140,8 @@ class PythonStorage:
 
 
 class Jobs(raft.StateMachine):
-    """Records its commands. Some special commands trigger test behaviour."""
+    """A state machine that records the commands it applies. Some special commands trigger behaviour
+    that tests need."""
 
     def __init__(self):
         self.jobs = []
@@ -170,7 +172,7 @@ class Jobs(raft.StateMachine):
 
 
 class Gated(Jobs):
-    """Blocks in the command "held" until `may_return` is set."""
+    """A state machine that blocks while applying the command "held", until `may_return` is set."""
 
     def __init__(self):
         super().__init__()
@@ -183,7 +185,8 @@ class Gated(Jobs):
 
 
 def watched(call: Callable[[], object]) -> object:
-    """Run a call and return its result. Fail the test if it hangs for two minutes."""
+    """Run `call` and return its result, or raise its exception. Fail the test if the call hangs for
+    two minutes."""
     outcome: Future[object] = Future()
 
     def run() -> None:
@@ -197,7 +200,8 @@ def watched(call: Callable[[], object]) -> object:
 
 
 def require_program(name):
-    """Skip the test if the machine lacks a program, or fail if RAFTCORE_TEST_NO_SKIP is set."""
+    """Skip the test if the executable `name` is not installed. Fail instead if
+    RAFTCORE_TEST_NO_SKIP is set."""
     if shutil.which(name) is None:
         stop = pytest.fail if "RAFTCORE_TEST_NO_SKIP" in os.environ else pytest.skip
         stop(f"skipped: this test needs {name}")

@@ -1,7 +1,9 @@
-"""A pytest plugin that makes the tests run on the package of this tree, also after an edit.
+"""A pytest plugin that makes the tests use a package built from the current sources in this
+repository.
 
-The tests import the installed wheel, as a user does. If it is missing or out of date, this plugin
-installs a new one into target/python-env, and starts pytest again from there.
+The tests import the installed raftcore wheel, as a user does. If the wheel is missing or out of
+date, this plugin installs a new one into target/python-env, and restarts pytest from that
+environment.
 """
 
 import importlib.util
@@ -40,11 +42,12 @@ def is_current() -> bool:
     return python_files(Path(spec.origin).parent) == python_files(PROJECT / "raftcore")
 
 
-# `python -m pytest` would import the sources, which have no native module.
+# Remove the project folder from `sys.path`. With `python -m pytest`, Python would import raftcore
+# from the source folder, which has no compiled native module.
 sys.path[:] = [folder for folder in sys.path if Path(folder).resolve() != PROJECT]
 
 if RESTARTED not in os.environ and "PYTEST_XDIST_WORKER" not in os.environ and not is_current():
-    print("Installing this tree's package into target/python-env", file=sys.stderr, flush=True)
+    print("Installing this checkout into target/python-env", file=sys.stderr, flush=True)
     if subprocess.call([ROOT / "tools/python-env"], stdout=sys.stderr):
         sys.exit("tools/python-env failed, so the tests have no package to run on")
     pytest = ENVIRONMENT / "bin/pytest"

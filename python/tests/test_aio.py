@@ -12,7 +12,7 @@ TICK = 0.01
 
 
 class Counter:
-    """A state machine that numbers what it applies."""
+    """A state machine that records each entry it applies, and returns the number applied so far."""
 
     def __init__(self):
         self.log = []
@@ -95,7 +95,7 @@ async def test_a_proposal_resolves_with_what_apply_returned():
 
 
 @run
-async def test_a_read_response_from_before_a_restart_confirms_no_read():
+async def test_a_read_index_response_from_before_a_restart_is_ignored():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         other = next(node for node in cluster.nodes.values() if node is not leader)
@@ -132,7 +132,7 @@ async def test_a_proposal_on_a_follower_raises_not_leader_with_the_leader_id():
 
 
 @run
-async def test_losing_the_leadership_leaves_the_outcome_unknown():
+async def test_losing_leadership_leaves_the_outcome_of_a_proposal_unknown():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         await leader.propose(b"before")
@@ -150,7 +150,7 @@ async def test_losing_the_leadership_leaves_the_outcome_unknown():
 
 
 @run
-async def test_a_cancelled_propose_is_still_applied():
+async def test_the_group_keeps_working_after_a_propose_is_cancelled():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         cluster.network.isolate(*[i for i in cluster.nodes if i != leader.id])
@@ -169,7 +169,7 @@ async def test_a_cancelled_propose_is_still_applied():
 
 
 @run
-async def test_members_change_and_leadership_is_handed_over():
+async def test_a_node_changes_the_membership_and_transfers_leadership():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         events = []
@@ -299,7 +299,7 @@ async def test_a_node_without_apply_is_driven_by_iterating_its_readies():
 
 
 @run
-async def test_an_apply_may_be_a_coroutine():
+async def test_the_apply_callback_may_be_a_coroutine():
     async def apply(entry):
         await asyncio.sleep(0)
         return entry.data.upper()
@@ -332,7 +332,8 @@ async def test_propose_many_returns_results_of_a_batch_that_is_applied_immediate
     async with aio.Node(raft.Config(id=1), storage=storage, apply=machine.apply) as node:
         await node.wait_for_leader()
         for n in range(20):
-            # Schedule the node's task before any task that `propose_many` might start.
+            # Wake the node first, so that its task runs before any task that `propose_many` might
+            # start.
             node.wake()
             async with asyncio.timeout(10):
                 assert await node.propose_many([b"a", b"b"]) == [2 * n + 1, 2 * n + 2]
@@ -356,7 +357,7 @@ def test_the_threading_node_returns_futures():
         node.propose(b"late")
 
 
-def test_a_failure_of_the_threading_node_is_raised_to_callers():
+def test_callers_get_stopped_error_after_a_thread_based_node_fails():
     machine = Counter()
     storage = raft.MemoryStorage(voters=[1])
     node = raft_threading.Node(
@@ -373,8 +374,9 @@ def test_a_failure_of_the_threading_node_is_raised_to_callers():
 
 
 @run
-async def test_the_applied_index_is_right_while_apply_waits():
-    """A snapshot taken during `apply` must have the state that matches its index."""
+async def test_the_applied_index_matches_the_state_while_async_apply_is_suspended():
+    """`node.applied` must match the state even while `apply` is suspended, because another task may
+    take a snapshot at that moment."""
     state, pairs = [], []
 
     async def apply(entry):

@@ -18,7 +18,7 @@ def words(text):
     return " ".join(re.findall(r"\w+", text))
 
 
-def test_the_page_is_up_to_date():
+def test_the_api_reference_page_is_up_to_date():
     subprocess.run([sys.executable, ROOT / "tools/python_api.py", "--check"], check=True)
 
 

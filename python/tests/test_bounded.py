@@ -32,7 +32,7 @@ async def ticks(node, count):
 
 
 @run
-async def test_a_transfer_to_a_dead_member_fails():
+async def test_a_leadership_transfer_to_a_dead_member_fails():
     async with Cluster() as cluster:
         leader = await cluster.leader()
         dead, other = (node for node in cluster.nodes.values() if node is not leader)
@@ -42,7 +42,8 @@ async def test_a_transfer_to_a_dead_member_fails():
             await leader.transfer_leader(dead.id)
         assert caught.value.to == dead.id
         assert await leader.propose(b"x") == 1
-        # A follower forwards the request, and never learns its outcome.
+        # The leader does not tell a follower that a transfer has failed. So the follower keeps
+        # waiting for the dead member to become leader, until it times out.
         with pytest.raises(raft.TransferFailed, match="does not lead after 30 ticks"):
             await other.transfer_leader(dead.id)
 
@@ -74,7 +75,7 @@ async def test_cancelled_reads_are_removed_from_the_pending_reads():
         assert (node._reads._last_request, len(node._reads._requested)) == (requests, 0)
 
 
-def test_100_000_reads_at_once_share_few_requests():
+def test_100_000_concurrent_reads_are_batched_into_few_read_index_requests():
     async def main():
         async with Cluster() as cluster, asyncio.timeout(120):
             leader = await cluster.leader()
@@ -96,18 +97,18 @@ async def test_a_pending_read_is_retried_as_soon_as_a_leader_is_elected():
         follower = next(node for node in cluster.nodes.values() if node is not leader)
         await follower.wait_for_leader()
         follower._reads._retry_ticks = 1_000_000
-        leader.raw()  # still running: its messages are cut off instead
+        leader.raw()  # the leader keeps running, and is only isolated from the network
         cluster.network.isolate(leader.id)
         read = asyncio.ensure_future(follower.read_index())
         async with asyncio.timeout(20):
             assert await read >= 1
 
 
-# Storage and apply.
+# Tests of failures and hangs in the storage and in the `apply` callback.
 
 
 @run
-async def test_an_apply_whose_own_task_was_cancelled_stops_the_node():
+async def test_a_cancelled_error_inside_apply_stops_the_node():
     async def apply(entry):
         work = asyncio.ensure_future(asyncio.sleep(60))
         work.cancel()
@@ -135,7 +136,7 @@ async def test_a_node_whose_task_is_cancelled_from_outside_stops():
 
 
 @run
-async def test_an_apply_that_waits_for_the_node_is_refused():
+async def test_apply_cannot_wait_for_a_call_on_its_own_node():
     async def apply(entry):
         if entry.data == b"waits":
             await node.read_index()
@@ -150,7 +151,7 @@ async def test_an_apply_that_waits_for_the_node_is_refused():
 
 
 @run
-async def test_an_apply_may_make_calls_that_need_not_wait():
+async def test_node_calls_that_need_no_waiting_are_allowed_inside_apply():
     async def apply(entry):
         await node.transfer_leader(1)
         return await node.wait_for_leader()
@@ -160,7 +161,7 @@ async def test_an_apply_may_make_calls_that_need_not_wait():
         assert await node.propose(b"x") == 1
 
 
-def test_an_apply_in_a_thread_may_ask_for_the_leader():
+def test_a_thread_based_node_allows_waiting_for_a_known_leader_inside_apply():
     with single(lambda entry: node.wait_for_leader(), kind=raft_threading.Node) as node:
         node.wait_for_leader(20)
         assert node.propose(b"x").result(20) == 1
@@ -288,7 +289,7 @@ def test_the_number_of_pending_calls_is_limited():
         assert node.propose(b"x").result(20)
 
 
-def test_a_cancelled_call_makes_room_for_the_next():
+def test_a_cancelled_call_frees_its_slot_in_the_pending_call_limit():
     ready = threading.Event()
     node = single(lambda entry: ready.wait(20), kind=raft_threading.Node, max_pending=1)
     with node:
@@ -299,7 +300,7 @@ def test_a_cancelled_call_makes_room_for_the_next():
         assert second.result(20)
 
 
-def test_apply_in_the_threading_node_cannot_wait_for_the_node():
+def test_waiting_for_a_proposal_inside_apply_stops_a_thread_based_node():
     def apply(entry):
         return node.propose(b"nested").result() if entry.data == b"outer" else None
 
@@ -347,14 +348,15 @@ def test_calls_in_a_forked_child_raise_instead_of_hanging():
         outcomes[name] = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
     ready.set()
     node.close()
-    # In the child, `close` does nothing, and every other call raises.
+    # In a forked child, `close` does nothing, so the child exits with 0. Every other call raises
+    # ForkedError, so the child exits with 1.
     assert outcomes == {name: int("close" not in name) for name in calls}
 
 
 # Interpreters.
 
 
-def test_a_second_interpreter_has_its_own_enumerations():
+def test_a_python_subinterpreter_gets_its_own_enum_classes():
     program = """
 import raftcore
 

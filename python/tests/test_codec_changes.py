@@ -1,4 +1,5 @@
-"""Stored typed values are read at another time, by another program, or by another release."""
+"""Tests that values stored through a codec stay readable later, and after their class or the
+raftcore release changes."""
 
 import dataclasses
 import enum
@@ -24,7 +25,8 @@ STYLES = ["dataclass", "struct", "model", "hook", "strict struct", "array", "str
 
 
 def job(style, **defaults):
-    """Create a class Job with `name` and further fields. A callable is a default factory."""
+    """Create a class Job with the field `name`, plus one field for each item of `defaults`. A
+    callable default is used as a default factory."""
     make = {"struct": msgspec.field, "array": msgspec.field, "model": pydantic.Field}
     make = make.get(style.split()[-1], dataclasses.field)
     fields = [("name", str)] + [
@@ -47,7 +49,8 @@ def read_by(reader, value):
 
 
 def read_as_release_0_1_2(reader, value):
-    """Release 0.1.2 reads only the first three items, and rejects unknown fields."""
+    """Encode `value`, and decode it as raftcore 0.1.2 would. That release ignores everything after
+    the third item of an encoded value, and rejects unknown fields."""
     name, fields, *_ = MsgspecCodec(type(value)).encode(value)
     if name != reader.__name__:
         raise TypeError(name)
@@ -69,7 +72,7 @@ NEW_FIELDS = {
 
 @pytest.mark.parametrize("style", STYLES)
 @pytest.mark.parametrize("read", [read_by, read_as_release_0_1_2])
-def test_an_old_program_reads_a_new_field_only_while_it_has_its_default(style, read):
+def test_old_class_reads_a_new_value_only_if_the_added_field_has_its_default(style, read):
     old, new = job(style), job(style, **NEW_FIELDS)
     assert read(old, new(name="a")) == old(name="a")
     assert read(new, old(name="a")) == new(name="a")
@@ -78,7 +81,7 @@ def test_an_old_program_reads_a_new_field_only_while_it_has_its_default(style, r
 
 
 @pytest.mark.parametrize("read", [read_by, read_as_release_0_1_2])
-def test_a_new_field_may_be_in_a_nested_class_or_a_named_tuple(read):
+def test_an_old_class_reads_values_with_new_fields_in_nested_classes_or_tuples(read):
     def batch(kind):
         return dataclasses.make_dataclass("Batch", [("jobs", dict[int, tuple[kind, ...]])])
 
@@ -88,12 +91,12 @@ def test_a_new_field_may_be_in_a_nested_class_or_a_named_tuple(read):
 
 
 @pytest.mark.parametrize("style", STYLES)
-def test_a_changed_default_does_not_change_what_is_stored(style):
+def test_changing_a_field_default_does_not_change_stored_values(style):
     old, new = (job(style, retries=(int, default)) for default in (3, 5))
     assert read_by(new, old(name="a")).retries == 3
 
 
-def test_a_changed_default_does_not_change_a_struct_that_omits_defaults():
+def test_a_stored_struct_field_is_unaffected_by_a_new_default():
     old, new = (msgspec.defstruct("Job", [("size", int, it)], omit_defaults=True) for it in (3, 5))
     assert read_by(new, old()).size == 3
 
@@ -109,7 +112,7 @@ class Cat(pydantic.BaseModel):
     lives: int = 9
 
 
-def test_defaults_that_release_0_1_2_could_compute_differently_are_stored():
+def test_encoding_includes_default_values_that_an_old_release_could_get_wrong():
     assert MsgspecCodec(Report).encode(Report())[1] == {"process": os.getpid()}
     assert MsgspecCodec(Cat).encode(Cat())[1] == {"kind": "cat"}
     assert MsgspecCodec(Cat).encode(Cat(lives=9))[1] == {"kind": "cat", "lives": 9}
@@ -128,7 +131,7 @@ def today():
         lambda: today() > 0,
     ],
 )
-def test_a_missing_field_whose_default_varies_is_refused(style, factory):
+def test_decoding_refuses_to_fill_in_a_nondeterministic_default(style, factory):
     new = job(style, id=(type(factory()), factory))
     with pytest.raises(TypeError, match=r"lacks the field `.*id`, whose default varies: give it"):
         read_by(new, job(style)(name="a"))
@@ -141,14 +144,15 @@ def test_a_missing_field_with_a_constant_factory_gets_its_default(style):
     assert read_by(new, job(style)(name="a")).tags == ["a", "b"]
 
 
-def test_the_codec_does_not_call_a_factory_that_has_effects():
+def test_the_codec_does_not_call_a_default_factory_with_side_effects():
     numbers = itertools.count()
     kind = job("dataclass", id=(int, lambda: next(numbers)))
     assert [read_by(kind, kind("a")).id for _ in range(2)] == [0, 1]
 
 
 class Office:
-    """A flag that stands in for the clock in validators."""
+    """A validator that starts to fail once a test clears `is_open`. It imitates a validator that
+    depends on the current time."""
 
     is_open = True
 
@@ -194,7 +198,7 @@ def test_a_stored_value_that_now_fails_validation_is_still_read_and_saved(kind, 
         read_as_release_0_1_2(plan, value)
 
 
-def test_a_future_datetime_stored_by_release_0_1_2_is_read_after_it_has_passed():
+def test_an_expired_date_stored_by_an_old_release_still_decodes():
     kind = pydantic.create_model("Book", when=deque[pydantic.FutureDatetime], seats=(int, 1))
     plain = ["Book", {"when": ["2001-02-03T00:00:00Z"], "seats": 1}, {"": ["seats"]}]
     book = MsgspecCodec(kind).decode(plain)
@@ -243,7 +247,7 @@ class LateModel(pydantic.BaseModel):
 
 
 @pytest.mark.parametrize("kind", [Late, LateLock, LateModel])
-def test_a_hook_that_now_fails_never_yields_a_value_with_missing_attributes(kind, monkeypatch):
+def test_a_failing_init_hook_never_yields_a_value_with_missing_attributes(kind, monkeypatch):
     plan = dataclasses.make_dataclass("Plan", [("visit", kind | None)])
     codec, value = MsgspecCodec(plan), plan(kind(seat=12))
     exact, released = codec.encode(value), ["Plan", {"visit": {"seat": 12}}]
@@ -255,13 +259,13 @@ def test_a_hook_that_now_fails_never_yields_a_value_with_missing_attributes(kind
                 vars(value.visit),
             )
             continue
-        with pytest.raises(TypeError, match=r"before it has made `_?row`: too late. Make the"):
+        with pytest.raises(TypeError, match=r"before setting `_?row`: too late. Set the"):
             codec.decode(plain)
 
 
 @pytest.mark.parametrize("style", ["model", "strict model"])
 @pytest.mark.parametrize(("kind", "default"), [(float, 0), (Decimal, "0.5"), (Priority, 1)])
-def test_a_default_after_pydantic_type_conversion_still_counts_as_the_default(style, kind, default):
+def test_a_default_converted_by_pydantic_still_counts_as_the_default(style, kind, default):
     old, new = job(style), job(style, fee=(kind, default))
     value = new(name="a", fee=default)
     assert read_by(old, value) == old(name="a")

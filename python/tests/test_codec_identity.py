@@ -1,4 +1,5 @@
-"""A typed value either round-trips with identical type and behaviour, or is refused."""
+"""Tests that a codec either restores a value with identical type and behaviour, or refuses to
+encode it."""
 
 import enum
 import hashlib
@@ -46,9 +47,12 @@ def restored(state, codec):
 
 
 def observed(value, seen=None):
-    """Describe a value through pickle's protocol, independently of the codec and its own check.
+    """Describe a value through pickle's protocol, so that tests can compare values without relying
+    on the codec.
 
-    With `seen`, lists and dicts are numbered, so that the description shows which are shared.
+    If `seen` is given, each list or dict is described only once. A second occurrence of the same
+    object becomes a numbered back-reference, so that the description shows which containers are
+    shared.
     """
     kind = type(value)
     if kind in (type(None), bool, int, float, str, bytes):
@@ -95,7 +99,7 @@ LEAVES = {
     Color: list(Color),
     Any: [None, 1, 1.0, True, "a", -0.0],
 }
-# Values that do not fit their annotation.
+# Values to put into fields whose type annotation they do not match.
 ODD = [True, Text("a"), datetime(2030, 1, 2), OrderedDict(a=1), Counter("aab"), (1,), 1.0, None]
 
 
@@ -164,7 +168,8 @@ class Generator:
             values = {key: it[1]() for key, it in types.items()}
             if style != "tuple" and self.random.random() < 0.5:
                 values["last"] = self.random.choice([0, 0.0, -0.0, 1.0])
-            # A state machine changes its models without validation.
+            # Build pydantic models without validation, because a state machine also modifies its
+            # models without validation.
             return kind.model_construct(**values) if style == "model" else kind(**values)
 
         return kind, make
@@ -211,7 +216,7 @@ class Credit(pydantic.BaseModel):
     _private: float = 0
 
 
-def test_a_model_keeps_limits_factories_and_hidden_attributes():
+def test_a_restored_pydantic_model_keeps_maxlen_dict_factory_and_private_attributes():
     before = Credit(hidden=1)
     before._private = 2
     after = restored(restored(before, MsgspecCodec(Credit)), MsgspecCodec(Credit))
@@ -221,7 +226,7 @@ def test_a_model_keeps_limits_factories_and_hidden_attributes():
     assert after.model_fields_set == {"hidden"}
 
 
-def test_a_non_constant_factory_is_refused_with_its_path_and_a_fix():
+def test_a_non_constant_defaultdict_factory_is_refused_with_its_path_and_a_fix():
     state = Credit()
     state.left = defaultdict(lambda: random.randrange(9))
     with pytest.raises(TypeError, match=r"use a dict, and `setdefault` - at `\$.left`"):
@@ -253,14 +258,14 @@ def test_non_field_attributes_are_stored_or_recomputed():
     assert after.lock.acquire()
 
 
-def test_an_attribute_that_cannot_be_stored_or_recomputed_is_refused():
+def test_a_state_is_refused_if_restoring_would_lose_an_attribute():
     state = Shelf([[1]])
     state.later = threading.Lock()
     with pytest.raises(TypeError, match=r"comes back as nothing - at `\$.later`. Keep state in"):
         restored(state, MsgspecCodec(Shelf))
 
 
-def test_pydantic_only_types_round_trip_in_the_exact_form():
+def test_pydantic_specific_types_round_trip_exactly():
     class Site(pydantic.BaseModel, extra="allow"):
         url: pydantic.HttpUrl
         path: Path
@@ -280,7 +285,7 @@ def test_pydantic_only_types_round_trip_in_the_exact_form():
     assert (after, repr(after)) == (before, repr(before))
 
 
-def test_a_class_behind_a_typed_dict_or_a_new_type_is_kept():
+def test_a_class_nested_in_a_typed_dict_or_new_type_round_trips():
     inner = make_dataclass("Inner", [("weight", float)])
     entry = TypedDict("Entry", {"inner": NewType("Named", inner)})  # noqa: UP013
     outer = make_dataclass("Outer", [("entry", entry)])
@@ -303,7 +308,7 @@ def test_a_class_behind_a_typed_dict_or_a_new_type_is_kept():
         (Counter(a=1, b=1), Counter(b=1, a=1)),
     ],
 )
-def test_a_custom_codec_that_returns_an_equal_but_not_identical_value_is_refused(before, after):
+def test_a_codec_is_refused_if_its_decoded_value_is_equal_but_distinguishable(before, after):
     class Equal(raft.Codec):
         def encode(self, value):
             return None
@@ -348,7 +353,7 @@ def counting(_):
         (counting, lambda it: it()),
     ],
 )
-def test_an_attribute_whose_state_a_restore_would_reset_is_refused(make, use):
+def test_encoding_refuses_an_attribute_that_would_lose_its_state_in_a_restore(make, use):
     state, codec = with_attribute(make)
     use(state.tool)
     with pytest.raises(TypeError, match=r"at `\$.tool"):
@@ -372,7 +377,7 @@ def test_an_attribute_whose_state_a_restore_would_reset_is_refused(make, use):
         *(lambda _: logging.Logger("own"), lambda it: lru_cache(lambda: it.number)),
     ],
 )
-def test_a_stateless_attribute_is_recreated_on_restore(make):
+def test_restoring_recreates_helper_attributes_such_as_locks_and_loggers(make):
     state, codec = with_attribute(make)
     assert type(restored(state, codec).tool) is type(state.tool)
 
@@ -440,7 +445,7 @@ def test_a_field_that_a_serializer_redacts_is_refused():
 
 
 @pytest.mark.parametrize("define", [make_dataclass, msgspec.defstruct])
-def test_a_deque_is_kept_in_the_field_of_any_class(define):
+def test_a_deque_field_round_trips_in_dataclasses_and_structs(define):
     kind = define("Recent", [("colors", deque[Color])])
     codec, value = MsgspecCodec(kind), kind(deque([Color.RED], 2))
     assert observed(restored(value, codec)) == observed(value)
@@ -450,7 +455,7 @@ def test_a_deque_is_kept_in_the_field_of_any_class(define):
 @pytest.mark.parametrize(
     "part", [deque([Color.RED], 2), defaultdict(list, a=[1]), OrderedDict(a=1), Counter("aab")]
 )
-def test_a_collection_outside_of_fields_is_kept_in_a_state_and_refused_in_a_command(part):
+def test_containers_from_the_collections_module_can_be_saved_but_not_proposed(part):
     codec = MsgspecCodec(Color)
     assert observed(restored({"part": part}, codec)) == observed({"part": part})
     with pytest.raises(TypeError, match="convert it to a list or a dict"):
@@ -478,7 +483,7 @@ def test_the_digest_of_a_tree_with_parent_pointers_ignores_the_order_of_sets():
 
 
 @pytest.mark.parametrize("kind", [Node, ModelNode])
-def test_parent_pointers_are_kept_in_a_state_and_refused_in_a_command(kind):
+def test_objects_with_a_reference_cycle_can_be_saved_but_not_proposed(kind):
     codec, root = MsgspecCodec(kind), kind(parent=None, children=[])
     root.children.append(last := kind(parent=root, children=[]))
     after = restored(root, codec)
@@ -494,13 +499,13 @@ def test_parent_pointers_are_kept_in_a_state_and_refused_in_a_command(kind):
 @pytest.mark.parametrize(
     "root", [["set", None, [1]], ["dict", None, [1], 0], ["enum", "Color", [1]]]
 )
-def test_tuples_that_share_their_parts_cannot_make_a_reader_hash_forever(root):
+def test_deeply_shared_tuples_cannot_make_the_decoder_hash_forever(root):
     nodes = [root, *(["tuple", None, [at], [at]] for at in range(2, 20)), ["tuple", None]]
     with pytest.raises(TypeError, match="use smaller keys"):
         MsgspecCodec(Color).decode(["", None, {}, None, nodes])
 
 
-def test_shared_tuples_are_written_only_if_they_can_be_read():
+def test_encoding_refuses_a_huge_nested_tuple_inside_a_set():
     nested = ()
     for _ in range(18):
         nested = (nested, nested)
@@ -527,7 +532,7 @@ class Card(msgspec.Struct):
 
 
 @pytest.mark.parametrize("kind", [Account, Card])
-def test_a_mutable_object_with_a_custom_hash_stays_shared(kind):
+def test_restoring_does_not_duplicate_a_mutable_object_with_a_custom_hash(kind):
     one = kind(id=1)
     back = restored([one, kind(id=2, other=one)], MsgspecCodec(kind))
     assert back[1].other is back[0]
@@ -536,7 +541,7 @@ def test_a_mutable_object_with_a_custom_hash_stays_shared(kind):
     assert back[0].other.other is back[0]
 
 
-def test_an_object_in_a_non_field_attribute_stays_shared():
+def test_restoring_does_not_duplicate_an_object_held_in_an_undeclared_attribute():
     kind = make_dataclass("Seat", [("number", int)])
     one, other = kind(1), kind(2)
     one.neighbour = other
@@ -588,7 +593,7 @@ def test_objects_that_are_hashed_by_a_field_may_refer_to_each_other(kind, contai
         assert back[1] in back[0].friends
 
 
-def test_a_long_chain_of_shared_objects_is_saved_only_if_it_can_be_restored():
+def test_a_long_linked_list_is_either_refused_or_restored_correctly():
     codec, chain = MsgspecCodec(User), [User("first")]
     while len(chain) < sys.getrecursionlimit() // 3:
         chain.append(User("next", chain[-1]))
@@ -606,7 +611,7 @@ class Money:
         return f"{self.cents} cents"
 
 
-def test_a_custom_codec_may_return_pydantics_utc_and_drop_a_cached_property():
+def test_a_custom_codec_is_not_refused_for_harmless_differences_after_decoding():
     visit = pydantic.create_model("Visit", at=datetime)
 
     class Own(raft.Codec):

@@ -1,4 +1,5 @@
-"""Typed values: round trips, refused values, and decoding errors that stop a member."""
+"""Tests of values that a codec encodes: round trips, refused values, and decoding errors that stop
+a member."""
 
 import dataclasses
 import enum
@@ -132,7 +133,7 @@ def test_an_int_in_a_float_field_stays_an_int(orders):
         ([NOON.replace(tzinfo=NamedZone())], r"^value\[0\]: this datetime .* comes back as"),
     ],
 )
-def test_a_command_that_does_not_round_trip_is_refused_with_its_path(orders, command, message):
+def test_round_trip_error_names_the_bad_part_of_a_command(orders, command, message):
     with pytest.raises(TypeError, match=message):
         orders.propose(command)
     assert orders.propose("next") == 1
@@ -167,7 +168,7 @@ def test_a_committed_command_that_cannot_be_decoded_stops_the_member(tmp_path, c
         assert alone.group(Orders()).read(lambda it: it.jobs[0]) == Item(1, Decimal(2))
 
 
-def test_a_program_that_gains_a_codec_reads_what_it_stored_before(tmp_path):
+def test_data_stored_without_a_codec_is_readable_after_a_codec_is_added(tmp_path):
     with host(tmp_path) as alone:
         group = alone.group(Jobs())
         group.propose(("in the snapshot", {1}))
@@ -178,7 +179,7 @@ def test_a_program_that_gains_a_codec_reads_what_it_stored_before(tmp_path):
     assert jobs == [("in the snapshot", {1}), b"in the log"]
 
 
-def test_a_renamed_class_with_a_new_field_reads_old_values():
+def test_old_values_decode_after_their_class_is_renamed_and_gains_a_field():
     fields = [(it.name, it.type) for it in dataclasses.fields(Item)]
     article = make_dataclass("Article", [*fields, ("unit", str, "kg")])
     data, _ = _encode_state(Item(1), codec=CODEC)
@@ -191,7 +192,7 @@ def test_the_order_of_a_set_in_a_field_does_not_matter():
         assert MsgspecCodec(kind).decode(["Routes", {"all": routes}]).all == {(1,), (2, 3)}
 
 
-def test_a_shared_typed_value_is_one_object_after_restore(caplog):
+def test_an_object_referenced_twice_is_still_one_object_after_restoring(caplog):
     before, after, file = Orders(), Orders(), io.BytesIO()
     before.jobs = [Color.RED, item := Item(1), shared := [], {"same": item}, shared]
     before.save_to(file)
@@ -201,7 +202,7 @@ def test_a_shared_typed_value_is_one_object_after_restore(caplog):
     assert not caplog.text
 
 
-def test_a_shared_part_of_a_typed_value_is_one_object_after_restore(caplog):
+def test_an_object_shared_between_typed_values_is_one_object_after_restore(caplog):
     before, after, file = Orders(), Orders(), io.BytesIO()
     before.jobs = [item := Item(1), Order(items := [item]), {"items": items}]
     before.save_to(file)
@@ -211,7 +212,7 @@ def test_a_shared_part_of_a_typed_value_is_one_object_after_restore(caplog):
     assert not caplog.text
 
 
-def test_a_custom_codec_that_duplicates_a_shared_part_logs_a_warning(caplog):
+def test_a_custom_codec_that_duplicates_a_shared_object_logs_a_warning(caplog):
     class Wrapping(raft.Codec):
         encode, decode = CODEC.encode, CODEC.decode
 
@@ -249,7 +250,7 @@ def test_a_custom_codec_is_used_and_its_round_trip_is_checked(tmp_path):
             total.add(Decimal(1))
 
 
-def test_wrong_classes_and_codecs_are_refused_at_once():
+def test_unsupported_classes_and_invalid_codecs_raise_type_error():
     with pytest.raises(TypeError, match="is not a dataclass"):
         MsgspecCodec(Jobs)
     with pytest.raises(TypeError, match="have the same name"):
@@ -286,14 +287,14 @@ def test_a_value_that_pydantic_cannot_store_is_refused_with_its_path(login, mess
     assert "hidden" not in str(caught.value)
 
 
-def test_a_model_keeps_its_defaults_and_knows_which_fields_were_set():
+def test_a_pydantic_model_round_trips_with_its_defaults_and_its_unset_fields():
     before = Patch(logins={"a": Login(data=b"x")})
     after = round_trip(before, MsgspecCodec(Patch))
     assert after.model_dump(exclude_unset=True) == {"logins": {"a": {"data": b"x"}}}
     assert after.id == before.id
 
 
-def test_the_round_trip_check_covers_arbitrary_classes():
+def test_an_ordinary_object_is_refused_if_its_codec_loses_data():
     class Box:
         def __init__(self, content):
             self.content = content

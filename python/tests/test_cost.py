@@ -1,4 +1,5 @@
-"""The overhead of importing and of idle nodes, in CPU time: wall time depends on other load."""
+"""Tests the overhead of importing raftcore and of idle nodes. They measure CPU time, because wall
+time depends on other load."""
 
 import asyncio
 import os
@@ -27,8 +28,9 @@ def test_importing_takes_little_more_than_starting_python():
 
 
 def test_idle_nodes_take_less_than_a_hundredth_of_a_core():
-    """Subtract asyncio's own wake-ups, which alone reach the limit on some machines."""
-    tick_seconds, ticks = 0.1, 40  # as by default, for four seconds
+    """The test subtracts the CPU time of a bare asyncio loop, because on some machines that loop
+    alone uses 1% of a core."""
+    tick_seconds, ticks = 0.1, 40  # the default tick interval, for four seconds in total
 
     async def bare():
         before = time.process_time()

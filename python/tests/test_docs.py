@@ -1,4 +1,5 @@
-"""Runs the Python code of README and guide on free ports. The blocks of a page are one program."""
+"""Runs the Python examples of the README and the guide on free ports. All code blocks of one page
+are run together as one program."""
 
 import re
 import subprocess
@@ -11,9 +12,10 @@ from conftest import free_addresses
 ROOT = Path(__file__).resolve().parents[2]
 GUIDE = ROOT / "docs/src/python"
 SNIPPETS = ROOT / "docs/snippets"
-# api.md is generated and has only signatures.
+# Leave out api.md, which is generated and contains only signatures.
 PAGES = [ROOT / "python/README.md", *sorted(set(GUIDE.glob("*.md")) - {GUIDE / "api.md"})]
-# The counters have their own test below, and tests/guide/run runs stock.py.
+# Leave out counter*.py, which a separate test in this file runs, and stock.py, which
+# tests/guide/run runs.
 PROGRAMS = PAGES + [
     file for file in sorted(SNIPPETS.glob("*.py")) if not file.name.startswith(("counter", "stock"))
 ]
@@ -32,7 +34,8 @@ def block(page, word):
 
 
 def run(program, folder):
-    """Run a program in a folder. Each address in it is replaced by a free one."""
+    """Run the Python source `program` in `folder`, with each network address in the source replaced
+    by a free one."""
     free = iter(free_addresses(9).values())
     addresses = {address: next(free) for address in set(re.findall(r"127\.0\.0\.1:\d+", program))}
     for address, own in addresses.items():
@@ -55,7 +58,7 @@ def test_page_or_snippet_runs_without_errors(page, tmp_path):
     assert result.returncode == 0, result.stderr
     if page.name == "README.md":
         assert result.stdout == "applied as number 1\nmember 2 has ['hello']\n"
-        # The first program has at most thirty lines, without blank lines.
+        # The README's example must have at most thirty non-blank lines.
         (program_text,) = blocks(page)
         assert len([line for line in program_text.splitlines() if line]) <= 30
 
@@ -69,7 +72,7 @@ def test_pysyncobj_and_raftcore_counters_print_the_same_output(tmp_path):
     assert [result.stdout for result in results] == ["2\n4\n6\n"] * 2, results
 
 
-def test_committed_timeline_svg_equals_the_output_of_the_page(tmp_path):
+def test_committed_timeline_svg_equals_the_output_of_the_guide_example(tmp_path):
     page = GUIDE / "core.md"
     program = tmp_path / "page.py"
     program.write_text(block(page, "timeline.svg"))

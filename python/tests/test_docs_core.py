@@ -1,4 +1,5 @@
-"""Tests the guide's transport, storage and loops in cases that the snippets do not cover."""
+"""Tests the guide's example transport, storage and Ready loops in situations that the examples
+themselves do not exercise."""
 
 import asyncio
 import contextlib
@@ -33,7 +34,8 @@ def execute(code):
 
 
 class TcpGroup:
-    """A group of the members of tcp_transport.py. A restarted member gets only its own address."""
+    """A group whose members use the example tcp_transport.py. A restarted member is given only its
+    own address."""
 
     def __init__(self):
         self.guide = execute(snippet("tcp_transport.py"))
@@ -89,7 +91,7 @@ class TcpGroup:
 
 
 @pytest.mark.parametrize("compacts", [False, True], ids=["log", "snapshot"])
-def test_joiners_that_replaced_all_founders_reconnect_after_a_restart(compacts):
+def test_members_that_replaced_all_initial_members_reconnect_after_a_restart(compacts):
     @run
     async def main():
         async with TcpGroup() as group:
@@ -115,7 +117,7 @@ def test_joiners_that_replaced_all_founders_reconnect_after_a_restart(compacts):
 
 
 @run
-async def test_member_catches_up_from_a_leader_that_joined_while_it_was_down():
+async def test_restarted_member_catches_up_from_a_leader_added_during_its_downtime():
     async with TcpGroup() as group:
         await group.all_get("founded")
         await group.stop(3)
@@ -137,7 +139,7 @@ async def test_connections_to_a_removed_member_are_closed():
 
 
 @pytest.mark.parametrize("context", [b"", b"\xff", b"[]", b'{"4": 1}', b'{"x": [1, 2]}'])
-def test_change_without_an_address_does_not_stop_the_group(context, caplog):
+def test_membership_change_without_an_address_does_not_stop_the_group(context, caplog):
     @run
     async def main():
         async with TcpGroup() as group:
@@ -148,7 +150,7 @@ def test_change_without_an_address_does_not_stop_the_group(context, caplog):
     main()
 
 
-def test_loop_of_many_groups_keeps_working_after_ticks():
+def test_example_loop_for_many_groups_keeps_working_after_ticks():
     code = snippet("many_groups.py")
     loop = re.search(r"^    while .*?(?=^    assert)", code, re.DOTALL | re.MULTILINE).group()
     tick = textwrap.indent("for node, _ in nodes:\n    node.tick()\n", "    ")
@@ -200,7 +202,7 @@ def test_compacted_sqlite_log_restarts_from_the_snapshot(keep):
 
 
 @run
-async def test_a_restart_before_the_write_after_a_compaction_loses_nothing():
+async def test_a_restart_right_after_a_compaction_loses_no_entries():
     async with on_sqlite(Counter()) as node:
         await node.wait_for_leader()
         await node.propose_many([b"a", b"b"])
@@ -212,7 +214,7 @@ async def test_a_restart_before_the_write_after_a_compaction_loses_nothing():
 
 
 @run
-async def test_leader_snapshot_replaces_an_older_unwritten_local_snapshot():
+async def test_the_leaders_snapshot_replaces_an_older_one_waiting_to_be_stored():
     network, ids = aio.LocalNetwork(), (1, 2, 3)
     machines = {i: Counter() for i in ids}
     async with contextlib.AsyncExitStack() as stack:
@@ -232,7 +234,7 @@ async def test_leader_snapshot_replaces_an_older_unwritten_local_snapshot():
         assert machine.log == [b"A", b"B"]
 
 
-def test_three_threading_nodes_bootstrapped_as_in_the_guide_survive_a_restart():
+def test_the_guides_cluster_of_thread_based_nodes_survives_a_restart():
     ids, nodes = (1, 2, 3), {}
 
     class Direct:

@@ -1,4 +1,4 @@
-"""The durable storage and its folder, without a node."""
+"""Tests of DurableStorage and StorageFolder on their own, without a running node."""
 
 import errno
 import gzip
@@ -36,7 +36,8 @@ def storage(path):
 
 
 def persist(group):
-    """Persist the Readies of a single-member leader with one proposal."""
+    """Elect the group's only member, make one proposal, and return the Readies that were
+    persisted."""
     group.elect()
     group.nodes[1].propose(b"proposal")
     group.settle()
@@ -71,7 +72,7 @@ def test_durable_storage_supports_the_separate_write_methods_of_memory_storage(s
 # Folders.
 
 
-def test_one_folder_has_many_groups_and_one_sync(path):
+def test_one_sync_covers_the_writes_of_all_groups_in_a_folder(path):
     group = Group([1])
     readies = persist(group)
     with raft.StorageFolder(path) as folder:
@@ -99,7 +100,7 @@ def test_one_folder_has_many_groups_and_one_sync(path):
         assert folder.create_group(3).last_index() == 0
 
 
-def test_a_group_that_a_node_uses_is_neither_deleted_nor_shared(path):
+def test_a_group_in_use_cannot_be_deleted_or_given_to_a_second_node(path):
     with raft.StorageFolder(path) as folder:
         folder.create_group(1, voters=[1])
         with raft.RawNode(raft.Config(id=1), folder.group(1)):
@@ -113,7 +114,7 @@ def test_a_group_that_a_node_uses_is_neither_deleted_nor_shared(path):
 def test_a_closed_folder_refuses_every_call(path):
     folder = raft.StorageFolder(path)
     storage = folder.create_group(1, voters=[1])
-    storage.close()  # it belongs to the folder
+    storage.close()  # has no effect, because the StorageFolder owns this storage
     node = raft.RawNode(raft.Config(id=1), storage)
     writer = storage.write_snapshot(0)
     folder.close()
@@ -136,7 +137,7 @@ def test_closing_the_folder_syncs_pending_writes(storage, path):
         assert (again.first_index(), again.snapshot().data) == (4, b"state")
 
 
-# Folders that cannot be opened.
+# Tests of data folders that cannot be opened.
 
 
 def reason(path):
@@ -200,7 +201,7 @@ def test_a_folder_that_cannot_be_written_is_refused(path):
     assert error.__cause__.errno == errno.EACCES
 
 
-def test_a_second_process_is_refused(storage, path):
+def test_a_second_process_cannot_open_a_locked_folder(storage, path):
     program = f"""
 import raftcore
 try:
@@ -258,7 +259,7 @@ def test_a_forked_child_cannot_use_the_storage_and_does_not_keep_it_locked(stora
         writer.close()
         storage.store_snapshot(writer.snapshot)
         storage.close()
-        # The child process is still running.
+        # The folder can be reopened although the forked child is still running.
         with raft.DurableStorage(path) as again:
             assert again.open_snapshot(again.snapshot()).read() == b"state"
     finally:
@@ -266,7 +267,8 @@ def test_a_forked_child_cannot_use_the_storage_and_does_not_keep_it_locked(stora
         os.waitpid(child, 0)
 
 
-# Corruption, and recovery after a crash.
+# The following tests cover damaged data folders: detecting the damage, and recovering from a torn
+# write.
 
 
 def test_python_m_raftcore_lists_and_checks_a_folder(storage, path):
@@ -329,7 +331,7 @@ def test_corruption_is_reported_with_its_location(storage, path):
     )
 
 
-# The program's records.
+# Tests of records: small values that the application stores together with the log.
 
 
 def test_records_are_written_atomically_with_a_ready(storage, path):
@@ -357,7 +359,7 @@ def test_a_snapshot_is_written_and_read_as_a_file(storage, path):
         _ = file.snapshot
     with gzip.open(file, "wb") as packed:
         packed.writelines(state)
-    assert not file.closed  # gzip leaves that to who opened it
+    assert not file.closed  # gzip does not close a file object that it was given
     file.close()
     with pytest.raises(ValueError, match="closed"):
         file.write(b"x")
@@ -386,14 +388,14 @@ def test_a_snapshot_is_written_and_read_as_a_file(storage, path):
             with pytest.raises(ValueError):
                 reader.seek(*wrong)
         if os.name == "nt":
-            reader.close()  # a removed file may keep its name there until it is closed
+            reader.close()  # on Windows a deleted file may keep its name until it is closed
         with pytest.raises(raft.FolderError) as caught:
             again.open_snapshot(snapshot)
         assert caught.value.reason is REASONS.UNKNOWN_SNAPSHOT
         assert again.open_snapshot(again.snapshot()).read() == b"small"
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="it counts open files in /proc")
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc to count open files")
 def test_a_closed_reader_has_no_open_file(storage):
     storage.append(entries(1, 10))
     with storage.write_snapshot(5) as writer:
@@ -436,7 +438,7 @@ def test_an_abandoned_snapshot_leaves_no_file(storage, path):
         storage.write_snapshot(10)
 
 
-def test_compaction_beyond_the_snapshot_and_stored_membership_is_refused(storage, path):
+def test_compaction_is_refused_until_a_recent_enough_membership_is_stored(storage, path):
     storage.append(entries(1, 10))
     with pytest.raises(raft.UsageError, match="cannot compact up to 3"):
         storage.compact(3)
@@ -452,7 +454,7 @@ def test_compaction_beyond_the_snapshot_and_stored_membership_is_refused(storage
         assert again.initial_state()[1] == raft.ConfState([1, 2])
 
 
-# A file system that fills up.
+# Tests on a file system that runs out of space.
 
 
 FILL = """
@@ -508,5 +510,5 @@ def run_on_small_disk(program, tmp_path):
     return result.stderr
 
 
-def test_a_full_disk_loses_nothing(tmp_path):
+def test_a_full_disk_loses_no_persisted_data(tmp_path):
     run_on_small_disk(FILL, tmp_path)

@@ -1,4 +1,4 @@
-"""All kinds of node on a durable storage."""
+"""Tests of RawNode and the asyncio and threading nodes on a DurableStorage."""
 
 import asyncio
 import contextlib
@@ -118,13 +118,13 @@ def test_confirmed_proposals_survive_a_kill(kind, tmp_path):
         assert lines[0], "the program failed"
         with raft.DurableStorage(tmp_path) as storage:
             found = [payload.decode() for payload in program["run"](storage, iter([]))]
-        # The last line may have been cut off.
+        # Drop the last line of output, which the kill may have truncated.
         confirmed = "".join(lines).split("\n")[:-1]
         assert len(confirmed) >= 50
         assert found[: len(confirmed)] == confirmed
 
 
-# Entries that are no longer in memory.
+# Tests of entries that have left the in-memory cache and must be read from disk.
 
 
 def filled(path, count=400, **options):
@@ -142,7 +142,7 @@ def filled(path, count=400, **options):
     return group
 
 
-def test_a_member_catches_up_from_the_disk_without_a_tick(tmp_path):
+def test_a_member_catches_up_from_the_leaders_disk_after_a_single_heartbeat(tmp_path):
     group = filled(tmp_path)
     leader = group.nodes[1]
     assert group.storages[1].folder.metrics()["bytes_in_memory"] <= SMALL["memory_bytes"]
@@ -154,7 +154,7 @@ def test_a_member_catches_up_from_the_disk_without_a_tick(tmp_path):
     assert leader.metrics()["sends_skipped"] == 0
 
 
-def test_a_program_with_an_event_loop_reads_in_another_thread(tmp_path):
+def test_entries_can_be_fetched_from_disk_in_another_thread(tmp_path):
     group = filled(tmp_path)
     leader = group.nodes[1]
     group.cut = set()
@@ -188,7 +188,8 @@ def test_a_restart_applies_a_log_that_is_larger_than_the_cache(tmp_path):
         node = raft.RawNode(config, storage)
         assert node.ready(wait=False) is None
         assert node.needs_fetch()
-        # Ticking and campaigning both scan all unapplied entries for membership changes.
+        # Tick and campaign before applying anything: both calls scan all unapplied entries for
+        # membership changes.
         for _ in range(30):
             node.tick()
         node.campaign()
@@ -200,7 +201,7 @@ def test_a_restart_applies_a_log_that_is_larger_than_the_cache(tmp_path):
         assert len(applied) == 400
 
 
-def test_a_restart_with_applied_includes_members_added_after_the_stored_membership(tmp_path):
+def test_a_restart_with_an_applied_index_recovers_added_members_from_the_log(tmp_path):
     with raft.DurableStorage(tmp_path, voters=[1]) as storage:
         node = raft.RawNode(raft.Config(id=1), storage)
         node.campaign()
@@ -260,12 +261,14 @@ print("used", flush=True)
 @pytest.mark.parametrize(
     ("call", "number"), [("pread64", 1), ("pwritev2", 1), ("pwritev2", 2), ("pwritev2", 3)]
 )
-def test_the_disk_blocks_neither_the_node_nor_the_interpreter(
+def test_a_hung_disk_call_blocks_neither_the_node_nor_the_interpreter(
     tmp_path: Path, call: str, number: int
 ) -> None:
-    """One read or write never returns, and meanwhile another thread uses the node.
+    """One disk read or write hangs forever, and meanwhile another thread must be able to use the
+    node.
 
-    The program reads its old entries once, and writes a vote and two entries.
+    The child process makes one disk read, of its old log entries, and three writes: a vote and two
+    entries. Each test case has strace delay one of these calls.
     """
     program = {}
     exec(RAW, program)
@@ -279,11 +282,11 @@ def test_the_disk_blocks_neither_the_node_nor_the_interpreter(
         command, stdout=subprocess.PIPE, text=True, start_new_session=True
     ) as process:
         try:
-            assert select.select([process.stdout], [], [], 120)[0], "the other thread is blocked"
+            assert select.select([process.stdout], [], [], 120)[0], "disk I/O blocked the node"
             assert process.stdout.readline() == "used\n"
         finally:
             os.killpg(process.pid, signal.SIGKILL)
-    assert "DELAYED" not in trace.read_text(), "the call has returned"
+    assert "DELAYED" not in trace.read_text(), "the system call that should hang has returned"
 
 
 FAILING_DISK = """
@@ -315,7 +318,7 @@ except raftcore.StoppedError as error:
     assert error.__cause__.errno == 5, error.__cause__
 try:
     storage.set_hard_state(raftcore.HardState())
-    sys.exit("the node continued after a failed write")
+    sys.exit("the storage accepted a write after a failed one")
 except raftcore.FolderError as error:
     assert error.reason is raftcore.FolderErrorReason.STOPPED
 storage.close()
@@ -335,13 +338,15 @@ def test_a_failed_write_stops_the_node_and_loses_nothing(tmp_path):
     result = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert result.returncode == 0, result.stderr
     counts = [int(line) for line in result.stdout.split()]
-    # The count starts at zero, and resumes after the failure at the last confirmed value or one
-    # above.
+    # The script prints the number of applied entries at each start and after each proposal. Each
+    # proposal raises that number by one, so the first line that breaks this pattern marks the
+    # restart. The restart must not lose a confirmed entry, so that line must equal the previous
+    # line.
     restart = next(i for i in range(1, len(counts)) if counts[i] != counts[i - 1] + 1)
     assert counts[restart] == counts[restart - 1]
 
 
-# Snapshots between nodes.
+# Tests of sending snapshots between nodes.
 
 
 def write_snapshot(storage, index, members, state):
@@ -367,7 +372,8 @@ class Machine(Counter):
 
 
 class Streams:
-    """A transport that copies a snapshot from folder to folder, part by part."""
+    """A transport that copies a snapshot in chunks from the sender's data folder to the
+    receiver's."""
 
     def __init__(self, network, member, nodes):
         self.send = network.transport(member).send
@@ -408,7 +414,8 @@ def test_a_member_that_is_behind_gets_a_snapshot(is_stream, tmp_path):
                 machines[i] = Machine(storage)
                 transport = Streams(network, i, nodes) if is_stream else network.transport(i)
                 nodes[i] = aio.Node(
-                    raft.Config(id=i),
+                    # The election timeout must outlast a slow sync or a stalled event loop.
+                    raft.Config(id=i, election_timeout_ticks=100),
                     storage=storage,
                     transport=transport,
                     apply=machines[i].apply,
@@ -443,13 +450,15 @@ def test_a_member_that_is_behind_gets_a_snapshot(is_stream, tmp_path):
             ) as node:
                 assert node.status().last_index > len(lines)
                 assert (machine.received is not None) == (storage.snapshot().index > 0)
-                # The member may already have applied entries after the snapshot.
+                # Compare only a prefix of `machine.log`, because the member may already have
+                # applied entries that follow the snapshot.
                 assert machine.received is None or machine.log[: len(lines)] == lines
 
 
 @pytest.mark.parametrize("is_durable", [True, False])
 def test_entries_in_the_snapshot_are_not_applied_again(is_durable, tmp_path):
-    """The log keeps some entries below the snapshot, for members that lag slightly."""
+    """Compaction keeps some log entries that the snapshot covers, for members that lag slightly. A
+    restart must not apply those entries on top of the snapshot."""
     memory = raft.MemoryStorage(voters=[1])
 
     @run

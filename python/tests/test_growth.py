@@ -1,7 +1,8 @@
-"""Ten times the work takes about ten times the CPU time, for each operation of the package.
+"""Tests that each operation of the package scales linearly: ten times the work takes about ten
+times the CPU time.
 
-An operation whose cost grows with the square of the work takes a hundred times as long. The limit
-lies between the two, because small amounts also have fixed costs.
+With ten times the work, a linear operation takes 10 times as long and a quadratic one 100 times.
+`LIMIT` lies between those ratios, which leaves a margin for fixed costs.
 """
 
 import asyncio
@@ -21,7 +22,8 @@ LIMIT = 25
 
 @pytest.fixture(autouse=True)
 def without_the_collector():
-    """Only the larger runs cause full collections, which take as long as the work itself."""
+    """Disable the garbage collector, which would distort the timings. Only the large inputs trigger
+    full collections, and those take as long as the measured work."""
     gc.disable()
     yield
     gc.enable()
@@ -149,9 +151,9 @@ async def threads(count):
     ids=lambda value: getattr(value, "__name__", None),
 )
 def test_cpu_time_grows_linearly_with_the_work(operation, count):
-    # The fastest of several runs was disturbed least by other load.
+    # Take the fastest of three runs, which is the one least disturbed by other load.
     small, large = (
         min(asyncio.run(operation(size)) for _ in range(3)) for size in (count, 10 * count)
     )
-    print(f"{operation.__name__}: {small:.3f} s for {count}, {large / small:.1f} times for ten")
+    print(f"{operation.__name__}: {small:.3f} s for {count}, {large / small:.1f}x for 10x the work")
     assert large / small < LIMIT

@@ -1,4 +1,4 @@
-"""Tests of the host, with up to three hosts in this process."""
+"""Tests of the host, with all hosts running in this process."""
 
 import contextlib
 import errno
@@ -73,7 +73,7 @@ def test_a_group_keeps_its_state_after_all_hosts_restart(cluster):
     assert cluster.groups[2].read(lambda jobs: jobs.jobs) == ["kept"]
 
 
-def test_a_read_returns_a_copy(alone):
+def test_a_read_result_is_a_copy_that_later_commands_do_not_change(alone):
     alone.propose("a")
     before = alone.read(lambda jobs: jobs.jobs)
     alone.propose("b")
@@ -95,7 +95,7 @@ def test_a_rejection_is_raised_to_the_caller(alone, reason):
     assert alone.propose("next") == 1
 
 
-def test_an_exception_in_apply_stops_the_member_and_is_the_cause(alone, caplog):
+def test_an_exception_in_apply_stops_the_member_and_is_chained_to_its_errors(alone, caplog):
     with pytest.raises(raft.OutcomeUnknown) as caught:
         alone.propose("fail")
     assert isinstance(caught.value.__cause__, ZeroDivisionError)
@@ -103,7 +103,7 @@ def test_an_exception_in_apply_stops_the_member_and_is_the_cause(alone, caplog):
         alone.propose("next")
     assert isinstance(caught.value.__cause__, ZeroDivisionError)
     assert "on purpose" in alone.status().stopped
-    assert "in apply" in caplog.text  # the traceback
+    assert "in apply" in caplog.text  # the log includes the traceback
 
 
 def test_a_non_plain_result_fails_the_call_but_not_the_member(alone):
@@ -132,13 +132,16 @@ def test_a_reentrant_call_raises_instead_of_deadlocking(cluster):
     assert isinstance(caught.value.__cause__, raft.ReentryError)
 
 
-def test_without_a_quorum_a_call_times_out_and_names_the_silent_hosts(cluster):
+def test_without_a_quorum_a_call_times_out_and_names_the_unresponsive_hosts(cluster):
     cluster.start(1, 2, 3).propose("a")
     cluster.hosts[2].close()
     cluster.hosts[3].close()
-    # A host counts as silent an election timeout after its last bytes were read.
+    # Wait until host 1 counts no other host as connected. That happens one election timeout after
+    # it last received data from them. From then on, its errors list hosts 2 and 3 as unresponsive.
     wait_until(lambda: cluster.hosts[1].metric_values().connections == 0)
-    # As long as the host still considers itself the leader, the outcome is unknown.
+    # Host 1 may still be the leader for a while. It then accepts proposals but cannot commit them,
+    # so they raise OutcomeUnknown. Keep proposing until host 1 has stepped down and a proposal
+    # raises NotAccepted.
     while True:
         with pytest.raises((raft.NotAccepted, raft.OutcomeUnknown)) as caught:
             cluster.groups[1].propose("b", timeout=0.5)
@@ -149,7 +152,7 @@ def test_without_a_quorum_a_call_times_out_and_names_the_silent_hosts(cluster):
         cluster.groups[1].read(len, timeout=0.5)
 
 
-def test_the_first_start_reports_the_missing_founders(cluster):
+def test_a_new_group_reports_the_initial_members_that_it_waits_for(cluster):
     group = cluster.start(1)
     with pytest.raises(raft.NotAccepted, match="waits for its founders"):
         group.propose("early", timeout=0.5)
@@ -186,7 +189,8 @@ def test_members_are_added_removed_and_given_leadership(cluster):
     joined = cluster.start(4)
     assert joined.read(lambda jobs: jobs.jobs) == ["before"]
     wait_until(lambda: [m.host for m in group.status().members if m.is_voter] == [1, 2, 3, 4])
-    # On a busy machine, an election may occur, or the leader may consider live voters dead.
+    # Retry both calls: on a busy machine, an election may occur, or the leader may consider live
+    # voters dead.
     wait_until(lambda: group.transfer_leadership(4) or joined.status().is_leader)
     wait_until(lambda: is_removed(joined, 3))
     wait_until(lambda: [m.host for m in joined.status().members] == [1, 2, 4])
@@ -263,7 +267,8 @@ def test_a_state_machine_with_a_database_is_not_replayed_from_the_start(cluster,
     group = cluster.start(1, machine=open_database, **options)
     assert [group.propose(f"job {i}") for i in range(100)] == list(range(1, 101))
     cluster.hosts[1].close()
-    cluster.machines[1].db.close()  # what was not persisted is lost
+    # Closing the database discards its uncommitted changes.
+    cluster.machines[1].db.close()
     group = cluster.start(1, machine=open_database, **options)
     assert group.propose("next") == 101
     assert cluster.machines[1].applied < 60
@@ -271,7 +276,7 @@ def test_a_state_machine_with_a_database_is_not_replayed_from_the_start(cluster,
     cluster.machines[1].db.close()
 
 
-def test_a_state_machine_without_its_methods_is_refused_at_once(cluster):
+def test_an_object_without_the_state_machine_methods_is_refused(cluster):
     cluster.start(1, members=[1])
     for machine in (object(), raft.StateMachine(), type("Half", (Jobs,), {})):
         if not isinstance(machine, type):
@@ -308,7 +313,8 @@ def test_calls_on_a_closed_host_raise(cluster):
 
 
 def test_closing_the_host_fails_pending_calls(cluster):
-    # The queue holds four commands, so the rejection of a fifth proves that they are waiting.
+    # The host refuses new calls once four of these commands are waiting. So when one of the five
+    # calls is refused, the other four are known to be pending.
     group = cluster.start(1, max_waiting_bytes=35_000)
     with ThreadPoolExecutor(5) as pool:
         calls = [pool.submit(group.propose, "x" * 10_000) for _ in range(5)]
@@ -357,7 +363,7 @@ def test_threads_share_a_group(alone):
     assert alone.read(lambda jobs: len(jobs.jobs)) == 400
 
 
-def test_no_save_begins_after_close(cluster):
+def test_no_snapshot_save_starts_after_the_host_is_closed(cluster):
     saves = []
 
     class Slow(Jobs):
@@ -388,7 +394,7 @@ def test_close_raises_while_on_event_hangs_and_succeeds_afterwards(cluster):
 
 
 class Failing(Jobs):
-    """Fails in the methods that `broken` names."""
+    """A state machine whose methods raise an exception if they are listed in `broken`."""
 
     def __init__(self, *broken):
         super().__init__()
@@ -417,7 +423,7 @@ def test_an_error_message_from_save_or_restore_is_reported(cluster):
         cluster.start(1, members=[1], machine=functools.partial(Failing, "restore"))
 
 
-def test_a_failed_freeze_is_logged_and_not_the_cause_of_later_errors(cluster, caplog):
+def test_an_exception_in_the_freeze_method_is_not_chained_to_later_errors(cluster, caplog):
     group = fill_until(cluster, functools.partial(Failing, "freeze"), "made, ")
     assert "freeze is out of order" in caplog.text
     with pytest.raises(raft.OutcomeUnknown) as caught:
@@ -437,7 +443,7 @@ def test_a_failed_freeze_is_logged_and_not_the_cause_of_later_errors(cluster, ca
         ({"on_event": []}, "argument 'on_event' must be callable, not list"),
     ],
 )
-def test_a_wrong_type_names_the_argument(tmp_path, wrong, text):
+def test_the_error_message_names_the_argument_that_has_the_wrong_type(tmp_path, wrong, text):
     right = {"path": tmp_path / "data", "id": 1, "members": {1: "127.0.0.1:0"}}
     with pytest.raises(TypeError) as caught:
         raft.Host(**right | wrong)
@@ -478,7 +484,7 @@ def test_the_error_for_an_invalid_call_argument_names_it(alone, cluster):
             call()
 
 
-def test_a_non_plain_rejection_reason_reports_the_command_as_rejected(tmp_path):
+def test_a_rejection_with_an_unencodable_reason_raises_type_error(tmp_path):
     class Refusing(Jobs):
         def apply(self, command, at):
             raise raft.Rejected(object())

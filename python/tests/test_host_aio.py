@@ -1,4 +1,4 @@
-"""The host for asyncio."""
+"""Tests of the asyncio version of the host, `aio.Host`."""
 
 import asyncio
 import functools
@@ -46,7 +46,8 @@ async def test_three_hosts_in_one_event_loop_serve_calls(tmp_path):
         for group in groups:
             assert await group.read(lambda jobs: len(jobs.jobs)) == 300
         await groups[0].transfer_leadership(2)
-        # The status is a tick old at most, and a busy machine can cause an election.
+        # Repeat the transfer until host 2's status shows it as the leader. The status can be one
+        # tick out of date, and on a busy machine another election can undo the transfer.
         while not groups[1].status().is_leader:
             await asyncio.sleep(0.01)
             await groups[0].transfer_leadership(2)
@@ -71,7 +72,7 @@ async def test_errors_and_rejections_are_raised(tmp_path):
 
 @pytest.mark.parametrize("kind", [StopIteration, type("Derived", (StopIteration,), {})])
 @run
-async def test_a_future_that_rejects_its_result_does_not_affect_other_calls(tmp_path, kind):
+async def test_stop_iteration_raised_in_a_read_does_not_affect_other_calls(tmp_path, kind):
     def stop(jobs):
         raise kind
 
@@ -82,7 +83,7 @@ async def test_a_future_that_rejects_its_result_does_not_affect_other_calls(tmp_
         functions = [stop, *[lambda jobs: len(jobs.jobs)] * 5, lambda jobs: was_read.set()]
         calls = [asyncio.ensure_future(group.read(function)) for function in functions]
         await asyncio.sleep(0)
-        # The loop is blocked, so the results accumulate in one batch.
+        # Block the event loop, so that the results of all calls are delivered in one batch.
         assert was_read.wait(30)
         failed, *others = await asyncio.gather(*calls, return_exceptions=True)
         assert type(failed) is RuntimeError
@@ -155,13 +156,14 @@ async def test_a_command_in_a_session_is_applied_once(tmp_path):
 
 
 @run
-async def test_the_loop_runs_while_calls_wait(tmp_path):
+async def test_pending_calls_do_not_block_the_event_loop(tmp_path):
     async with host(tmp_path, members={1: "127.0.0.1:0", 2: "127.0.0.1:1"}) as lonely:
         group = await lonely.group(Jobs())
         call = asyncio.ensure_future(group.propose("never"))
         with pytest.raises(raft.NotAccepted):
             await group.propose("nor this", timeout=1)
-        # If the first call had blocked the loop, it would have ended before the second began.
+        # The first proposal must still be pending. That shows that it does not block the event
+        # loop: a blocking call would have finished before the second proposal started.
         assert not call.done()
         call.cancel()
 
@@ -176,7 +178,7 @@ class Unwatching(asyncio.SelectorEventLoop):
         raise NotImplementedError
 
 
-def test_a_loop_without_add_reader_still_gets_results(tmp_path):
+def test_calls_complete_on_an_event_loop_that_does_not_support_add_reader(tmp_path):
     async def call():
         async with host(tmp_path) as alone:
             group = await alone.group(Jobs())
@@ -189,7 +191,9 @@ def test_a_loop_without_add_reader_still_gets_results(tmp_path):
 def test_a_closed_host_keeps_neither_its_loop_nor_its_sockets(tmp_path):
     async def use():
         async with host(tmp_path):
-            # The mailbox owns the sockets, and refers to the loop.
+            # The sockets belong to the host's result queue (`_Mailbox`), which also keeps the event
+            # loop alive. If the loop is freed, the queue must be gone, and its sockets with it. So
+            # it is enough to watch the loop.
             return weakref.ref(asyncio.get_running_loop())
 
     loop, deadline = asyncio.run(use()), time.monotonic() + 60
@@ -236,5 +240,5 @@ async def test_a_group_whose_opening_was_cancelled_is_returned_by_the_next_call(
             await one.group(Jobs())
         group = await one.group(slow)
         assert await group.propose("a") == 1
-        with pytest.raises(raft.UsageError, match="open already"):
+        with pytest.raises(raft.UsageError, match="already used to open"):
             await one.group(slow)

@@ -1,4 +1,5 @@
-"""Backups on paths and file objects, and recovery from reports."""
+"""Tests of backups to paths and file objects, and of quorum recovery from the reports of
+`inspect_survivor`."""
 
 import asyncio
 import errno
@@ -50,7 +51,8 @@ def jobs_in(folder):
 
 
 class Watched(io.BytesIO):
-    """A file that calls a hook before its second access, and records the threads that use it."""
+    """An in-memory file that calls `before_second` before its second read or write. It also records
+    the thread of each read and write."""
 
     def __init__(self, data=b"", before_second=lambda: None):
         super().__init__(data)
@@ -70,7 +72,7 @@ class Watched(io.BytesIO):
         return super().read(size)
 
 
-def test_a_backup_on_a_path_is_restored_and_only_its_owner_reads_it(group, out):
+def test_a_backup_file_can_be_restored_and_is_readable_only_by_its_owner(group, out):
     assert group.backup(out / "backup") == 1
     assert os.listdir(out) == ["backup"]
     assert stat.S_IMODE((out / "backup").stat().st_mode) == 0o600
@@ -78,7 +80,7 @@ def test_a_backup_on_a_path_is_restored_and_only_its_owner_reads_it(group, out):
     assert jobs_in(out / "new") == [JOB]
 
 
-def test_a_backup_goes_through_gzip(group, out):
+def test_a_backup_round_trips_through_a_gzip_file_object(group, out):
     with gzip.open(out / "backup.gz", "wb", compresslevel=1) as file:
         group.backup(file)
     with gzip.open(out / "backup.gz") as file:
@@ -86,7 +88,7 @@ def test_a_backup_goes_through_gzip(group, out):
     assert jobs_in(out / "new") == [JOB]
 
 
-def test_short_writes_and_reads_are_completed_in_the_calling_thread(group, out):
+def test_backups_work_with_files_that_transfer_only_part_of_each_chunk(group, out):
     class Narrow(Watched):
         def write(self, data):
             return super().write(data[:50_000])
@@ -100,7 +102,7 @@ def test_short_writes_and_reads_are_completed_in_the_calling_thread(group, out):
     assert set(file.threads) == {threading.get_ident()}
 
 
-def test_a_link_and_a_pipe_are_written_and_not_replaced(group, out):
+def test_a_backup_to_a_symlink_or_pipe_writes_through_it_without_replacing_it(group, out):
     (out / "link").symlink_to("target")
     group.backup(out / "link")
     assert (out / "link").is_symlink()
@@ -113,7 +115,7 @@ def test_a_link_and_a_pipe_are_written_and_not_replaced(group, out):
     assert (out / "pipe").is_fifo()
 
 
-def test_a_path_keeps_the_earlier_backup_when_the_disk_fails(group, out, monkeypatch):
+def test_a_disk_error_during_a_backup_keeps_the_previous_backup_file(group, out, monkeypatch):
     def fail(descriptor):
         raise OSError(errno.ENOSPC, "full")
 
@@ -137,7 +139,7 @@ def interrupt():
 
 @pytest.fixture
 def ctrl_c():
-    """A process that was started in the background ignores the signal."""
+    """Install Python's default SIGINT handler, because a background process ignores SIGINT."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     yield
     signal.signal(signal.SIGINT, before)
@@ -168,7 +170,7 @@ class SavesSlowly(Jobs):
         return super().save()
 
 
-def test_ctrl_c_ends_a_backup_that_waits_and_leaves_no_file(tmp_path, out, ctrl_c):
+def test_ctrl_c_aborts_a_waiting_backup_and_leaves_no_file(tmp_path, out, ctrl_c):
     with raft.Host(tmp_path / "old", **ALONE) as host:
         group = host.group(machine := SavesSlowly(interrupt))
         group.propose("job")
@@ -179,7 +181,7 @@ def test_ctrl_c_ends_a_backup_that_waits_and_leaves_no_file(tmp_path, out, ctrl_
         assert group.propose("next") == 2
 
 
-def test_a_cancelled_backup_that_waits_leaves_no_file(tmp_path, out):
+def test_a_backup_cancelled_while_it_waits_for_save_leaves_no_file(tmp_path, out):
     async def main():
         loop = asyncio.get_running_loop()
         async with aio.Host(tmp_path / "old", **ALONE) as host:
@@ -195,7 +197,7 @@ def test_a_cancelled_backup_that_waits_leaves_no_file(tmp_path, out):
     asyncio.run(main())
 
 
-def test_a_cancelled_call_returns_only_when_the_file_is_no_longer_in_use(tmp_path, backup, out):
+def test_cancelled_backup_or_restore_waits_until_file_io_ends(tmp_path, backup, out):
     async def cancel_in_second_use(call):
         is_inside, may_return = threading.Event(), threading.Event()
         file = Watched(backup, lambda: (is_inside.set(), may_return.wait(120)))
@@ -220,7 +222,7 @@ def test_a_cancelled_call_returns_only_when_the_file_is_no_longer_in_use(tmp_pat
     asyncio.run(main())
 
 
-def test_the_file_object_may_close_the_host_during_a_backup(tmp_path):
+def test_closing_the_host_from_the_backup_file_object_fails_the_backup(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(Jobs())
         group.propose(JOB)
@@ -234,7 +236,7 @@ def test_a_truncated_backup_is_refused(backup, out):
     assert os.listdir(out) == []
 
 
-def test_only_blocking_binary_files_are_accepted(group, out):
+def test_backup_and_restore_refuse_unsuitable_file_objects(group, out):
     class Stalled(io.RawIOBase):
         def write(self, data):
             return None
@@ -266,7 +268,7 @@ def test_a_state_machine_cannot_wait_for_a_backup(group):
         group.read(lambda _: group.backup(io.BytesIO()))
 
 
-def test_wrong_arguments_of_a_recovery_are_named(out):
+def test_recovery_type_errors_name_the_invalid_argument(out):
     with pytest.raises(TypeError, match="'reports' must be a list of str"):
         raft.recover_survivor(out, "one report")
     with pytest.raises(TypeError, match="'folder' must be"):

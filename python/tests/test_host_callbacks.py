@@ -1,4 +1,5 @@
-"""Host callbacks: their context, their snapshot files, and accidentally empty snapshots."""
+"""Tests of host callbacks: their `contextvars` context, their snapshot files, and snapshots that
+are empty by mistake."""
 
 import contextvars
 import decimal
@@ -51,7 +52,7 @@ class Changer(Jobs):
         pass
 
 
-def test_the_context_of_a_read_or_of_another_group_does_not_reach_a_command(host):
+def test_context_variables_of_a_read_or_another_group_do_not_leak_into_a_command(host):
     groups = host.groups({1: Changer(), 2: Changer()})
     for group in [*groups.values()] * 5:
         assert group.read(look_and_change) == UNTOUCHED
@@ -59,7 +60,7 @@ def test_the_context_of_a_read_or_of_another_group_does_not_reach_a_command(host
     assert [it.read(Jobs.save) for it in groups.values()] == [[UNTOUCHED] * 5] * 2
 
 
-def test_the_context_of_a_command_does_not_reach_the_next_one_in_its_batch(tmp_path):
+def test_context_variables_do_not_leak_between_commands_of_one_batch(tmp_path):
     with open_host(tmp_path) as host:
         group = host.group(Jobs())
         for _ in range(5):
@@ -68,13 +69,13 @@ def test_the_context_of_a_command_does_not_reach_the_next_one_in_its_batch(tmp_p
         assert host.group(Changer()).read(Jobs.save) == [UNTOUCHED] * 5
 
 
-def test_a_simulation_gives_each_call_its_own_context():
+def test_a_simulation_gives_each_callback_its_own_contextvars_context():
     with Simulation(Changer) as simulation:
         simulation.run(5, lambda group, _: group.propose("job"))
         assert set(simulation.group(1).read(Jobs.save)) == {UNTOUCHED}
 
 
-# The lifetime of snapshot files.
+# Tests of how long a snapshot file object stays usable.
 
 
 class Keeper(Jobs):
@@ -93,7 +94,7 @@ class Keeper(Jobs):
 
 
 @pytest.mark.parametrize("fails", [False, True])
-def test_the_file_is_closed_after_save_to_even_if_it_is_kept(host, fails):
+def test_the_snapshot_file_is_closed_after_save_to_even_if_still_referenced(host, fails):
     machine = Keeper()
     machine.fails = fails
     group = host.group(machine)
@@ -107,7 +108,7 @@ def test_the_file_is_closed_after_save_to_even_if_it_is_kept(host, fails):
         machine.file.write(b"late")
 
 
-def test_the_file_is_closed_after_restore_from_even_if_it_is_kept(host):
+def test_a_snapshot_file_kept_by_the_application_is_closed_after_restoring(host):
     group = host.group(Keeper())
     group.propose("job")
     group.snapshot()
@@ -118,7 +119,7 @@ def test_the_file_is_closed_after_restore_from_even_if_it_is_kept(host):
 
 
 @pytest.mark.parametrize("size", [1, 10_000])
-def test_a_wrapper_that_is_kept_after_save_to_is_flushed(host, size):
+def test_a_text_wrapper_of_the_snapshot_file_is_flushed_even_if_still_referenced(host, size):
     class Text(Jobs):
         def save_to(self, file):
             self.text = io.TextIOWrapper(file)
@@ -141,7 +142,9 @@ def test_a_simulation_closes_the_snapshot_file_after_the_callback():
             simulation.machine(1).file.write(b"late")
 
 
-# Snapshots that are empty because of a bug in the state machine.
+# The following tests use state machines that lose their state when they save it. For example,
+# `save` forgets to return the state. The classes below each have one such bug, and `decorated` is a
+# helper for defining them.
 
 
 def decorated(method):
@@ -213,7 +216,7 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize("machine", MISTAKES)
-def test_an_accidentally_empty_snapshot_fails_and_the_log_is_kept(host, machine):
+def test_taking_a_snapshot_fails_if_a_buggy_state_machine_saves_nothing(host, machine):
     group = host.group(machine())
     group.propose("job")
     with pytest.raises(raft.RaftError, match=MISTAKES[machine]):
@@ -302,7 +305,7 @@ def test_an_explicit_return_none_in_save_is_accepted(host):
     assert group.snapshot() == 1
 
 
-def test_a_save_that_returns_none_despite_attributes_logs_a_warning(host, caplog):
+def test_a_warning_is_logged_if_save_returns_none_for_a_machine_with_attributes(host, caplog):
     class Sorted(Jobs):
         def save(self):
             return self.jobs.sort()
@@ -314,7 +317,7 @@ def test_a_save_that_returns_none_despite_attributes_logs_a_warning(host, caplog
 
 
 @pytest.mark.parametrize("name", ["apply", "restore", "restore_from", "persist"])
-def test_a_method_that_is_a_generator_is_refused(host, name):
+def test_the_host_refuses_state_machine_methods_that_contain_yield(host, name):
     def method(*arguments):
         yield
 

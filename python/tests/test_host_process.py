@@ -119,7 +119,8 @@ def test_a_hung_state_machine_does_not_block_the_exit(tmp_path, command):
     assert "the host is not closed yet: a state machine, " in result.stderr
 
 
-# The state machine keeps running during interpreter shutdown, which `Slow` prolongs.
+# A program whose state machine keeps running during interpreter shutdown. The finaliser of its
+# class `Slow` makes the shutdown last longer.
 EXIT_DURING = """
     import atexit, contextlib
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -161,7 +162,7 @@ def test_an_exit_during_a_long_save_still_runs_the_programs_cleanup(tmp_path):
         ("group.read(work)", "print(end='.', file=sys.stderr, flush=True)"),
     ],
 )
-def test_ctrl_c_while_the_exit_waits_for_a_host_exits_cleanly(tmp_path, monkeypatch, call, work):
+def test_ctrl_c_while_exit_is_closing_a_host_exits_cleanly(tmp_path, monkeypatch, call, work):
     monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
     interrupt = """
     def interrupt():
@@ -177,7 +178,7 @@ def test_ctrl_c_while_the_exit_waits_for_a_host_exits_cleanly(tmp_path, monkeypa
 
 
 @pytest.mark.parametrize("held", ["Sum._raftcore_codec = Codec()", "command = 'fail'"])
-def test_files_are_flushed_at_exit_while_a_handle_holds_a_codec_or_exception(tmp_path, held):
+def test_open_files_are_flushed_at_exit_although_a_group_holds_python_objects(tmp_path, held):
     program = f"""
         import contextlib
         class Codec(raftcore.Codec):
@@ -194,7 +195,7 @@ def test_files_are_flushed_at_exit_while_a_handle_holds_a_codec_or_exception(tmp
     assert (tmp_path / "file").read_text() == "flushed"
 
 
-def test_a_daemon_thread_inside_a_codec_does_not_abort_the_exit(tmp_path):
+def test_the_process_exits_cleanly_while_a_daemon_thread_is_encoding(tmp_path):
     program = """
         class Codec(raftcore.Codec):
             def encode(self, value):
@@ -213,7 +214,7 @@ def test_a_daemon_thread_inside_a_codec_does_not_abort_the_exit(tmp_path):
     assert result.returncode == 0, result.stderr
 
 
-def test_a_late_exit_handler_opens_a_host(tmp_path):
+def test_a_host_can_be_opened_at_exit_after_raftcores_exit_handler_has_run(tmp_path):
     prefix = "import atexit; atexit.register(lambda: last_words())\n"
     program = """
         def last_words():
@@ -264,7 +265,7 @@ def test_a_host_that_is_used_while_it_closes_does_not_deadlock(tmp_path, user):
     assert (result.returncode, result.stderr) == (0, "")
 
 
-def test_a_waiting_founder_warns_even_without_logging_configuration(tmp_path):
+def test_waiting_for_initial_members_warns_even_if_logging_is_not_configured(tmp_path):
     program = """
         told = threading.Event()
         members = {1: "127.0.0.1:0", 2: "127.0.0.1:1", 3: "127.0.0.1:2"}
@@ -275,7 +276,7 @@ def test_a_waiting_founder_warns_even_without_logging_configuration(tmp_path):
     assert "waits for hosts [2, 3]" in run(tmp_path, program).stderr
 
 
-def test_a_forked_worker_keeps_neither_the_port_nor_the_folder(tmp_path):
+def test_a_forked_worker_holds_neither_the_hosts_port_nor_its_folder_lock(tmp_path):
     program = """
         import warnings
         warnings.simplefilter("ignore", DeprecationWarning)
@@ -380,7 +381,7 @@ def test_a_fork_handler_registered_before_the_import_does_not_deadlock(tmp_path)
     assert "ForkedError" in result.stderr
 
 
-def test_a_forked_child_exits_its_parents_asyncio_host_and_opens_its_own(tmp_path):
+def test_a_forked_child_can_leave_the_parents_async_host_and_open_its_own(tmp_path):
     program = """
         async def use(host):
             async with host:

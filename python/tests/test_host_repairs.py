@@ -68,7 +68,7 @@ def digest(value):
 
 
 def ring(names):
-    """Every node refers to every other one."""
+    """Build a cyclic structure in which every object refers to all the others."""
     nodes = {name: {"name": name} for name in names}
     for node in nodes.values():
         node["peers"] = dict(nodes)
@@ -109,14 +109,14 @@ def test_different_values_have_different_digests():
 
 
 def test_the_digest_format_is_stable():
-    """Members with different releases compare digests with each other."""
+    """The format must not change, because members on different releases compare their digests."""
     assert (
         digest({"b": {2, 1.5}, "ä": (None, [b"x"])})
         == rb"dict('value':dict('\xe4':tuple(None,list(b'x')),'b':set(0x2,1.5)))"
     )
 
 
-def test_a_container_that_is_shared_many_times_is_written_once():
+def test_the_digest_visits_a_heavily_shared_container_only_once():
     levels = [[]]
     for _ in range(5000):
         levels.append([levels[-1], levels[-1]])
@@ -150,7 +150,7 @@ def test_state_digest_selects_the_data_that_verify_compares():
     assert [digest_of(machine), digest_of(machine)] == [b"set(0x1,0x2)", b"as they are"]
 
 
-def test_a_member_whose_digest_fails_is_reported_as_silent_and_keeps_running(tmp_path, caplog):
+def test_an_exception_in_state_digest_does_not_stop_the_member(tmp_path, caplog):
     class Broken(Jobs):
         def state_digest(self):
             raise KeyError("no digest")
@@ -203,7 +203,8 @@ def stopped(group):
 
 
 class Tolerant(Stock):
-    """Applies every command, and records batch ends, where the host calls `next_deadline`."""
+    """A state machine that accepts every command, and records where each batch ends (the host then
+    calls `next_deadline`)."""
 
     def __init__(self):
         super().__init__()
@@ -217,15 +218,16 @@ class Tolerant(Stock):
 
 
 def folder_with(tmp_path, command):
-    """Return a folder whose log has `command` as the third of five commands in one batch."""
+    """Return a data folder whose log holds five commands, with `command` as the third. The second,
+    third and fourth commands are in one batch."""
 
     options = {"members": free_addresses(2), "timeout": 60}
 
     async def propose_together():
         async with aio.Host(tmp_path / "1", id=1, **options) as host:
             group = await host.group(machine := Tolerant())
-            # The proposals queue up, because the group has no leader until its second founder
-            # starts.
+            # The proposals queue up, because the new group has no leader until its second initial
+            # member starts.
             calls = asyncio.gather(*map(group.propose, ["a", "b", command, "d", "e"]))
             await asyncio.sleep(0)
             async with aio.Host(tmp_path / "2", id=2, **options) as other:
@@ -238,7 +240,7 @@ def folder_with(tmp_path, command):
     return tmp_path / "1"
 
 
-def test_a_command_that_fails_inside_a_batch_is_named_and_skipped(tmp_path):
+def test_status_reports_the_failed_command_of_a_batch_and_skip_command_skips_it(tmp_path):
     command = {"take": "missing", "for": Order({"a"}, 0.5)}
     with raft.Host(folder_with(tmp_path, command), **ALONE) as host:
         group = host.group(Stock())
@@ -251,7 +253,7 @@ def test_a_command_that_fails_inside_a_batch_is_named_and_skipped(tmp_path):
         assert group.read(lambda stock: stock.taken) == [1, 2, 4, 5]
 
 
-def test_a_command_that_the_codec_cannot_decode_is_named_and_shown_as_bytes(tmp_path):
+def test_an_undecodable_command_is_reported_by_its_index_and_as_raw_bytes(tmp_path):
     with raft.Host(folder_with(tmp_path, Order(set())), **ALONE) as host:
         group = host.group(StockWithoutOrders())
         assert stopped(group).failed_command == 3
@@ -260,7 +262,7 @@ def test_a_command_that_the_codec_cannot_decode_is_named_and_shown_as_bytes(tmp_
         assert "skip" not in group.status().stopped
 
 
-def test_no_command_of_a_batch_is_blamed_when_next_deadline_fails(tmp_path):
+def test_an_error_while_computing_the_next_deadline_reports_no_failed_command(tmp_path):
     with raft.Host(folder_with(tmp_path, {"due": "soon"}), **ALONE) as host:
         group = host.group(Stock())
         status = stopped(group)
@@ -268,7 +270,7 @@ def test_no_command_of_a_batch_is_blamed_when_next_deadline_fails(tmp_path):
         assert status.failed_command is None
 
 
-def test_a_failed_on_deadline_is_reported_as_an_empty_command(tmp_path):
+def test_a_failing_deadline_callback_is_reported_as_an_empty_command(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(Stock())
         group.propose({"due": 1})

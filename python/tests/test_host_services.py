@@ -30,12 +30,12 @@ def host(tmp_path):
         yield host
 
 
-def test_both_hosts_declare_the_same_options():
+def test_blocking_and_asyncio_hosts_declare_the_same_options():
     blocking = inspect.signature(raft.Host).parameters
     assert {"path", *typing.get_type_hints(_Options)} == set(blocking)
 
 
-def test_both_groups_have_the_same_calls_with_the_same_parameters():
+def test_blocking_and_asyncio_groups_have_the_same_methods_and_parameters():
     def calls(kind):
         methods = inspect.getmembers(kind, callable)
         return {
@@ -56,13 +56,13 @@ def test_a_status_as_json_has_the_values_of_its_fields(tmp_path):
     assert [member["address"] for member in shown["members"]] == [status.members[0].address]
 
 
-def test_a_retried_request_matches_regardless_of_set_order(host):
+def test_a_retry_is_recognised_even_if_its_set_iterates_differently(host):
     group, one, other = host.group(Jobs()), {0, 8}, {8, 0} - {0} | {0}
     assert list(one) != list(other)
     assert group.propose_once("id", one) == group.propose_once(b"id", other) == 1
 
 
-def test_a_request_id_reused_for_another_command_sets_is_request_id_reused(host):
+def test_reusing_a_request_id_raises_an_error_marked_as_reuse(host):
     group = host.group(Jobs())
     group.propose_once("id", "a")
     with pytest.raises(raft.UsageError) as reused:
@@ -110,7 +110,7 @@ def test_an_invalid_next_deadline_result_stops_the_member(host, due):
         alarm.set(due)
 
 
-def test_one_of_the_two_timer_methods_alone_does_not_enable_timers(host, caplog):
+def test_defining_only_one_of_next_deadline_and_on_deadline_enables_no_timers(host, caplog):
     class Older(Jobs):
         def next_deadline(self, job):
             raise AssertionError
@@ -132,7 +132,8 @@ def test_a_hung_read_times_out_and_blocks_no_other_group(host):
 
 
 def store_group(host, id):
-    """Create a stored group: only an existing group calls its state machine while it opens."""
+    """Create a group on disk, and close it. A call to `host.group()` runs methods of the state
+    machine only if the group already exists. Tests use this helper to trigger those methods."""
     group = host.group(Jobs(), id=id)
     group.barrier()
     group.close()
@@ -148,7 +149,7 @@ def test_a_read_function_cannot_wait_for_its_host(host):
         group.read(lambda jobs: group.propose("inner"))
 
 
-def test_a_read_function_that_never_runs_and_a_closed_machine_are_released(host):
+def test_a_timed_out_read_function_and_a_closed_state_machine_are_freed(host):
     class Function:
         def __call__(self, jobs):
             raise AssertionError
@@ -163,12 +164,13 @@ def test_a_read_function_that_never_runs_and_a_closed_machine_are_released(host)
     end = time.monotonic() + 60
     while left:
         assert time.monotonic() < end
-        # Any native call makes PyO3 release the references that other threads have dropped.
+        # PyO3 defers releasing the Python references that other threads have dropped. Any call into
+        # the native module releases them, so make one.
         host.metrics()
         gc.collect()
 
 
-def test_a_thread_of_the_pool_releases_its_locals_when_it_ends(tmp_path):
+def test_a_host_pool_thread_releases_its_thread_locals_when_it_exits(tmp_path):
     local, left = threading.local(), weakref.WeakSet()
 
     class Machine(Jobs):
@@ -184,7 +186,7 @@ def test_a_thread_of_the_pool_releases_its_locals_when_it_ends(tmp_path):
         time.sleep(0.01)
 
 
-def test_a_group_whose_opening_was_interrupted_is_returned_by_the_next_call(host):
+def test_retrying_an_interrupted_group_open_requires_the_same_state_machine(host):
     main, may_return = threading.get_ident(), threading.Event()
 
     class Slow(Jobs):
@@ -206,7 +208,7 @@ def test_a_group_whose_opening_was_interrupted_is_returned_by_the_next_call(host
     assert host.group(slow).propose("a") == 1
 
 
-def test_a_failed_groups_call_names_the_cause_and_leaves_no_group_open(host):
+def test_a_failure_to_open_several_groups_names_the_cause_and_leaves_none_open(host):
     class Broken(Jobs):
         def persisted(self):
             raise ZeroDivisionError
@@ -270,7 +272,8 @@ def test_leader_work_that_failed_starts_again_in_the_next_term(tmp_path, caplog)
         raise ZeroDivisionError
 
     options = {"members": free_addresses(2), "first_start": "found", "timeout": 60}
-    # The timeout exceeds the pauses of a busy machine, so only the test changes the leader.
+    # Use an election timeout longer than any pause of a busy machine, so that leadership changes
+    # only when the test transfers it.
     options["election_timeout"] = 5
     with (
         raft.Host(tmp_path / "1", id=1, **options) as one,
@@ -317,7 +320,7 @@ def test_the_leader_task_has_finished_when_lead_returns(tmp_path, end):
 
 @pytest.mark.parametrize("failure", [ZeroDivisionError, SystemExit])
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnhandledThreadExceptionWarning")
-def test_the_only_voter_starts_failed_work_again_in_a_later_term(host, failure):
+def test_a_sole_voter_restarts_failed_leader_work_in_a_later_term(host, failure):
     terms = queue.SimpleQueue()
 
     def work(term, stop):
@@ -329,7 +332,7 @@ def test_the_only_voter_starts_failed_work_again_in_a_later_term(host, failure):
 
 
 @pytest.mark.parametrize("failure", [ZeroDivisionError, asyncio.CancelledError])
-def test_the_only_voter_starts_a_failed_task_again_in_a_later_term(tmp_path, failure):
+def test_a_sole_voter_restarts_a_failed_asyncio_leader_task_in_a_later_term(tmp_path, failure):
     async def main():
         terms = asyncio.Queue()
 
@@ -361,7 +364,8 @@ def test_cancelled_reads_free_their_queue_slots(tmp_path):
 
 
 class Stalling:
-    """A fake group whose `watch_leadership` times out, both before and during a term."""
+    """A fake group whose `watch_leadership` times out twice: once before the member becomes leader,
+    and once while it is leader."""
 
     def __init__(self):
         overdue = raft.OutcomeUnknown("the host does not answer")
@@ -376,7 +380,7 @@ class Stalling:
         return future
 
 
-def test_leader_work_survives_a_stalled_host():
+def test_leader_work_keeps_following_leadership_after_the_host_times_out():
     terms = queue.SimpleQueue()
     with LeaderWork(Stalling(), lambda term, stop: terms.put(term)):
         assert [terms.get(timeout=60), terms.get(timeout=60)] == [3, 4]
@@ -412,14 +416,14 @@ def test_reusing_a_state_machine_object_is_refused(host):
     assert host.group(unused).read(lambda it: it.jobs) == used.jobs == ["a"]
 
 
-def test_state_machine_reuse_that_earlier_releases_allowed_only_warns(host, caplog):
+def test_sharing_a_state_machine_between_two_groups_only_warns(host, caplog):
     host.group(shared := Jobs(), id=1)
     host.group(shared, id=2)
     assert "make a new state machine" in caplog.text
 
 
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
-def test_a_coroutine_function_is_refused_where_a_thread_would_call_it(host, tmp_path, caplog):
+def test_async_def_callbacks_are_refused_and_an_async_on_event_only_warns(host, tmp_path, caplog):
     async def never(*arguments):
         pass
 
@@ -429,12 +433,13 @@ def test_a_coroutine_function_is_refused_where_a_thread_would_call_it(host, tmp_
             host.group(kind())
     with pytest.raises(TypeError, match=r"'work' .* `async def`"):
         host.group(Jobs()).lead(never)
-    # An earlier release accepted this callback, so it must not raise.
+    # An earlier release accepted an `async def` function as `on_event`, so the host must only warn,
+    # and not raise.
     raft.Host(tmp_path / "other", on_event=never, **ALONE).close()
     assert "'on_event' runs in a thread" in caplog.text
 
 
-def test_wrong_arguments_of_groups_are_named(host):
+def test_opening_groups_with_a_wrong_type_says_what_is_wrong(host):
     with pytest.raises(TypeError, match="'machines' must be a mapping"):
         host.groups([Jobs()])
     with pytest.raises(TypeError, match="'members' must be a mapping"):
@@ -443,7 +448,7 @@ def test_wrong_arguments_of_groups_are_named(host):
         host.groups({1: Jobs})
 
 
-def test_a_failure_of_the_leaders_work_names_its_group(host, caplog):
+def test_an_exception_in_leader_work_is_logged_with_the_group_id(host, caplog):
     began = threading.Event()
 
     def work(term, stop):

@@ -1,4 +1,5 @@
-"""A group whose members all run this release keeps the shared containers of its state."""
+"""Tests of a state that refers to the same container more than once. Snapshots must preserve that
+sharing if all members run the current release."""
 
 import copy
 import threading
@@ -35,7 +36,7 @@ class FrozenJobs(Jobs):
 
 
 @pytest.mark.parametrize("kind", [Jobs, FrozenJobs])
-def test_a_restored_member_changes_a_shared_container_as_the_others_do(tmp_path, kind):
+def test_a_shared_container_stays_shared_on_a_member_restored_from_a_snapshot(tmp_path, kind):
     members, events = free_addresses(2), []
 
     def start(id, **options):
@@ -46,7 +47,8 @@ def test_a_restored_member_changes_a_shared_container_as_the_others_do(tmp_path,
         one = first.group(jobs := kind())
         with start(2, on_event=events.append) as second:
             second.group(kind())
-            # Wait for several snapshots, so that the last one uses the new format version.
+            # Wait for several snapshots, so that the last one is taken after the group has switched
+            # to the newer format version.
             while sum(event.kind == "snapshot" for event in events) < 5:
                 assert len(jobs.queue) < 5000
                 jobs.add(len(jobs.queue))
@@ -59,7 +61,7 @@ def test_a_restored_member_changes_a_shared_container_as_the_others_do(tmp_path,
 
 
 @pytest.mark.parametrize("entries", [1, 2])
-def test_the_first_snapshot_of_a_new_group_keeps_a_shared_container(tmp_path, caplog, entries):
+def test_first_snapshot_preserves_two_references_to_one_container(tmp_path, caplog, entries):
     def start(**options):
         return raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, timeout=30, **options)
 

@@ -54,7 +54,7 @@ class Noting(raft.StateMachine):
 METHODS = {"persisted", "apply", "on_deadline", "read", "save", "restore", "__del__"}
 
 
-def test_a_single_thread_runs_every_method_and_keeps_its_local_values(tmp_path):
+def test_single_thread_runs_all_methods_on_one_thread_and_keeps_its_thread_locals(tmp_path):
     seen = []
     with raft.Host(tmp_path, single_thread=True, **ALONE) as host:
         for id in (1, 2, 1):
@@ -68,7 +68,7 @@ def test_a_single_thread_runs_every_method_and_keeps_its_local_values(tmp_path):
     assert len({thread for _, thread in seen}) == 1
 
 
-def test_the_asyncio_host_supports_single_thread(tmp_path):
+def test_an_asyncio_host_can_run_all_state_machines_on_one_thread(tmp_path):
     seen = []
 
     async def main():
@@ -130,7 +130,7 @@ def test_a_wrong_thread_error_suggests_single_thread(tmp_path, call):
     machine.db.close()
 
 
-def test_an_unrelated_error_does_not_suggest_single_thread(tmp_path):
+def test_an_error_unrelated_to_threads_has_no_advice_to_use_single_thread(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host, pytest.raises(ZeroDivisionError) as caught:
         host.group(Noting([])).read(lambda _: 1 / 0)
     assert not hasattr(caught.value, "__notes__")

@@ -13,7 +13,8 @@ import raftcore as raft
 
 
 def write_certificate(path, issuer=None):
-    """Write the certificate and key of a CA, or of a local host that `issuer` signs."""
+    """Write a certificate and its key: for a CA if `issuer` is None, and otherwise for a host on
+    127.0.0.1, signed by `issuer`."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, path.name)])
     issuer_name, issuer_key = issuer or (name, key)

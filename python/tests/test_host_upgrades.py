@@ -1,4 +1,4 @@
-"""Versions of a state machine, on real hosts and in the test kit."""
+"""Tests of state machine versions, on real hosts and in `raftcore.testing.Simulation`."""
 
 import random
 
@@ -81,7 +81,7 @@ def test_the_version_survives_a_restore_that_replaces_the_attributes(tmp_path):
             host.group(Euros())
 
 
-def test_save_and_restore_see_the_version(tmp_path):
+def test_a_state_machine_knows_its_version_while_saving_and_restoring(tmp_path):
     seen = []
 
     class Watched(Cents):
@@ -102,7 +102,7 @@ def test_save_and_restore_see_the_version(tmp_path):
     assert seen == [("save", 2), ("restore", 2)]
 
 
-def test_an_exception_in_on_version_stops_the_member_and_is_the_cause(tmp_path):
+def test_a_failed_upgrade_chains_the_exception_from_the_state_machine(tmp_path):
     class Broken(Cents):
         def on_version(self, version):
             raise KeyError("cents")
@@ -137,7 +137,7 @@ def test_an_invalid_machine_version_logs_a_warning(tmp_path, caplog, value):
     assert "Older supports only version 1" in caplog.text
 
 
-def test_an_async_on_version_is_refused(tmp_path):
+def test_the_callback_for_version_changes_must_not_be_async(tmp_path):
     class Wrong(Cents):
         async def on_version(self, version):
             pass

@@ -1,7 +1,8 @@
-"""Imports in python/raftcore and python/src point one way, and form no cycle.
+"""Tests that modules in python/raftcore and python/src import only from allowed layers, and form no
+import cycle.
 
-Every import counts, also inside a function or under TYPE_CHECKING. The stubs are exempt: they
-describe the one native module, which returns objects of both the core and the host.
+Every import counts, even one inside a function or under TYPE_CHECKING. The `.pyi` stubs are exempt,
+because they describe the single native module, which returns objects of both the core and the host.
 """
 
 import ast
@@ -57,7 +58,8 @@ def rust_layer(file):
 
 
 def rust_imports(file):
-    """Yield the file that each path with `crate`, `super` or `self` refers to."""
+    """Yield the source files that a Rust file refers to through paths that start with `crate`,
+    `super` or `self`."""
     text = re.sub(r"//.*", "", file.read_text(encoding="utf-8"))
     own = file.parent if file.stem in ("mod", "lib") else file.with_suffix("")
     for start, names, group in re.findall(r"\b(crate|super|self)((?:::\w+)*)::(\{[^}]*|\w+)", text):
@@ -77,7 +79,7 @@ def rust_graph():
 @pytest.mark.parametrize("graph", [python_graph, rust_graph])
 def test_imports_form_no_cycle(graph):
     imports = graph()
-    assert sum(map(len, imports.values())) > len(imports), "the imports were not found"
+    assert sum(map(len, imports.values())) > len(imports), "the scan found too few imports"
     graphlib.TopologicalSorter(imports).prepare()
 
 
@@ -95,7 +97,8 @@ def test_imports_point_to_lower_layers(graph, layer):
 
 
 def test_native_code_calls_only_python_modules_of_its_layer_or_below():
-    """Native test helpers may also call `raftcore.testing`."""
+    """As an exception to the layer rule, Rust code may import `raftcore.testing`, which its test
+    helpers need."""
     for file in RUST.rglob("*.rs"):
         for name in re.findall(r'import\("(raftcore[\w.]*)"', file.read_text(encoding="utf-8")):
             module = python_file(PROJECT / name.replace(".", "/"))

@@ -144,7 +144,8 @@ def test_writes_are_served_while_a_snapshot_is_made(start, tmp_path):
     status = node.status()
     assert status["keys"] == count
     assert status["first_index"] > 1
-    # The snapshot must have the state at its index, without later writes.
+    # The snapshot must hold the state as of its own index, without the writes that were applied
+    # later.
     node.kill()
     assert status["snapshot_index"] < status["applied"]
 
@@ -158,7 +159,7 @@ def test_a_few_changes_do_not_trigger_a_snapshot_of_a_large_store(start):
             time.sleep(0.05)
         assert node.status()["snapshots"]["made"] == made
 
-    # Snapshots are due after 8 and after 18 of these writes.
+    # The first snapshot is due after 8 of the large writes in this loop, and the second after 18.
     for i in range(22):
         assert node.ask("PUT", f"/large-{i}", b"x" * 1_000_000).status == 204
     wait_for(2)
@@ -177,7 +178,7 @@ def test_a_client_that_stalls_mid_request_is_disconnected(start):
         assert b" 408 " in stream.recv(65536).partition(b"\r\n")[0]
 
 
-def test_the_secret_is_sent_to_no_other_address(start, tmp_path):
+def test_the_cluster_secret_is_not_sent_to_a_redirect_target(start, tmp_path):
     (tmp_path / "secret").write_text("the-secret")
     received = []
 

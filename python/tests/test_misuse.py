@@ -132,7 +132,8 @@ def test_advancing_an_unpersisted_ready_is_refused(leader):
     for _ in range(3):
         error = unchanged(node, lambda: node.advance(ready), raft.ReadyOrderError)
         assert "not in the storage" in str(error)
-    # The same Ready is still outstanding, and advances once it is persisted.
+    # After the refused `advance`, the Ready is still outstanding, and can be advanced once it is
+    # persisted.
     leader.storage.persist(ready)
     node.advance(ready)
     leader.settle()
@@ -247,7 +248,8 @@ def test_a_storage_exception_leaves_the_node_unchanged():
 
     storage.hook = hook
     for _ in range(2):
-        # `status` reads the storage too, so it is compared with the failure hook disabled.
+        # A failed `advance` can be retried with the same Ready. This test does not compare
+        # `node.status()` before and after, because `status` also reads the failing storage.
         with pytest.raises(raft.StorageError) as caught:
             node.advance(ready)
         assert type(caught.value.__cause__) is Broken
@@ -287,7 +289,7 @@ def test_invalid_results_from_a_storage_raise_an_error(method, lie):
         raft.RawNode(raft.Config(id=1), storage)
 
 
-def test_a_storage_that_turns_inconsistent_faults_at_most_its_own_node():
+def test_a_storage_that_becomes_inconsistent_does_not_crash_the_process():
     storage = PythonStorage([1, 2])
     node = raft.RawNode(raft.Config(id=1, seed=1), storage)
     storage.last_index = lambda: 10**9
@@ -370,7 +372,7 @@ def test_many_threads_can_use_one_node(leader):
     assert len(leader.applied[1]) == 200
 
 
-def test_a_thread_waits_while_another_is_in_the_storage():
+def test_a_node_call_waits_while_another_thread_is_in_a_storage_method():
     storage = PythonStorage()
     group = Group([1], storage=lambda: storage)
     node = group.elect()
@@ -437,7 +439,7 @@ def test_a_panic_becomes_an_ordinary_exception(leader, capfd):
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_a_forked_node_belongs_to_the_parent(leader):
+def test_a_node_raises_forked_error_in_a_child_and_keeps_working_in_the_parent(leader):
     reader, writer = os.pipe()
     child = os.fork()
     if child == 0:

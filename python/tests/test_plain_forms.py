@@ -1,4 +1,5 @@
-"""The encoding of plain values: shared containers, other libraries, and format version 1."""
+"""Tests of the encoding of built-in Python values: containers referenced twice, MessagePack from
+other libraries, and compatibility with format version 1."""
 
 import io
 import sys
@@ -47,7 +48,7 @@ def test_any_graph_of_lists_round_trips(edges):
     assert [[numbers[id(target)] for target in node] for node in back] == edges
 
 
-def test_save_to_and_restore_from_keep_shared_containers():
+def test_a_shared_container_stays_shared_after_saving_and_restoring_the_state():
     saved, other, file = Jobs(), Jobs(), io.BytesIO()
     saved.jobs = [{}] * 2
     saved.save_to(file)
@@ -55,7 +56,7 @@ def test_save_to_and_restore_from_keep_shared_containers():
     assert other.jobs[0] is other.jobs[1]
 
 
-def test_format_version_1_duplicates_shared_containers_and_reports_it():
+def test_encoding_in_format_1_duplicates_and_reports_a_list_used_twice():
     shared = [1]
     data, copied = _encode_state([[], shared, shared], 1)
     assert data == MARK + b"\x93\x90\x91\x01\x91\x01"
@@ -63,7 +64,7 @@ def test_format_version_1_duplicates_shared_containers_and_reports_it():
     assert _encode_state([[1], [1], (), ()], 1)[1] is None
 
 
-def test_a_back_reference_has_a_stable_encoding_and_is_refused_in_a_command():
+def test_only_a_snapshot_may_encode_a_repeated_list_as_a_reference():
     data = MARK + b"\x92\x90\xc7\x01\x05\x01"
     assert _encode_state([[]] * 2, 2)[0] == data
     with pytest.raises(raft.DecodeError, match="reference"):
@@ -103,7 +104,7 @@ def test_data_from_hosts_of_format_version_1_is_decoded():
         ("c70cff1dcd6500fffffffffffffffe", -1.5),
     ],
 )
-def test_messagepack_from_other_libraries_is_accepted_from_format_version_2(data, value):
+def test_decoding_alternative_messagepack_encodings_requires_format_version_2(data, value):
     data = MARK + bytes.fromhex(data)
     assert _decode(data) == _decode(data, 2) == value
     with pytest.raises(raft.DecodeError, match="format version 1"):
@@ -114,7 +115,7 @@ def test_an_integer_of_64_bits_is_standard_messagepack():
     assert _encode(2**64 - 1) == MARK + b"\xcf" + b"\xff" * 8
 
 
-@pytest.mark.skipif(sys.platform != "linux" or sys.maxsize < 2**32, reason="it would take memory")
+@pytest.mark.skipif(sys.platform != "linux" or sys.maxsize < 2**32, reason="may allocate 4 GiB")
 def test_a_length_of_4_gib_is_refused():
     # The memory of this buffer is never touched, so it is never really allocated.
     with pytest.raises(ValueError, match="4 GiB"):

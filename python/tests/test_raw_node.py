@@ -110,7 +110,7 @@ def test_a_group_is_bootstrapped():
         group.nodes[1].bootstrap(peers)
 
 
-def test_a_ready_stays_valid(group):
+def test_a_ready_stays_readable_after_advance_and_after_its_node_is_closed(group):
     node = group.elect()
     node.propose(b"kept")
     ready = node.ready()
@@ -190,7 +190,7 @@ def test_a_storage_written_in_python_works_like_memory_storage():
         node.propose(b"%d" % n)
     group.settle()
     assert group.applied[3] == [b"%d" % n for n in range(20)]
-    # A restart reads everything again.
+    # A restarted node reads its hard state and entries back from the Python storage.
     storage = group.storages[3]
     again = raft.RawNode(raft.Config(id=3, seed=3, applied=5), storage)
     assert again.status().commit == storage.hard_state.commit

@@ -1,4 +1,5 @@
-"""Restarts from the application's own state, and recovery from a lost quorum."""
+"""Tests of restarting a node on state that the application has stored itself, and of recovery from
+a lost quorum."""
 
 import asyncio
 
@@ -11,7 +12,7 @@ from raftcore import threading as raft_threading
 
 
 def survivor_storage():
-    """The storage of one of three members, which has an applied entry."""
+    """Return the storage of one member of a three-member group. The member has applied an entry."""
     group = Group()
     group.elect().propose(b"before")
     group.settle()
@@ -59,7 +60,8 @@ def test_the_asyncio_and_threading_nodes_recover_a_lost_quorum_at_start():
 
 
 def founder_storage():
-    """A single-member group that added a member. The stored membership predates that change."""
+    """Return a storage whose stored membership has only member 1, and whose log has a committed
+    change that adds member 2."""
     change = raft.ConfChange(raft.ConfChangeKind.ADD_VOTER, 2)
     kind = raft.EntryKind.CONF_CHANGE
     entries = [raft.Entry(1, 1), raft.Entry(1, 2, change.encode(), kind)]
@@ -78,7 +80,7 @@ def test_a_restart_takes_later_membership_changes_from_the_log():
         raft.RawNode(config.replace(membership_index=9), founder_storage())
 
 
-def test_the_nodes_for_asyncio_and_threads_restart_with_all_members():
+def test_asyncio_and_threading_nodes_restart_with_all_members():
     config = raft.Config(id=1, applied=2, membership_index=0)
 
     async def main():
@@ -90,14 +92,15 @@ def test_the_nodes_for_asyncio_and_threads_restart_with_all_members():
         assert node.status().conf_state.voters == (1, 2)
 
 
-def test_a_change_that_a_restart_takes_from_the_log_is_logged(caplog):
+def test_a_node_warns_if_it_must_rebuild_its_membership_from_the_log(caplog):
     raft.RawNode(raft.Config(id=1, applied=2, membership_index=0), founder_storage())
     assert "took the membership changes at index 2 from the log" in caplog.text
 
 
 @pytest.fixture(params=["memory", "durable"])
 def before_change(request, tmp_path):
-    """A storage with the members (1,) whose log has the committed addition of 2, at index 2."""
+    """A storage whose stored membership has only member 1. Its log has a committed entry at index 2
+    that adds member 2."""
     if request.param == "memory":
         yield founder_storage()
         return
@@ -113,7 +116,7 @@ def before_change(request, tmp_path):
         yield storage
 
 
-def test_a_snapshot_after_a_veto_keeps_the_released_behaviour_and_warns(before_change, caplog):
+def test_taking_a_snapshot_warns_of_an_unapplied_membership_change(before_change, caplog):
     is_durable = isinstance(before_change, raft.DurableStorage)
     voters, verb = ((1,), "leaves out") if is_durable else ((1, 2), "took")
     assert before_change.create_snapshot(2, b"state").conf_state.voters == voters
@@ -121,7 +124,8 @@ def test_a_snapshot_after_a_veto_keeps_the_released_behaviour_and_warns(before_c
 
 
 def add_learners(storage, *, stores):
-    """Let a node add the learners 2 and 3 at these indexes, and veto 4."""
+    """Add the learners 2 and 3 at log indexes 2 and 3. Also commit the addition of learner 4, but
+    do not apply it."""
     node = raft.RawNode(raft.Config(id=1), storage)
     node.campaign()
     for learner in (None, 2, 3, 4):
@@ -149,7 +153,7 @@ def test_a_durable_snapshot_has_the_nodes_membership_at_its_index(tmp_path, capl
         assert ("leaves out" in caplog.text) is not stores
 
 
-def test_a_snapshot_with_a_later_membership_logs_a_warning(tmp_path, caplog):
+def test_creating_a_snapshot_warns_if_the_membership_changed_after_its_index(tmp_path, caplog):
     with raft.DurableStorage(tmp_path / "log", voters=[1]) as storage:
         add_learners(storage, stores=True)
     memory = raft.MemoryStorage(voters=[1])
@@ -161,7 +165,7 @@ def test_a_snapshot_with_a_later_membership_logs_a_warning(tmp_path, caplog):
             assert "may contain the later change" in caplog.text
 
 
-def test_an_older_snapshot_does_not_roll_back_the_members_of_a_restart():
+def test_an_older_snapshot_does_not_roll_back_the_membership_on_restart():
     storage = raft.MemoryStorage(voters=[1])
     add_learners(storage, stores=True)
     storage.create_snapshot(1, b"", raft.ConfState([1]))
@@ -169,7 +173,7 @@ def test_an_older_snapshot_does_not_roll_back_the_members_of_a_restart():
     assert node.status().conf_state.learners == (2, 3)
 
 
-def test_a_node_compacts_with_the_members_of_the_given_index(caplog):
+def test_compact_stores_the_membership_as_of_the_given_index(caplog):
     storage = raft.MemoryStorage(voters=[1])
     add_learners(storage, stores=True)
     config = raft.Config(id=1, applied=4, membership_index=4)
@@ -185,7 +189,7 @@ def test_a_node_compacts_with_the_members_of_the_given_index(caplog):
     assert asyncio.run(main()) == [(2, 3), (2, 3, 5)]
 
 
-def test_a_snapshot_has_the_membership_that_was_set_after_a_veto(before_change, caplog):
+def test_a_snapshot_omits_a_membership_change_that_the_application_declined(before_change, caplog):
     index = [2] if isinstance(before_change, raft.DurableStorage) else []
     node = raft.RawNode(raft.Config(id=1), before_change)
     node.advance(node.ready())
@@ -195,7 +199,7 @@ def test_a_snapshot_has_the_membership_that_was_set_after_a_veto(before_change, 
     assert "from the log" not in caplog.text
 
 
-def test_a_membership_that_was_set_before_an_applied_change_does_not_hide_it(caplog):
+def test_a_snapshot_includes_a_membership_change_that_was_applied_but_not_stored(caplog):
     storage = founder_storage()
     node = raft.RawNode(raft.Config(id=1), storage)
     ready = node.ready()

@@ -1,6 +1,7 @@
-"""Replays the simulator's recorded schedules, and expects byte-identical outputs.
+"""Replays sequences of node calls ("schedules") that the Rust simulator recorded, and expects
+byte-identical outputs.
 
-The format is described in raft-sim/SCHEDULES.md.
+The file format of a recorded schedule is described in raft-sim/SCHEDULES.md.
 """
 
 import os
@@ -47,7 +48,8 @@ class Hash:
 
 
 class FailingStorage:
-    """A storage whose reads can be made to fail. It also exercises storages in Python."""
+    """A wrapper of MemoryStorage whose reads can be made to fail. It also tests how a node calls a
+    storage that is written in Python."""
 
     def __init__(self):
         self.memory = raft.MemoryStorage()
@@ -98,7 +100,8 @@ def persist(memory, work):
 
 
 def outcome(call):
-    """Return the outcome of a call as the code that is hashed, and the call's result."""
+    """Run `call`, and return a numeric outcome code for the output hash, together with the call's
+    result."""
     try:
         return 0, call()
     except (raft.InvalidMessage, raft.DecodeError):
@@ -106,7 +109,9 @@ def outcome(call):
     except (raft.ProposalDropped, raft.NotLeader):
         return 2, None
     except raft.ConfChangeRefused as error:
-        # A replaced change counts as accepted: the log has an empty entry instead.
+        # Code 3 means a usage error, and code 0 means that the call was accepted. Only an invalid
+        # membership change is a usage error. For any other refusal, the node appends an empty entry
+        # instead of the change. That counts as accepted.
         return 3 if error.reason is raft.ConfChangeRefusal.INVALID else 0, None
     except raft.UsageError:
         return 3, None
@@ -282,7 +287,7 @@ def schedules() -> list[Path]:
     return sorted(Path(folder).glob("*.txt"))
 
 
-def test_the_recorded_schedules_give_the_same_hashes(schedules: list[Path]) -> None:
+def test_each_schedule_reproduces_its_recorded_output_hash(schedules: list[Path]) -> None:
     assert len(schedules) >= 8
     for path in schedules:
         check_schedule(path)
@@ -293,7 +298,8 @@ def check_schedule(path: Path) -> None:
     assert first == "raft-schedule 2"
     needed = set(needs.split()[1:])
     assert needed <= CAN
-    # Only a custom storage can inject read failures.
+    # Use MemoryStorage (`plain`) unless the schedule injects storage failures, which need
+    # FailingStorage.
     replay = Replay(plain=not needed & {"reads-fail", "snapshot-busy"})
     for line in lines:
         command, *words = line.split(" ")

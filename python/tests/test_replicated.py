@@ -32,7 +32,7 @@ class Ledger(raft.ReplicatedObject):
 
     @raft.replicated
     def move(self, source, target, amount):
-        """Call other replicated methods, which run as a part of this one."""
+        """Move money by calling other replicated methods, which run as part of the same command."""
         self.pay(source, -amount)
         self.pay(target, amount)
 
@@ -75,7 +75,7 @@ def test_a_call_with_wrong_arguments_is_refused_before_it_is_replicated(tmp_path
         assert ledger.pay("ann", 1) == 1
 
 
-def test_a_state_that_cannot_be_saved_is_refused_at_the_start(tmp_path):
+def test_a_state_that_cannot_be_saved_is_refused_when_the_group_opens(tmp_path):
     ledger = Ledger(currency=object())
     refused = pytest.raises(TypeError, match=r"Ledger\.currency: object is not a plain type")
     with raft.Host(tmp_path / "1", id=1, members={1: "127.0.0.1:0"}) as host, refused:
@@ -89,7 +89,7 @@ def test_only_replicated_methods_can_be_called_by_name():
             ledger.apply((name, (), {}), raft.At(1, 0.0))
 
 
-def test_the_state_is_saved_with_all_attributes_and_no_others():
+def test_save_and_restore_preserve_exactly_the_objects_attributes():
     ledger = Ledger()
     ledger.apply(("pay", ("ann", 3), {}), raft.At(1, 0.0))
     other = Ledger("USD")
@@ -97,7 +97,7 @@ def test_the_state_is_saved_with_all_attributes_and_no_others():
     assert vars(other) == {"currency": "EUR", "accounts": {"ann": 3}}
 
 
-def test_the_replicated_decorator_requires_a_replicated_object():
+def test_only_subclasses_of_replicated_object_may_have_replicated_methods():
     with pytest.raises((TypeError, RuntimeError)) as caught:
 
         class Plain:
@@ -105,11 +105,11 @@ def test_the_replicated_decorator_requires_a_replicated_object():
             def method(self):
                 pass
 
-    # Python before 3.12 wraps what __set_name__ raises.
+    # Before Python 3.12, an exception from __set_name__ is wrapped in a RuntimeError.
     assert "ReplicatedObject" in str(caught.value.__cause__ or caught.value)
 
 
-def test_with_asyncio_calls_are_awaited(tmp_path):
+def test_replicated_methods_are_awaitable_on_an_asyncio_host(tmp_path):
     class Counter(raft.ReplicatedObject):
         def __init__(self):
             self.value = 0
@@ -181,7 +181,7 @@ def test_arbitrary_bytes_decode_to_a_value_or_raise_an_error(data):
     assert _decode(_encode(value)) == value or "nan" in repr(value)
 
 
-def test_a_non_plain_value_is_refused():
+def test_encoding_refuses_unsupported_types_and_excessive_nesting():
     loop = []
     loop.append(loop)
     deep = []

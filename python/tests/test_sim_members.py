@@ -13,7 +13,8 @@ ADD_VOTER = raft.ConfChangeKind.ADD_VOTER
 ADD_LEARNER = raft.ConfChangeKind.ADD_LEARNER
 REMOVE = raft.ConfChangeKind.REMOVE
 
-# In these random runs a snapshot arrives while a slow disk holds up an earlier change.
+# With these seeds, a member's slow disk delays applying a membership change. A later snapshot
+# reaches the member before that change is applied.
 OVERTAKEN = (88, 164)
 
 by_log_and_snapshot = pytest.mark.parametrize("snapshot_entries", [0, 8], ids=["log", "snapshot"])
@@ -51,7 +52,7 @@ def test_a_learner_joins_an_idle_group_is_promoted_and_leads(snapshot_entries):
 
 
 @by_log_and_snapshot
-def test_added_members_restart_and_continue_after_all_founders_are_removed(snapshot_entries):
+def test_added_members_restart_and_work_after_all_initial_members_are_removed(snapshot_entries):
     cluster = founded(snapshot_entries)
     for joiner in (4, 5):
         change(cluster, ADD_VOTER, joiner)
@@ -125,15 +126,16 @@ def random_run(seed):
 
 
 @pytest.mark.parametrize("seed", [*range(30), *OVERTAKEN])
-def test_membership_changes_under_faults_converge_and_replay(seed):
+def test_members_agree_on_the_membership_after_random_changes_and_faults(seed):
     cluster = random_run(seed)
     state = members(cluster, cluster.leader())
     assert {members(cluster, i) for i in (*state.voters, *state.learners)} == {state}
     SimCluster.replay(cluster.to_json())
 
 
-def test_a_run_recorded_by_release_0_1_2_replays_by_its_rules():
-    """Release 0.1.2 recorded a run with a join by a late snapshot, and the leader's removal."""
+def test_a_simulation_recorded_by_release_0_1_2_replays_with_the_same_trace():
+    """In the recorded simulation, a member joins through a delayed snapshot, and the leader is
+    removed."""
     text = Path(__file__).with_name("sim_run_0.1.2.json").read_text()
     cluster = SimCluster.replay(text)
     assert SimCluster.replay(cluster.to_json()).trace == json.loads(text)["trace"]

@@ -1,4 +1,5 @@
-"""The test kit: the bugs that it finds in state machines, and the code that it accepts."""
+"""Tests of `raftcore.testing.Simulation`: the bugs that it finds in state machines, and the correct
+code that it accepts."""
 
 import dataclasses
 import subprocess
@@ -17,7 +18,8 @@ pytest_plugins = ["raftcore.testing.plugin", "pytester"]
 
 # ANCHOR: machine
 class Workers(raftcore.StateMachine):
-    """Workers wait for a job. All leave 30 seconds after the last one has come."""
+    """Workers queue up for jobs. The queue is cleared 30 seconds after the last worker joined
+    it."""
 
     def __init__(self):
         self.waiting, self.expiry = set(), None
@@ -61,7 +63,7 @@ def test_the_members_agree_under_faults(simulate, seed):
 
 
 # ANCHOR: timer
-def test_workers_leave_although_the_leader_has_crashed(simulate):
+def test_waiting_workers_expire_on_time_even_if_the_leader_crashes(simulate):
     simulation = simulate(Workers)
     leader = simulation.leader()
     group = simulation.group(leader % 3 + 1)
@@ -131,11 +133,11 @@ def test_the_simulation_detects_a_buggy_state_machine(simulate, machine, report)
     assert (raised.value.index is None) == (machine is Raises)
 
 
-def test_equal_states_that_save_different_values_pass_with_a_digest(simulate):
+def test_equal_states_with_different_snapshots_pass_if_a_digest_is_given(simulate):
     simulate(SavesAList, digest=vars).run(100, client)
 
 
-def test_the_same_seed_gives_the_same_run(simulate):
+def test_the_same_seed_gives_the_same_simulation(simulate):
     def trace(seed):
         lines = []
 
@@ -181,7 +183,7 @@ class Orders(raftcore.ReplicatedObject, codec=MsgspecCodec(Order)):
         return order
 
 
-def test_typed_values_and_replicated_methods_pass(simulate):
+def test_the_simulation_supports_codecs_and_replicated_methods(simulate):
     simulation, order = simulate(Orders), Order("tea", {"green", "loose", "new"})
 
     def add(group, random):
@@ -191,7 +193,7 @@ def test_typed_values_and_replicated_methods_pass(simulate):
     assert simulation.group(1).read(lambda it: it.orders[0]) == order
 
 
-def test_wrong_calls_are_refused():
+def test_the_simulation_refuses_invalid_arguments_and_calls_after_close():
     with pytest.raises(TypeError, match="not derived from"):
         Simulation(dict)
     with pytest.raises(raftcore.UsageError, match="1 to 9 members"):

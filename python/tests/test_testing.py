@@ -52,7 +52,7 @@ def test_the_same_seed_gives_the_same_trace():
     assert one.trace != run_faults(SimCluster(seed=8)).trace
 
 
-def test_a_run_is_replayed_from_its_json():
+def test_a_simulation_is_replayed_from_its_json():
     cluster = run_faults(SimCluster(seed=3, snapshot_entries=4))
     text = cluster.to_json()
     again = SimCluster.replay(text)
@@ -73,7 +73,7 @@ def test_members_join_and_leave():
     assert cluster.machine(4).log[:10] == [b"%d" % n for n in range(10)]
 
 
-def test_a_run_is_drawn_as_svg():
+def test_a_simulation_is_drawn_as_svg():
     svg = run_faults(SimCluster(seed=2)).svg()
     root = ET.fromstring(svg)
     titles = [element.text for element in root.iter("{http://www.w3.org/2000/svg}title")]
@@ -82,7 +82,7 @@ def test_a_run_is_drawn_as_svg():
     assert "\u2715" in svg
 
 
-def test_a_run_until_timeout_reports_the_seed():
+def test_a_timeout_in_run_until_reports_the_seed():
     cluster = SimCluster(3, seed=11)
     cluster.partition()
     with pytest.raises(AssertionError, match="seed=11"):
@@ -90,7 +90,7 @@ def test_a_run_until_timeout_reports_the_seed():
 
 
 class Sabotaged(SimCluster):
-    """A disk or an application that breaks the contract in one way."""
+    """A simulated cluster whose disk or application breaks one rule of the core's API contract."""
 
     def _compact(self, one):
         pass
@@ -105,7 +105,9 @@ class SendsBeforeSync(Sabotaged):
 
 class NeverWrites(Sabotaged):
     def _write(self, member, ready):
-        # Sabotage only followers: on a leader, the core itself would detect the fault.
+        # This fault is deliberate: a follower does not write its entries. The simulator's invariant
+        # checks must detect that. The leader still writes, because otherwise the core itself would
+        # notice the missing entries.
         if not ready.entries or member == self.leader():
             super()._write(member, ready)
 
@@ -163,7 +165,8 @@ class Forgetful(RegisterMachine):
 
 
 def crowded(cluster):
-    """Run a scenario with an election, a crash and a new leader."""
+    """Run three rounds of an election, proposals, and a crash and restart of the leader, on slow
+    disks."""
     cluster.slow_disks(0, 2)
     for _ in range(3):
         cluster.run_until(SimCluster.leader)
@@ -207,7 +210,7 @@ def test_a_state_machine_that_diverges_is_found(machine, options):
     if machine is Forgetful and not options:
         crowded(cluster)
         return
-    with pytest.raises(Violation, match=r"^applied_equals_history: node . has state"):
+    with pytest.raises(Violation, match=r"^applied_equals_history: node . has digest"):
         crowded(cluster)
 
 
@@ -222,7 +225,7 @@ def test_invariant_checks_cover_reads_and_direct_calls_on_a_node():
     assert cluster.machine(leader).log == [b"x", b"y"]
 
 
-def test_more_members_than_the_checks_support_are_refused():
+def test_a_member_id_above_the_limit_of_the_invariant_checks_is_refused():
     with pytest.raises(ValueError, match="the highest supported id is 7"):
         SimCluster(8)
     cluster = SimCluster(7, seed=1)
@@ -355,7 +358,7 @@ def test_the_report_of_a_failing_test_includes_the_trace(pytester):
     result.stdout.fnmatch_lines(["*raftcore seed=42*", '*"actions"*'])
 
 
-def test_the_fixture_for_hosts_runs_a_state_machine(replicate):
+def test_the_replicate_fixture_provides_working_groups(replicate):
     first, *others = replicate(Jobs, size=3)
     assert first.propose("a") == 1
     assert [group.read(lambda jobs: jobs.jobs) for group in others] == [["a"], ["a"]]

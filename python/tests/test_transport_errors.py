@@ -1,4 +1,5 @@
-"""A transport's exception loses the message and logs a warning, but does not stop the node."""
+"""Tests that an exception from a transport drops the message and logs a warning, but does not stop
+the node."""
 
 import asyncio
 import queue
@@ -21,7 +22,7 @@ def warnings(caplog):
 
 
 class Failing:
-    """A transport that raises for the members in `broken`."""
+    """A transport that raises an exception when it sends to a member listed in `broken`."""
 
     def __init__(self, inner, error):
         self.inner, self.error = inner, error
@@ -53,7 +54,8 @@ class FailsForFirstStream(FailsForFirstSnapshot):
 
 
 class FailingCluster(Cluster):
-    """A cluster whose timeouts are too long to elect another leader or resend a snapshot."""
+    """A cluster with timeouts so long that no new election or timed snapshot retry happens during a
+    test."""
 
     def __init__(self, transport=Failing, error=KeyError):
         self.transports = {}

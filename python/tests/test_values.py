@@ -32,7 +32,7 @@ VALUES = [
 
 
 @pytest.mark.parametrize("value", VALUES, ids=lambda value: type(value).__name__)
-def test_values_compare_hash_print_pickle_and_are_frozen(value):
+def test_value_types_behave_like_immutable_python_values(value):
     copied = pickle.loads(pickle.dumps(value))
     assert copied == value
     assert hash(copied) == hash(value)
@@ -47,7 +47,7 @@ def test_values_compare_hash_print_pickle_and_are_frozen(value):
 
 
 @pytest.mark.parametrize("value", VALUES, ids=lambda value: type(value).__name__)
-def test_a_repr_of_plain_fields_evaluates_to_the_value(value):
+def test_evaluating_the_repr_of_a_value_with_plain_fields_gives_an_equal_value(value):
     text = repr(value)
     if "<" not in re.sub(r"<(\w+\.\w+): \d+>", r"\1", text):
         text = re.sub(r"<(\w+\.\w+): \d+>", r"\1", text)

@@ -1,4 +1,5 @@
-"""Code that a type checker must accept or reject. Each `type: ignore` is required."""
+"""Code that a type checker must accept or reject. Each `type: ignore` marks a line that must be
+rejected."""
 
 from io import BytesIO, StringIO, TextIOWrapper
 from pathlib import Path
@@ -78,7 +79,7 @@ class Counter(raft.ReplicatedObject):
 
 
 def hosted(path: Path) -> None:
-    """Show the host."""
+    """Show the types of calls on the blocking `Host`."""
     with raft.Host(path, id=1, members={1: "127.0.0.1:0"}, on_event=print) as host:
         group = host.group(Total())
         assert_type(group, raft.Group[Total])
@@ -106,7 +107,7 @@ def of_any_machine(group: raft.Group, other: aio.Group | None = None) -> None:
 
 
 async def hosted_with_asyncio(path: Path) -> None:
-    """Show the host for asyncio."""
+    """Show the types of calls on the asyncio `Host`."""
     async with aio.Host(path, id=1, members={1: "127.0.0.1:0"}) as host:
         group = await host.group(Total())
         assert_type(group, aio.Group[Total])

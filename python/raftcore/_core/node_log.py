@@ -33,17 +33,21 @@ _FULL_DISK_SECONDS = 1.0
 
 @runtime_checkable
 class Storage(Protocol):
-    """Your own log for `aio.Node`. One worker thread calls its methods, one at a time.
+    """The interface for implementing your own log storage for `aio.Node`. One worker thread calls
+    its methods, one at a time.
 
-    Most programs do not need this: a DurableStorage keeps the log on disk, a MemoryStorage in
-    memory.
+    Most applications need not implement this protocol: DurableStorage keeps the log on disk, and
+    MemoryStorage keeps it in memory.
     """
 
     def load(self) -> MemoryStorage:
         """Return the stored log as a MemoryStorage. Called once, before the node starts.
 
-        `Node.compact` changes only the returned MemoryStorage. Keep it, and in `persist` store its
-        snapshot when that is newer than yours: otherwise your log grows without a limit.
+        Your storage must compact its own log, or that log grows without limit. `Node.compact` does
+        not call your storage. It only puts a new snapshot in the returned MemoryStorage, and drops
+        old entries there. So keep a reference to that object, and look at its snapshot in
+        `persist`. If that snapshot is newer than yours, store it and delete the entries that it
+        covers.
         """
         ...
 
@@ -56,7 +60,8 @@ class Storage(Protocol):
 
 
 def _is_retryable(error: FolderError) -> bool:
-    """Whether the disk is full, or the process is out of file descriptors or memory."""
+    """Whether the error is worth a retry: the disk is full, or the process is out of file
+    descriptors or memory."""
     cause = error.__cause__
     return error.reason is FolderErrorReason.FULL or (
         error.reason is FolderErrorReason.IO
@@ -66,7 +71,8 @@ def _is_retryable(error: FolderError) -> bool:
 
 
 class NodeLog:
-    """The log of one node: in memory, on disk, or in memory and in the program's `Storage`.
+    """The log of one node. It is kept in a MemoryStorage, in a DurableStorage, or in both memory
+    and the application's own `Storage`.
 
     All calls that may wait for a disk run sequentially in one worker thread.
     """
@@ -87,8 +93,8 @@ class NodeLog:
         self._waits_for_space = False
         self._began = 0
         self._now = 0
-        # The applied index at startup; and for each later membership change, its index and the
-        # membership before that change.
+        # `_started_at` is the applied index at startup. `_changes` has the index of each later
+        # membership change, with the membership before that change.
         self._started_at = 0
         self._changes: list[tuple[int, ConfState]] = []
 
@@ -102,8 +108,8 @@ class NodeLog:
     async def open(self, *, restores: bool, recover_lost_quorum: bool) -> tuple[RawNode, Snapshot]:
         """Create a node from the stored state, and return it with the stored snapshot.
 
-        With `restores`, the application is restored from that snapshot, and gets only later
-        entries.
+        If `restores` is true, the caller restores the application from the stored snapshot, so the
+        node delivers only the entries after that snapshot.
         """
         if self._own is not None:
             self._read = await self._in_thread(self._own.load)
@@ -163,11 +169,14 @@ class NodeLog:
                 return
 
     def note_change(self, index: int, before: ConfState) -> None:
-        """Remember the membership before a change, for a snapshot of an earlier state."""
+        """Record `before`, the membership in effect before the change at `index`. It is needed if a
+        snapshot is later created at an index before that change."""
         self._changes.append((index, before))
 
     def create_snapshot(self, index: int, data: Buffer, present: ConfState) -> Snapshot:
-        """Store a snapshot with the membership at `index`, not necessarily the current one."""
+        """Store a snapshot at `index`. A snapshot must list the membership as of its own index.
+        `present` is the current membership, and is used if no change was noted after `index`.
+        Otherwise the earlier membership comes from what `note_change` recorded."""
         later = [change for change in self._changes if change[0] > index]
         snapshot = self.read.create_snapshot(index, data, later[0][1] if later else present)
         self._changes = later
@@ -176,14 +185,15 @@ class NodeLog:
             if any(entry.conf_change() is not None for entry in unseen):
                 _log.warning(
                     "node %d: the snapshot at index %d may contain a later membership change: "
-                    "make one at the applied index",
+                    "take a new snapshot at the applied index",
                     self._config.id,
                     index,
                 )
         return snapshot
 
     async def encode_snapshot(self, message: Message) -> bytes:
-        """Encode a message with the contents of its snapshot, not with a reference to them."""
+        """Encode a snapshot message, replacing its reference to a snapshot file with the contents
+        of that file."""
         log, snapshot = self.read, message.snapshot
         if not isinstance(log, DurableStorage) or snapshot is None:
             return message.encode()
@@ -203,13 +213,15 @@ class NodeLog:
         return self._folder is not None and self._folder.is_space_short
 
     def tick(self, limit_ticks: int) -> bool:
-        """Count a tick, and return whether the current storage call exceeds `limit_ticks`."""
+        """Count a tick, and return whether the current storage call has taken `limit_ticks` or
+        longer."""
         self._now += 1
         if self._waits_for_space or self.pending_call is not None:
             return self._now - self._began >= limit_ticks
         is_due = self._now % self._config.election_timeout_ticks == 0
         if is_due and self._folder is not None and self.is_space_short:
-            # A sync rechecks the free disk space.
+            # Disk space was short at the last sync. Only a sync measures the free space, so start
+            # one to find out whether space has been freed.
             self._submit(self._folder.sync)
         return False
 
@@ -229,5 +241,6 @@ class NodeLog:
         return self._call
 
     async def _in_thread(self, call: Callable[..., Any], *arguments: object) -> Any:
-        """Run `call` in the worker thread. Cancelling the task stops the wait, not `call`."""
+        """Run `call` in the worker thread and await its result. Cancelling the awaiting task does
+        not interrupt `call`."""
         return await asyncio.wrap_future(self._submit(call, *arguments))

@@ -21,15 +21,15 @@ class Reads:
     """The pending reads of one node. Times are counted in the node's ticks.
 
     `send(context)` sends a read request, which may get lost. A request without a response is
-    retried after `retry_ticks`. A late response still serves every read that began before its
-    request.
+    retried after `retry_ticks`. The response to the original request may still arrive after the
+    retry. Such a response confirms only the reads that began before the original request was sent.
     """
 
     def __init__(self, send: Callable[[bytes], None], retry_ticks: int) -> None:
         self._send = send
         self._retry_ticks = retry_ticks
-        # Responses from before a restart may still arrive, so the context bytes that identify each
-        # read request get a random prefix.
+        # Each read request is identified by its context bytes. Start them with a random prefix, so
+        # that a late response from before a restart cannot match a new request.
         self._prefix = secrets.token_bytes(16)
         self._last_request = 0
         self._last_request_tick = 0
@@ -56,7 +56,8 @@ class Reads:
         self._send(self._prefix + self._last_request.to_bytes(8, "big"))
 
     def retry(self) -> None:
-        """Send a new read request if one is pending: a change of leader loses requests."""
+        """Resend the read request if any read is still unconfirmed, because a leader change loses
+        requests."""
         if self._requested:
             self.request()
 
@@ -83,7 +84,8 @@ class Reads:
         self._confirmed = pending
 
     def tick(self) -> None:
-        """Retry a request that timed out, if a caller still waits for it."""
+        """Count a tick, and resend a read request that timed out if a caller is still waiting for
+        the read."""
         self._now += 1
         if not self._requested or self._now - self._last_request_tick < self._retry_ticks:
             return
@@ -114,6 +116,6 @@ def _fail(reads: Batch, error: Callable[[], Exception]) -> None:
     for read in reads:
         if not read.done():
             read.set_exception(error())
-            # Mark the exception as retrieved, so that asyncio does not log it if the caller has
-            # left.
+            # Mark the exception as retrieved, so that asyncio does not log it if no caller awaits
+            # the future any more.
             read.exception()

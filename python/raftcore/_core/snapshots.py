@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 class SnapshotWriter(io.BufferedIOBase):
     """A file object for writing a snapshot, returned by `DurableStorage.write_snapshot`.
 
-    Closing it makes the file durable, and `snapshot` then refers to the file. An exception in a
-    `with` statement deletes the file instead. A restart also deletes the file, unless the snapshot
-    was stored or installed.
+    Closing the writer makes the snapshot file durable, and `snapshot` then refers to that file. An
+    exception in a `with` statement deletes the file instead. A restart also deletes the file,
+    unless the snapshot was stored or installed.
     """
 
     name = "<snapshot>"  # io.TextIOWrapper shows this name in its repr.
@@ -70,7 +70,8 @@ class SnapshotWriter(io.BufferedIOBase):
             self.abandon()
 
     def __del__(self) -> None:
-        # `IOBase.__del__` would call `close`, which would finish an incomplete snapshot.
+        # Delete the unfinished file. The inherited `IOBase.__del__` would call `close`, which would
+        # treat the incomplete snapshot as finished.
         self.abandon()
 
 
@@ -113,7 +114,8 @@ class SnapshotContents(io.RawIOBase):
         return self._offset
 
     def close(self) -> None:
-        """Close the file. A replaced snapshot keeps its disk space until its readers are closed."""
+        """Close the file. The disk space of a superseded snapshot is freed only when all its
+        readers are closed."""
         if not self.closed:
             super().close()
             del self._native

@@ -10,10 +10,10 @@ from .._raftcore import ConfState, Entry, HardState, Snapshot
 class Storage(Protocol):
     """The interface through which a node reads its stored log. The node never writes to it.
 
-    Results must come from durable data, and may change only when the application persists a Ready
-    or compacts. An exception from a method leaves the node unchanged, and reaches the node's caller
-    as the `__cause__` of a StorageError. The node itself handles Compacted, Unavailable and
-    SnapshotTemporarilyUnavailable. A method must not call back into the node.
+    The methods must return durable data, which may change only when the application persists a
+    Ready or compacts the log. An exception from a method leaves the node unchanged, and reaches the
+    node's caller as the `__cause__` of a StorageError. The node itself handles Compacted,
+    Unavailable and SnapshotTemporarilyUnavailable. A method must not call back into the node.
 
     `raftcore.testing.check_storage` tests your implementation.
     """
@@ -23,7 +23,8 @@ class Storage(Protocol):
         ...
 
     def entries(self, low: int, high: int, max_bytes: int) -> Iterable[Entry]:
-        """Return the entries in [low, high), limited to `max_bytes` when encoded, but at least one.
+        """Return the entries in [low, high). Limit their total encoded size to `max_bytes`, but
+        always return at least one entry.
 
         Raise Compacted when low is below the first index, Unavailable when high is beyond the
         last index plus one.
@@ -43,7 +44,8 @@ class Storage(Protocol):
         ...
 
     def snapshot(self) -> Snapshot:
-        """Return the latest snapshot, for a member that needs compacted entries.
+        """Return the latest snapshot. The leader sends it to a member that needs entries which were
+        already compacted.
 
         Raise SnapshotTemporarilyUnavailable while the snapshot is being created.
         """

@@ -1,1 +1,1 @@
-"""The Python code of the host. It does not import `_core`."""
+"""The Python part of the host. This package does not import the package `_core`."""

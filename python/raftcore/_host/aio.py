@@ -63,7 +63,8 @@ _Result = TypeVar("_Result")
 
 
 class _Options(TypedDict, total=False):
-    """The options of `raftcore.Host`. A test checks that both lists match."""
+    """The keyword options of `raftcore.Host`. A test checks that these fields match the parameters
+    of that class."""
 
     first_start: Literal["auto", "found", "join"]
     cluster: str | None
@@ -95,7 +96,8 @@ class _Options(TypedDict, total=False):
 async def _to_the_end(
     call: Callable[[], _Result], on_cancel: Callable[[], None] = lambda: None
 ) -> tuple[_Result, bool]:
-    """Run `call` in a thread to its end. Return its result and whether this task was cancelled."""
+    """Run `call` in a thread and wait for it to finish, even if this task is cancelled. Return its
+    result and whether the task was cancelled."""
     work = asyncio.get_running_loop().run_in_executor(None, call)
     is_cancelled = False
     while not work.done():
@@ -128,7 +130,8 @@ async def restore_backup(
     id: int,
     members: Mapping[int, str],
 ) -> Restored:
-    """The coroutine form of `raftcore.restore_backup`. For file objects, see `Group.backup`."""
+    """The coroutine version of `raftcore.restore_backup`. A file object must meet the requirements
+    described at `Group.backup`."""
     return await _until_cancelled(partial(backups.restore, file, folder, id, members))
 
 
@@ -163,9 +166,10 @@ class Session(Generic[_Machine_co]):
 class Group(Generic[_Machine_co]):
     """The asyncio version of `raftcore.Group`, returned by `Host.group`.
 
-    A cancelled call may still take effect, as after OutcomeUnknown. That includes a call that
-    `asyncio.timeout` cancels, so prefer the `timeout` argument, whose exceptions are more precise.
-    Cancelling a call that only reads or waits frees its slot among the host's pending calls.
+    A cancelled call may still take effect, like a call that raised OutcomeUnknown. This includes a
+    call that `asyncio.timeout` cancels, so prefer the `timeout` argument, whose exceptions are more
+    precise. Cancelling a call that only reads or waits frees its slot among the host's pending
+    calls.
     """
 
     def __init__(
@@ -176,7 +180,8 @@ class Group(Generic[_Machine_co]):
         self._native = native._with_futures(mailbox, loop.create_future)
 
     async def _cancelling(self, future: Awaitable[Any]) -> Any:
-        """Await a call that only reads or waits. On cancellation, also cancel it in the host."""
+        """Await the future of a call that only reads or waits. If this task is cancelled, also
+        cancel the call in the host."""
         try:
             return await future
         except asyncio.CancelledError:
@@ -218,25 +223,31 @@ class Group(Generic[_Machine_co]):
         return result
 
     def local(self, min_index: int | None = None) -> Group[_Machine_co]:
-        """Return a handle whose `read` needs no quorum, and waits until `min_index` is applied."""
+        """Return a handle for local reads. Its `read` needs no quorum, and waits until this member
+        has applied `min_index`."""
         return Group(self._waiting.local(min_index), self._mailbox, self._loop)
 
     def index(self) -> int:
-        """Return the `at.index` of the last command that this member has applied."""
+        """Return the sequence number (`at.index` in `apply`) of the last command that this member
+        has applied."""
         return self._waiting.index()
 
     async def barrier(self, *, timeout: float | None = None) -> int:
-        """Wait until this member has applied all acknowledged commands, and return the index."""
+        """Wait until this member has applied every command that any member acknowledged before this
+        call, and return `index()`."""
         answer: int = await self._cancelling(self._native.barrier(timeout=timeout))
         return answer
 
     async def wait_for_newer(self, index: int, *, timeout: float | None = None) -> int:
-        """Wait until the applied index exceeds `index`, and return it. NotAccepted on timeout."""
+        """Wait until this member has applied a command after `index`, and return the new `index()`.
+        Raises NotAccepted on timeout."""
         answer: int = await self._cancelling(self._native.wait_for_newer(index, timeout=timeout))
         return answer
 
     async def watch_leadership(self, known_term: int, *, timeout: float | None = None) -> int:
-        """Return this member's term as leader (0 if none) once it differs from `known_term`."""
+        """Wait until this member's leadership term differs from `known_term`, and return the new
+        value. The leadership term is the Raft term while this member is the leader and its state is
+        up to date. At other times it is 0."""
         watch = self._native.watch_leadership(known_term, timeout=timeout)
         answer: int = await self._cancelling(watch)
         return answer
@@ -244,10 +255,10 @@ class Group(Generic[_Machine_co]):
     async def lead(self, work: Callable[[int], Awaitable[object]]) -> None:
         """Run `work(term)` as a task whenever this member becomes an up-to-date leader.
 
-        The task is cancelled when the leadership ends, and finishes before the next one starts. If
-        it raises, the exception is logged, and the member hands over leadership or begins a new
-        term. `lead` returns only when the group is closed or has stopped, so run it as a separate
-        task.
+        The task that runs `work` is cancelled when the leadership ends, and finishes before the
+        next such task starts. If `work` raises, the exception is logged, and the member hands over
+        leadership or begins a new term. `lead` returns only when the group is closed or has
+        stopped, so run it as a separate task.
         """
         given: Any = work
         if not callable(given):
@@ -273,14 +284,18 @@ class Group(Generic[_Machine_co]):
                 return
 
     async def _next_term(self, known: int) -> int | None:
-        """Wait for a leadership term other than `known`. None: the group closed or stopped."""
+        """Wait until this member's leadership term differs from `known`, and return the new value.
+        The leadership term is the current term while this member is an up-to-date leader, and 0
+        otherwise. Return None if the group is closed or has stopped."""
         while True:
             try:
                 return await self.watch_leadership(known, timeout=WATCH_SECONDS)
             except NotAccepted:
                 await asyncio.sleep(PAUSE_SECONDS)
             except OutcomeUnknown:
-                # The host is closing, so this member is no longer the leader.
+                # `watch_leadership` raises OutcomeUnknown when the host is closing. (A timeout
+                # raises NotAccepted.) A non-zero `known` means that this member was leading, so
+                # return 0 to report the end of its leadership.
                 if known:
                     return 0
             except RaftError:
@@ -291,12 +306,14 @@ class Group(Generic[_Machine_co]):
         return Session(await self._native.session(timeout=timeout))
 
     async def add_member(self, host: int, address: str, *, timeout: float | None = None) -> int:
-        """Add a host to the group, and return its member number."""
+        """Add a host to the group, and return its member number (its Raft node id in this
+        group)."""
         number: int = await self._native.add_member(host, address, timeout=timeout)
         return number
 
     async def add_learner(self, host: int, address: str, *, timeout: float | None = None) -> int:
-        """Add a host that never votes, and return its member number."""
+        """Add a host as a learner, which never votes. Return its member number (its Raft node id in
+        this group)."""
         answer: int = await self._native.add_learner(host, address, timeout=timeout)
         return answer
 
@@ -323,14 +340,15 @@ class Group(Generic[_Machine_co]):
         await self._native.hand_over(timeout=timeout)
 
     async def snapshot(self, *, timeout: float | None = None) -> int:
-        """Take a snapshot, and return the last index that the stored snapshot contains."""
+        """Take a snapshot, and return the `at.index` of the last command that it contains."""
         answer: int = await self._native.snapshot(timeout=timeout)
         return answer
 
     async def backup(
         self, file: str | PathLike[str] | _Writable, *, timeout: float | None = None
     ) -> int:
-        """Write a backup to a path or a binary file object, and return its last index.
+        """Write a backup to a path or a binary file object, and return the `at.index` of the last
+        command that it contains.
 
         A file object must be an ordinary blocking file, because a worker thread uses it. A
         cancelled call returns only after that thread has stopped using the file.
@@ -338,7 +356,8 @@ class Group(Generic[_Machine_co]):
         return await _until_cancelled(partial(backups.backup, self._waiting, file, timeout))
 
     async def upgrade(self, *, timeout: float | None = None) -> int:
-        """Raise the group's version to `machine_version`, and return the group's new version."""
+        """Raise the group's state machine version to the one that `machine_version` reports, and
+        return the active version."""
         version: int = await self._native.upgrade(timeout=timeout)
         return version
 
@@ -348,11 +367,12 @@ class Group(Generic[_Machine_co]):
         return found
 
     async def failed_command(self, *, timeout: float | None = None) -> Any:
-        """Return the command that stopped this member, as it was passed to `propose`."""
+        """Return the command whose failure stopped this member, as it was passed to `propose`."""
         return await self._native.failed_command(timeout=timeout)
 
     async def skip_command(self, index: int, *, timeout: float | None = None) -> None:
-        """Skip the command that stopped this member, permanently and on all members."""
+        """Make all members permanently skip the command at `index`. This member must have stopped
+        because that command failed."""
         await self._native.skip_command(index, timeout=timeout)
 
     async def wait_until_safe_to_stop(self, *, timeout: float | None = None) -> None:
@@ -360,7 +380,8 @@ class Group(Generic[_Machine_co]):
         await self._cancelling(self._native.wait_until_safe_to_stop(timeout=timeout))
 
     async def close(self, *, timeout: float | None = None) -> None:
-        """Hand leadership over, persist, and release the state machine."""
+        """Close the group on this host: hand over leadership, persist the state, and release the
+        state machine."""
         await self._native.close(timeout=timeout)
 
     async def delete(self, *, timeout: float | None = None) -> None:
@@ -376,10 +397,11 @@ class Group(Generic[_Machine_co]):
 
 
 class Host:
-    """A process of a replicated service: `async with Host(path, id=..., members=...) as host`.
+    """One process of a replicated service, for asyncio. Use it as `async with Host(path, id=...,
+    members=...) as host`.
 
-    It takes the arguments of `raftcore.Host`, and the same state machines: their methods are
-    ordinary functions, which host threads call.
+    This class takes the same arguments and state machines as `raftcore.Host`. The methods of a
+    state machine are ordinary functions, not coroutines, and the host's threads call them.
     """
 
     def __init__(self, path: str | PathLike[str], **options: Unpack[_Options]) -> None:
@@ -394,15 +416,16 @@ class Host:
         if is_cancelled:
             await _to_the_end(host.close)
             raise asyncio.CancelledError
-        # The mailbox delivers results from host threads to one event loop, so it belongs to one
-        # process.
+        # The mailbox delivers results from the host's threads to one event loop. Record the process
+        # id, because a forked child must not use the mailbox.
         self._mailbox, self._process = _Mailbox(), os.getpid()
         self._host = host
         self._loop = asyncio.get_running_loop()
         try:
             self._loop.add_reader(self._mailbox.fileno(), self._mailbox.deliver)
         except NotImplementedError:
-            # The default event loop on Windows does not support `add_reader`.
+            # The default event loop on Windows does not support `add_reader`, so wake the loop with
+            # `call_soon_threadsafe`.
             self._stop_watching()
         return self
 
@@ -422,7 +445,8 @@ class Host:
     async def group(
         self, machine: _Machine, *, id: int = 1, members: Mapping[int, str] | None = None
     ) -> Group[_Machine]:
-        """Open a group with its state machine, whose state is restored first.
+        """Open a group with the given state machine, after restoring the stored state into that
+        state machine.
 
         If the call is cancelled, the group still opens. Repeat the call with the same state machine
         to get the group.
@@ -436,7 +460,7 @@ class Host:
         *,
         members: Mapping[int, Mapping[int, str]] | None = None,
     ) -> dict[int, Group[_Machine]]:
-        """Open many groups atomically: see `raftcore.Host.groups`."""
+        """Open many groups, either all of them or none: see `raftcore.Host.groups`."""
         check_arguments(machines, members)
         host, machines = self._get(), dict(machines)
         assert self._loop
@@ -465,15 +489,16 @@ class Host:
         return self._get().metric_values()
 
     async def close(self) -> None:
-        """Hand leadership over and close the host. It completes even if this task is cancelled."""
+        """Hand over leadership and close the host. Closing completes even if the calling task is
+        cancelled."""
         # A forked child shares the loop's selector with its parent, and must not change it.
         if self._host is None or self._loop is None or self._process != os.getpid():
             return
         try:
             _, is_cancelled = await _to_the_end(self._host.close)
         finally:
-            # Deliver the results that remain in the mailbox. Later calls wake the event loop
-            # through a callback.
+            # Stop watching the mailbox's file descriptor, and deliver the results that are still
+            # queued. Any later result wakes the event loop through `call_soon_threadsafe`.
             self._stop_watching()
             with contextlib.suppress(NotImplementedError):
                 self._loop.remove_reader(self._mailbox.fileno())

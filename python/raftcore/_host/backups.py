@@ -1,7 +1,7 @@
 """Writes and restores backups, using paths or file objects.
 
-Only the calling thread uses the file, so the file is never touched after the call returns or
-raises.
+Only the thread that calls the backup or restore function uses the file, so the file is never
+touched after that call returns or raises.
 """
 
 from __future__ import annotations
@@ -72,7 +72,8 @@ def _check_file(file: object, method: str) -> None:
 def _replacing(path: _Path) -> Generator[io.BufferedWriter]:
     """Write to a temporary file, and rename it to `path` once it is complete and durable."""
     if os.path.exists(path) and not os.path.isfile(path):
-        # Write directly to a pipe or a device: a rename must not replace it.
+        # The path is a pipe or a device, so write to it directly. A rename would replace the pipe
+        # or device with a regular file.
         with open(path, "wb") as file:
             yield file
         return
@@ -127,16 +128,17 @@ def restore_backup(
 ) -> Restored:
     """Create the first member of a new cluster from a backup: a path or a binary file object.
 
-    Call it on the host with the lowest id in `members`, once for each group, before that host opens
-    `folder`. The other hosts start with empty folders, and join automatically. The restored group
-    has a new identity, so it never mixes with the old group.
+    Call `restore_backup` on the host with the lowest id in `members`, once for each group, before
+    that host opens `folder`. The other hosts start with empty data folders, and join automatically.
+    The restored group has a new identity, so it never mixes with the old group.
 
-    After a crash during this call, repeat it. That succeeds even if the first call completed, as
-    long as the group has not run. With several groups, open the host only after the last call.
+    If the process crashes during `restore_backup`, call it again. The second call succeeds even if
+    the first one completed, provided that the group has not run yet. When restoring several groups,
+    open the host only after the last one is restored.
 
     Raises UsageError if the backup is damaged or truncated, if `id` or `members` are invalid, or if
     the folder already has the group. Raises StoppedError if the folder is in use or its disk fails.
-    A UsageError, an exception from the file, and Ctrl-C before the end of the file leave the folder
-    unchanged.
+    The folder stays unchanged if the call raises UsageError, if reading `file` raises an exception,
+    or if Ctrl-C arrives before `file` has been read to its end.
     """
     return restore(file, folder, id, members, None)

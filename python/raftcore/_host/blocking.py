@@ -1,4 +1,4 @@
-"""The host: a replicated service from a state machine."""
+"""The blocking `Host`, which turns a state machine into a replicated service."""
 
 from __future__ import annotations
 
@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 
 
 def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callable[..., None]:
-    """Create the callback for a host's events. It holds no reference to the host."""
+    """Create the callback that receives a host's events. The callback holds no reference to the
+    host."""
     import logging  # noqa: PLC0415
 
     if on_event is not None and not callable(on_event):
@@ -37,14 +38,16 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
             check_not_async("argument 'on_event'", on_event)
         except TypeError as error:
             log_warning(str(error))
-    # When each class of exception from `on_event` was last logged.
+    # For each exception class, the time at which an exception of that class raised by `on_event`
+    # was last logged.
     logged: dict[type, float] = {}
 
     # When the warning about each set of missing initial members was last logged.
     reported: dict[tuple[int, ...], float] = {}
 
     def is_news(hosts: tuple[int, ...]) -> bool:
-        """Limit warnings to one in 10 seconds: thousands of groups can wait for the same hosts."""
+        """Return whether to warn that these hosts are missing. Warn at most once in 10 seconds,
+        because thousands of groups can wait for the same hosts."""
         now = time.monotonic()
         if hosts in reported and now < reported[hosts] + 10:
             return False
@@ -54,8 +57,8 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
     def receive(event: HostEvent) -> None:
         levels = {"warning": 30, "stopped": 40}
         if event.kind == "waits" and event.voters and is_news(event.voters):
-            # Log a warning: otherwise a first start that waits for a missing initial member looks
-            # like a hang.
+            # Log the event as a warning. If nothing were logged, a new cluster that is waiting for
+            # a missing initial member would seem to hang.
             levels["waits"] = 30
         level = levels.get(event.kind, logging.INFO)
         logging.getLogger("raftcore").log(level, "host %d: %s", id, event)
@@ -73,34 +76,38 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
 
 
 class Host:
-    """A process of a replicated service: one folder, one address, any number of groups.
+    """One process of a replicated service. It has one data folder and one network address, and runs
+    any number of groups.
 
     `members` maps the ids of the initial members to their addresses, and is the same on all hosts.
-    A host that is not in it waits until a member adds it. `listen` is the address to bind, if that
-    differs from this host's entry in `members`, and `address` is the address that other hosts
-    connect to. `timeout` limits each call, 10 seconds by default. An election starts after
-    `election_timeout` seconds without a leader, 1 by default. Without `tls`, a host uses only local
-    connections, unless `allow_unencrypted_network` is set. A host thread passes each HostEvent to
-    `on_event` and to the logger "raftcore". With `control=False`, the tool `raftcore` cannot
-    connect to the host.
+    A host that is not listed in `members` waits until a member adds it. `listen` is the address to
+    bind, if that differs from this host's entry in `members`. `address` is the address that other
+    hosts connect to. `timeout` is the time limit for each call (default 10 seconds). An election
+    starts after `election_timeout` seconds without a leader (default 1). Without `tls`, a host uses
+    only local connections, unless `allow_unencrypted_network` is set. One of the host's threads
+    passes each HostEvent to `on_event` and to the logger "raftcore". With `control=False`, the
+    command-line tool `raftcore` cannot connect to the host.
 
-    `first_start` applies only to a group that this folder has never been a member of. "found"
-    creates the group at once: pass it only for the cluster's very first start. "join" waits to be
-    added, and is the safe choice afterwards. "auto" creates the group if `members` includes this
-    host, unless members of an existing group connect within 2.5 election timeouts. Hosts with
-    different `cluster` names refuse each other's connections.
+    `first_start` matters when the data folder holds no earlier state for a group. The host must
+    then either found (create) the group or join it. With "found", it creates the group at once.
+    Pass this only for the cluster's very first start. With "join", it waits to be added, which is
+    the safe choice afterwards. With "auto", a host listed in `members` first waits up to 2.5
+    election timeouts. It creates the group unless members of an existing group connect in that
+    time. Hosts with different `cluster` names refuse each other's connections.
 
     `balance_leaders` spreads the leaders of the groups over the hosts. `metadata`, at most 1024
     bytes, appears in this member's status on all hosts. `persist_interval` is the maximum number of
     seconds between calls of a durable state machine's `persist`. The request ids of `propose_once`
-    are remembered for `request_window` seconds (600), in a table of `max_request_bytes` (64 MiB).
+    are remembered for `request_window` seconds (default 600). `max_request_bytes` (default 64 MiB)
+    limits the size of the table that holds them.
 
     With `single_thread`, the same thread runs all state machines and read functions until the host
     closes. They can then share objects and use `threading.local`, but a slow call delays all
     groups. `on_event` and the function that `freeze` returns still run in other threads.
 
-    The log has files of `segment_bytes` (16 MiB), reserves `reserve_bytes` (16 MiB) for when the
-    disk is full, and caches `memory_bytes` (64 MiB) of recent entries.
+    `segment_bytes` (default 16 MiB) is the size of each log file. `reserve_bytes` (16 MiB) is the
+    space reserved for when the disk is full. `memory_bytes` (64 MiB) is the size of the cache of
+    recent entries.
 
     Raises StoppedError if the folder cannot be used or the address is in use, and UsageError for
     invalid options. Use the host in a `with` statement, or call `close`.
@@ -136,13 +143,13 @@ class Host:
         memory_bytes: int | None = None,
         on_event: Callable[[HostEvent], object] | None = None,
     ) -> None:
-        # Collect the options from `locals()`, so that none can be forgotten. Copy the dict, because
-        # under a debugger Python 3.12 changes it during iteration.
+        # Collect the options from `locals()`, so that none can be forgotten. Iterate over a copy:
+        # under a debugger, Python 3.12 modifies the `locals()` dict during the iteration.
         given = {name: value for name, value in locals().copy().items() if value is not None}
         for name in ("self", "path", "id", "members", "on_event"):
             given.pop(name, None)
-        # Import these modules now: if the process forked while a host thread was importing one, the
-        # child could never import it.
+        # Import these modules before the host's threads start. If the process forked while such a
+        # thread was importing a module, the child could never import that module.
         for module in ("logging", "raftcore._host.bytecode"):
             __import__(module)
         self.id: int = id
@@ -160,13 +167,15 @@ class Host:
     def group(
         self, machine: _Machine, *, id: int = 1, members: Mapping[int, str] | None = None
     ) -> Group[_Machine]:
-        """Open a group with its state machine, whose state is restored first.
+        """Open a group with the given state machine, after restoring the stored state into that
+        state machine.
 
-        Pass a new state machine each time a group is opened, because the log is replayed into it.
+        Each time you open a group, pass a newly created state machine, because the log is replayed
+        into it.
 
-        `members` are the initial members of this group, if they differ from the host's. Raises
-        StoppedError if the stored data cannot be used. After a KeyboardInterrupt the group still
-        opens: repeat the call with the same state machine to get it.
+        Pass `members` if this group's initial members differ from those given to the host. Raises
+        StoppedError if the stored data cannot be used. A KeyboardInterrupt does not cancel the
+        opening: to get the group, repeat the call with the same state machine.
         """
         return self.groups({id: machine}, members=None if members is None else {id: members})[id]
 
@@ -176,7 +185,8 @@ class Host:
         *,
         members: Mapping[int, Mapping[int, str]] | None = None,
     ) -> dict[int, Group[_Machine]]:
-        """Open many groups atomically. This is much faster than calling `group` for each.
+        """Open many groups, either all of them or none. This is much faster than calling `group`
+        for each.
 
         The keys of `machines`, of `members` and of the result are the ids of the groups.
         """
@@ -200,15 +210,16 @@ class Host:
         return self._get().metrics()
 
     def metric_values(self) -> MetricValues:
-        """Return the host's metrics as numbers. `Group.status` has the values of a group."""
+        """Return the host's metrics as numbers. For the metrics of one group, use
+        `Group.status`."""
         return self._get().metric_values()
 
     def close(self) -> None:
         """Hand leadership over and close the host. Pending calls raise OutcomeUnknown.
 
-        After it returns, no state machine method or `on_event` runs any more, and the folder is
-        unlocked. Raises StoppedError if a callback or the disk hangs for five seconds; call it
-        again to wait longer. Any thread and any signal handler may call it.
+        After `close` returns, no state machine method or `on_event` runs any more, and the data
+        folder is unlocked. Raises StoppedError if a callback or the disk hangs for five seconds;
+        call `close` again to wait longer. Any thread and any signal handler may call it.
         """
         self._get().close()
         self._openings.clear()

@@ -1,4 +1,5 @@
-"""Inspects a function's bytecode. A result of None means that the bytecode does not tell."""
+"""Functions that inspect a function's bytecode. They return None if the bytecode gives no definite
+answer."""
 
 from __future__ import annotations
 
@@ -44,8 +45,10 @@ def does_nothing(function: object) -> bool:
 def has_return(function: object) -> bool | None:
     """Whether the function has a `return` statement, even `return None`.
 
-    The compiler's implicit return shares its source position with another instruction. An explicit
-    `return` has its own position, at least on a leftover NOP.
+    An explicit `return None` compiles to the same instructions as the implicit return at the end of
+    a function. Only their source positions differ. The implicit return reuses the position of
+    another instruction, while an explicit `return` has a position of its own. After optimisation,
+    only a NOP may be left at that position.
     """
     if (code := _code(function)) is None:
         return None

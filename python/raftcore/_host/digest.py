@@ -1,4 +1,4 @@
-"""The digest of a state: bytes that are equal for equal values, in any process.
+"""Computes the digest of a state machine's state. Equal states give equal digests, in any process.
 
 A value is serialized to a string, with sets and dicts sorted. Long parts are replaced by their
 hashes. Members with different releases compare these digests, so the format must not change.
@@ -21,14 +21,17 @@ _LONGEST_TEXT = 100
 
 
 def digest_of(machine: StateMachine) -> bytes | None:
-    """Return the digest for `Group.verify`. With None, the host hashes `save_to`'s output."""
+    """Return the state digest for `Group.verify`, or None if the host should hash the output of
+    `save_to`."""
     value = machine.state_digest()
     if value is None:
         if type(machine).save_to is not StateMachine.save_to:
             return None
         value = saved_state(machine)
     if type(value) is bytes:
-        # Use `bytes` unchanged, so that they match the digest of a member in another language.
+        # Other values are converted below to a text format that only this Python package produces.
+        # Bytes skip that conversion, so a member written in another language can return the same
+        # digest.
         return value
     try:
         text = _Tree(machine._raftcore_codec).text(value)
@@ -46,12 +49,13 @@ def _shortened(text: str) -> str:
 
 
 class _Tree:
-    """Serializes acyclic values. A shared container gives the same string as a copy of it."""
+    """Serializes values that have no reference cycles. Object identity is ignored: the string is
+    the same whether a value refers to one container twice or holds two equal containers."""
 
     def __init__(self, codec: Codec | None) -> None:
         self._codec = codec
-        # The serialized string of each value, by `id`; None while it is being serialized. The value
-        # is kept, so that its id is not reused.
+        # Maps the `id()` of each value to the value and its serialized string. The string is None
+        # while the value is being serialized. Holding the value keeps Python from reusing its id.
         self._known: dict[int, tuple[object, str | None]] = {}
 
     def text(self, value: Any) -> str:
@@ -62,7 +66,8 @@ class _Tree:
         if kind is int:
             return hex(value)
         if kind is float:
-            # Serialize a whole float like an int, because a codec may restore 1 as 1.0.
+            # Serialize a float that is a whole number like an int, because a codec may restore 1 as
+            # 1.0.
             return hex(int(value)) if value.is_integer() else repr(value)
         return self._compound(value)
 
@@ -93,7 +98,8 @@ class _Tree:
 
 
 class _Graph(_Tree):
-    """Serializes a cyclic value. Lists and dicts are numbered in order of discovery."""
+    """Serializes a value that has reference cycles. Each list and dict gets a number, in order of
+    discovery, and references are written as that number."""
 
     def __init__(self, codec: Codec | None) -> None:
         super().__init__(codec)
@@ -102,12 +108,15 @@ class _Graph(_Tree):
 
     def whole(self, value: object) -> str:
         texts = [self.text(value)]
-        # `_found` grows during this iteration.
+        # Serializing a container appends newly seen nested containers to `_found`, so this loop
+        # visits them too.
         texts += (self._contents(self._in_order(container)) for container in self._found)
         return _shortened(";".join(texts))
 
     def _in_order(self, container: Any) -> object:
-        """Sort a dict, so that nested containers are numbered regardless of its order."""
+        """Return a dict sorted by key, and any other container unchanged. Nested containers are
+        numbered in the order in which they are visited, and those numbers must not depend on the
+        dict's insertion order."""
         if container.__class__ is not dict:
             return container
         return {key: container[key] for key in sorted(container, key=self.text)}
@@ -125,14 +134,16 @@ class _Graph(_Tree):
 
 
 class _TypedGraph(_Graph):
-    """Serializes a cyclic typed value, such as a tree with parent pointers."""
+    """Serializes an object of an application's class that has reference cycles, such as a tree with
+    parent pointers."""
 
     def _is_numbered(self, value: object) -> bool:
         return is_mutable(value)
 
 
 def _typed(value: object, codec: Codec) -> str:
-    """Serialize a value after encoding and decoding it: the codec may order sets arbitrarily."""
+    """Serialize a value for the state digest, after a round trip through its codec. The codec's
+    output is not used directly, because the codec may write the items of a set in any order."""
     try:
         return _Tree(None).text(codec._as_digested(value))
     except (TypeError, _Cycle) as error:
@@ -153,6 +164,6 @@ def _state_of(value: Any) -> object:
         return value.__qualname__
     if (fields := _attributes(value)) is not None:
         return fields
-    # This is the state that `copy.copy` would copy.
+    # Fall back to `__reduce_ex__`, which returns the state that `copy.copy` would copy.
     parts: list[Any] = list(value.__reduce_ex__(4))
     return [list(part) if hasattr(part, "__next__") else part for part in parts]

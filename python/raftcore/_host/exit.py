@@ -14,7 +14,8 @@ open_hosts: set[_Host] = set()
 
 
 def _close_all() -> None:
-    """Close the hosts. If one hangs, or on Ctrl-C, its threads keep running as daemon threads."""
+    """Close all open hosts. If closing a host hangs or is interrupted by Ctrl-C, that host's
+    threads keep running as daemon threads."""
     try:
         for native in tuple(open_hosts):
             try:
@@ -31,7 +32,8 @@ def _close_all() -> None:
 def _unbuffer(name: str) -> None:
     """Replace a standard stream with an unbuffered one, which has no lock.
 
-    Python aborts in its final flush if a daemon thread holds the lock of the buffer.
+    Python flushes the standard streams at exit. With a buffered stream, Python would abort the
+    process if a daemon thread held the buffer's lock at that moment.
     """
     stream = getattr(sys, name)
     if stream is None or stream is not getattr(sys, f"__{name}__"):
@@ -44,7 +46,7 @@ def _unbuffer(name: str) -> None:
         setattr(sys, f"__{name}__", unbuffered)
 
 
-# `atexit` runs these handlers in reverse order. `_before_exit` is native code, so Ctrl-C cannot
-# interrupt it.
+# `atexit` runs handlers in reverse order, so `_close_all` runs first. `_before_exit` still runs if
+# Ctrl-C interrupts `_close_all`. It cannot itself be interrupted, because it is native code.
 atexit.register(_before_exit)
 atexit.register(_close_all)

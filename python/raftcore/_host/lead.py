@@ -14,18 +14,21 @@ from .._functions import check_not_async
 from .native import Group, _Mailbox
 from .state_machine import log_failure
 
-# The timeout of each `watch_leadership` call, and the pause before the next call.
+# `WATCH_SECONDS` is the timeout of each `watch_leadership` call. `PAUSE_SECONDS` is the pause
+# before that call is retried.
 WATCH_SECONDS = 60
 PAUSE_SECONDS = 0.05
-FAILED = "the leader's work failed, and starts again in another term, here or on another member"
+FAILED = (
+    "the leader's work failed; it will start again in a later term, on whichever member then leads"
+)
 
 
 class LeaderWork:
     """The handle that `Group.lead` returns. Use it in a `with` statement, or call `close`.
 
-    Each run of the work finishes before the next begins. If the work raises, the exception is
-    logged, and the member hands over leadership or begins a new term. When the group is closed or
-    has stopped, the work's `stop` event is set, and the work does not start again.
+    Calls of the `work` function never overlap. If `work` raises, the exception is logged, and the
+    member hands over leadership or begins a new term. When the group is closed or has stopped, the
+    running `work` call has its `stop` event set, and no further call begins.
     """
 
     def __init__(self, group: Group[Any], work: Callable[[int, threading.Event], object]) -> None:
@@ -33,7 +36,9 @@ class LeaderWork:
         self._work = work
         self._process = os.getpid()
         self._is_closed = threading.Event()
-        # Callbacks for the watcher thread. It blocks on this queue, so that `close` can wake it.
+        # The watcher thread waits for changes of leadership. While it waits, it takes callbacks
+        # from this queue and runs them. `close` adds an empty callback, so that the thread wakes up
+        # and exits.
         self._tasks: SimpleQueue[Callable[[], None]] = SimpleQueue()
         mailbox = _Mailbox(self._tasks.put)
         self._group = group._with_futures(mailbox, Future)
@@ -53,7 +58,9 @@ class LeaderWork:
                 self._worker.join()
 
     def _next_term(self, known: int) -> int | None:
-        """Wait for a leadership term other than `known`. None after `close` or a group error."""
+        """Wait until this member's leadership changes from the term `known`. Return the new term,
+        or 0 if the member does not lead. Return None after `close`, or if the group is closed or
+        has stopped."""
         while not self._is_closed.is_set():
             answer: Future[int] = self._group.watch_leadership(known, timeout=WATCH_SECONDS)
             while not answer.done():
@@ -66,7 +73,8 @@ class LeaderWork:
             except NotAccepted:
                 self._is_closed.wait(PAUSE_SECONDS)
             except OutcomeUnknown:
-                # The host is closing, so this member is no longer the leader.
+                # OutcomeUnknown means that the host is closing. If this member was the leader,
+                # return term 0 to report that its leadership has ended.
                 if known:
                     return 0
             except RaftError:
@@ -83,7 +91,8 @@ class LeaderWork:
             log_failure(error, f"group {self._group.id}: {FAILED}")
 
     def close(self) -> None:
-        """Set the work's `stop` event, and wait for the work to end, unless called from it."""
+        """Set the `stop` event of the `work` function, and wait for `work` to return. If `work`
+        itself calls `close`, do not wait."""
         if self._process != os.getpid():
             return
         self._is_closed.set()
@@ -98,5 +107,6 @@ class LeaderWork:
         self.close()
 
 
-# Tracebacks name the public module. `raftcore` imports this one lazily, so it cannot set the name.
+# Set `__module__`, so that tracebacks name the public module. The package `raftcore` cannot set it,
+# because it imports this module lazily.
 LeaderWork.__module__ = "raftcore"

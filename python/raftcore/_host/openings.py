@@ -18,20 +18,21 @@ if TYPE_CHECKING:
 
     _Machines = Mapping[int, StateMachine]
 
-# All state machines that were ever passed to a group, by `id`. A flag on the object itself would
-# end up in its snapshots and copies.
+# The state machines that a group of any host uses or has used, keyed by `id()`. They are tracked
+# here because a flag on the state machine itself would end up in its snapshots and copies.
 _used: dict[int, weakref.ref[StateMachine]] = {}
 
 
 def _claim(group: int, machine: StateMachine, *, is_strict: bool) -> bool:
-    """Mark a state machine as used; return whether it was new. Reuse would apply the log twice."""
+    """Mark a state machine as used, and return whether this is its first use. Reusing a state
+    machine would apply the log to it twice."""
     key, forget = id(machine), _used.pop
     mine = weakref.ref(machine, lambda _: forget(key, None))
     if _used.setdefault(key, mine) is mine:
         return True
     text = (
-        f"group {group}: this {type(machine).__qualname__} object was given to a group that "
-        "is open already or was before: make a new state machine for each opening"
+        f"group {group}: this {type(machine).__qualname__} object was already used to open a "
+        "group: make a new state machine for each opening"
     )
     if is_strict:
         raise UsageError(text)
@@ -55,7 +56,8 @@ def check_arguments(machines: object, members: object) -> None:
 
 
 class Openings:
-    """Tracks interrupted calls of `Host.groups`, whose groups still open in the background."""
+    """Tracks calls of `Host.groups` that were interrupted. The groups of such a call continue to
+    open in the background."""
 
     def __init__(self, host: _Host) -> None:
         self._host = host
@@ -64,14 +66,18 @@ class Openings:
         self._counts: dict[int, int] = {}
 
     def abandoned(self, machines: _Machines) -> list[_Opening]:
-        """Return the interrupted calls for any of these groups. Wait for them before `begin`."""
+        """Return the abandoned attempts to open any of these groups. When a `Host.groups` call is
+        interrupted, its groups keep opening in the background. Wait for these attempts to finish
+        before calling `begin` to open the groups again."""
         calls = self._abandoned.copy().items()
         return [opening for opening, first in calls if not first.keys().isdisjoint(machines)]
 
     def begin(
         self, machines: _Machines, members: Mapping[int, Mapping[int, str]] | None
     ) -> _Opening:
-        """Return the interrupted call that has opened these groups, or a new one."""
+        """Start opening the groups in `machines`, and return an `_Opening` to wait on. If an
+        earlier call was interrupted but still opened these groups, return the `_Opening` of that
+        call."""
         for opening in self.abandoned(machines):
             first = self._abandoned[opening]
             if opening.has_succeeded and not _are_same(first, machines):
@@ -93,9 +99,10 @@ class Openings:
         claimed: list[StateMachine] = []
         try:
             for id, machine in machines.items():
-                # Programs written for earlier releases open one group at a time, and each group
-                # only once. They may reuse a stateless state machine object, so reuse in that case
-                # only logs a warning.
+                # Reusing a state machine object is normally an error. It only logs a warning if
+                # this call opens a single group, and that group was not opened before. This
+                # exception keeps applications written for earlier releases working: they open
+                # groups one by one, and may pass the same stateless object to each.
                 is_strict = len(machines) > 1 or self._counts.get(id, 0) > 0
                 if _claim(id, machine, is_strict=is_strict):
                     claimed.append(machine)
@@ -111,11 +118,14 @@ class Openings:
             self._counts[id] = self._counts.get(id, 0) + change
 
     def abandon(self, opening: _Opening, machines: _Machines, error: BaseException) -> None:
-        """Keep an interrupted `Host.groups` call for a retry, or roll back a failed one."""
+        """Handle a `Host.groups` call that raised `error`. A RaftError means that opening failed,
+        so roll it back. Any other exception only interrupted the call, so keep `opening` for a
+        retry to resume."""
         if not isinstance(error, RaftError):
             self._abandoned[opening] = dict(machines)
         else:
-            # Release only the unused state machines: the others may already have restored a state.
+            # Allow reuse only of the state machines that the failed call never used. A state
+            # machine that the call did use may already hold a restored state.
             _release(compress(machines.values(), opening.unused))
             self._count(machines, -1)
 

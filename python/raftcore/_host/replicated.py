@@ -57,7 +57,8 @@ class _Replicated:
         return update_wrapper(call, self.method)
 
     def _check(self, instance: Any, arguments: Any, named: Any) -> None:
-        """Check the arguments before proposing: a bad call in `apply` would stop all members."""
+        """Check a method call's arguments before proposing it. Invalid arguments would raise in
+        `apply`, which would stop all members."""
         if self._signature is None:
             import inspect  # noqa: PLC0415
 
@@ -68,8 +69,9 @@ class _Replicated:
 def replicated(method: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
     """Decorate a method of a ReplicatedObject, so that all members run its calls in the same order.
 
-    A call blocks, and returns the method's result; with `raftcore.aio` it must be awaited.
-    Arguments and results are plain values: see StateMachine.
+    A call of the decorated method blocks, and returns the method's result. With `raftcore.aio`, the
+    call must be awaited. Arguments and results are plain values (built-in types such as int, str
+    and dict): see StateMachine.
     """
     return _Replicated(method)  # type: ignore[return-value]
 
@@ -77,9 +79,10 @@ def replicated(method: Callable[_Parameters, _Result]) -> Callable[_Parameters, 
 class ReplicatedObject(StateMachine):
     """A state machine that is changed through its `replicated` methods.
 
-    Its attributes are its state: plain values, or those of a codec. Open it with `Host.group`, then
-    call its methods on any member. Reading an attribute directly may return a stale value;
-    `Group.read` is linearizable.
+    The attributes of a ReplicatedObject are its state. They hold built-in values such as int and
+    dict, or values that a codec supports. Open the object with `Host.group`, then call its methods
+    on any member. Reading an attribute directly may return a stale value; `Group.read` is
+    linearizable.
 
     A method must depend only on the object and its arguments. To reject a call, raise Rejected
     before changing anything; any other exception stops the member. `self.at.time` is the same on
@@ -106,7 +109,8 @@ class ReplicatedObject(StateMachine):
 
     @property
     def version_in_force(self) -> int:
-        """The group's current state machine version. It is not among the saved attributes."""
+        """The group's current state machine version. Unlike the object's attributes, it is not part
+        of the state that `save` returns."""
         return self._raftcore_version
 
     def apply(self, command: Any, at: At) -> Any:
@@ -154,7 +158,7 @@ class ReplicatedObject(StateMachine):
         ):
             log_warning(
                 f"{kind.__qualname__} has __slots__, which snapshots do not store: if they "
-                "are part of the state, remove __slots__, or a member that restores one diverges"
+                "are part of the state, remove __slots__, or restored members will diverge"
             )
         for name, value in vars(self).items():
             try:

@@ -1,7 +1,8 @@
 """Saves and restores a state machine, and detects snapshots that are empty because of a bug.
 
-The log is compacted after a snapshot, so a wrongly empty snapshot loses the state. But None and
-empty bytes are also valid states. A snapshot therefore fails only if the code is clearly wrong.
+The log is compacted after a snapshot, so the state is lost if a bug leaves the snapshot empty. But
+None and empty bytes can be valid states. An empty snapshot is therefore refused only if the
+application's code is clearly wrong, for example if `save` has no `return`.
 """
 
 from __future__ import annotations
@@ -37,7 +38,8 @@ _reported: set[str] = set()
 
 
 def saved_state(machine: _Machine) -> Any:
-    """Return what `save` returns. Raise TypeError if its `return` was forgotten."""
+    """Call `save` and return its result. Raise TypeError if `save` is evidently missing its
+    `return` statement."""
     state = machine.save()
     if state is not None:
         return state
@@ -58,8 +60,8 @@ def saved_state(machine: _Machine) -> Any:
 
         _reported.add(name)
         logging.getLogger("raftcore").warning(
-            "%s.save returned None, so its snapshot has none of its attributes: "
-            "if they are its state, a `return` is missing, and a restart loses them",
+            "%s.save returned None, so the snapshot contains none of its attributes. If they hold "
+            "state, `save` is missing a `return`, and a restart loses that state",
             name,
         )
     return None
@@ -75,12 +77,13 @@ def _is_stub_without_state(machine: _Machine) -> bool:
 
 
 def write_snapshot(write: Callable[[BinaryIO], object], native: _SnapshotOutput) -> None:
-    """Call `save_to`, or the function from `freeze`, with a file that is closed afterwards."""
+    """Call `write` with a file for the snapshot, then close the file. `write` is the state
+    machine's `save_to`, or the function that its `freeze` returned."""
     raw = _Output(native)
     file = io.BufferedWriter(raw, _BUFFER_BYTES)
     try:
         result = write_and_flush(write, file)
-        # Closing flushes the buffer.
+        # Closing the file flushes its buffer.
         file.close()
     finally:
         raw.close()
@@ -88,10 +91,13 @@ def write_snapshot(write: Callable[[BinaryIO], object], native: _SnapshotOutput)
 
 
 def write_and_flush(write: Callable[[BinaryIO], object], file: BinaryIO) -> object:
-    """Call `write`, then flush any wrapper that it kept, such as a TextIOWrapper."""
+    """Call `write(file)`, then flush any wrapper around the file that is still open, such as a
+    TextIOWrapper."""
     references = sys.getrefcount(file)
     result = write(file)
-    # `gc.get_referrers` is slow, so call it only if the file has gained a reference.
+    # `write` may have wrapped the file, for example in a TextIOWrapper, and left data in that
+    # wrapper's buffer. `gc.get_referrers` finds such wrappers, but it is slow. A live wrapper
+    # raises the file's reference count, so search only if the count has grown.
     if sys.getrefcount(file) > references and not file.closed:
         for holder in gc.get_referrers(file):
             if isinstance(holder, io.IOBase) and not holder.closed:

@@ -52,9 +52,10 @@ class StateMachine:
         raise NotImplementedError
 
     def save(self) -> Any:
-        """Return the whole state. No command is applied meanwhile; `freeze` avoids that pause.
+        """Return the whole state, for a snapshot. No command is applied during this call; implement
+        `freeze` to avoid that pause.
 
-        If the method lacks a `return`, the snapshot fails and the log is kept.
+        If `save` has no `return` statement, the snapshot fails and the log is not compacted.
         """
         raise NotImplementedError
 
@@ -65,7 +66,8 @@ class StateMachine:
     def save_to(self, file: BinaryIO) -> None:
         """Write the whole state to a file object. Override it as an alternative to `save`.
 
-        The file is closed when this method returns. The same holds for `restore_from`.
+        The host closes the file when `save_to` returns. It likewise closes the file of
+        `restore_from`.
         """
         state = saved_state(self)
         if self._raftcore_codec is not None:
@@ -83,37 +85,44 @@ class StateMachine:
         check_has_run(f"{type(self).__qualname__}.restore", result)
 
     def freeze(self) -> Callable[[BinaryIO], object] | None:
-        """Return a point-in-time copy of the state, which is written while commands continue.
+        """Take a point-in-time copy of the state. The host writes the copy to a snapshot while it
+        continues to apply commands.
 
-        The copy is a function that writes the state as `save_to` would. Return None if there is no
-        cheap copy.
+        Return a function that writes the copied state to a file, as `save_to` would. Return None if
+        the state cannot be copied cheaply.
         """
         return None
 
     def persist(self, mark: bytes) -> bool:
-        """Durably store the applied state and `mark` in one transaction, and return True.
+        """Durably store the applied state and `mark` in one transaction, and return True. `mark` is
+        an opaque value in which the host records the log position.
 
-        Override it if the state machine has its own database. Commands applied since the last call
-        must not survive a crash unless the new mark does too.
+        Override `persist` if the state machine has its own database. The database must commit the
+        effects of commands only in `persist`, together with the new `mark`. If those effects
+        survived a crash without that `mark`, the host would apply the commands a second time.
         """
         return False
 
     def persisted(self) -> bytes | None:
-        """Return the `mark` that `persist` last stored. Later commands are applied again."""
+        """Return the `mark` that `persist` last stored. The mark identifies a position in the log,
+        and the host replays the commands after that position."""
         return None
 
     def next_deadline(self) -> float | None:
-        """Return when `on_deadline` is due, in seconds since 1970 like `at.time`, or None.
+        """Return the time at which the host should call `on_deadline`, or None for no deadline.
+        Like `at.time`, it is in seconds since 1970.
 
-        The result must depend only on the state. The host calls this after each batch of commands.
+        The result of `next_deadline` must depend only on the state. The host calls this method
+        after each batch of commands.
         """
         return None
 
     def on_deadline(self, at: At) -> None:
-        """Handle all work due at `at.time`, so that `next_deadline` is then later or None.
+        """Handle all work that is due at `at.time`. Afterwards, `next_deadline` must return a later
+        time or None.
 
-        The call counts as a command: all members run it at the same log index. An exception stops
-        this member.
+        `on_deadline` is replicated like a command: all members run it at the same log index. An
+        exception stops this member.
         """
 
     def machine_version(self) -> int:
@@ -123,17 +132,21 @@ class StateMachine:
     def on_version(self, version: int) -> None:
         """Switch to this state machine version for all later calls, and convert the state to it.
 
-        A group has version 1 until `Group.upgrade` raises it to `machine_version`. The host calls
-        this method at the upgrade's log index, and before and after restoring a snapshot of a
-        version above 1. So it can be called several times with the same version. An exception stops
-        this member.
+        A group starts at version 1. `Group.upgrade` raises the version, up to the one that the
+        method `machine_version` returns. The host calls `on_version` when it applies the upgrade's
+        log entry. A snapshot with a version above 1 can cause two calls with that version.
+        The first comes before the restore, so that the snapshot is read under the right version.
+        The second comes afterwards, because restoring may overwrite what the first call set. So
+        expect several calls with the same version. An exception stops this member.
         """
 
     def state_digest(self) -> Any:
-        """Return a value that is equal for equal states, for `Group.verify`; or None.
+        """Return a value by which `Group.verify` compares the members' states, or None. Equal
+        states must give equal values.
 
-        With None, the host compares the result of `save`, or the bytes that your own `save_to`
-        writes. The order of sets and dicts is ignored.
+        If `state_digest` returns None, the host compares the members' snapshots instead: the value
+        that `save` returns or, if you define `save_to`, the bytes that it writes. The order of
+        items in sets and dicts is ignored.
         """
         return None
 
@@ -145,7 +158,9 @@ class StateMachine:
 
 
 def supported_version(machine: StateMachine) -> int:
-    """Call `machine_version`. Programs older than this method may use its name for other things."""
+    """Return the result of `machine.machine_version()`, or 1 if that is not a valid version. An
+    invalid version is tolerated because an application that predates this method may use the name
+    `machine_version` for something else."""
     method: Any = machine.machine_version
     version = method() if callable(method) else None
     if not isinstance(version, int) or not 0 <= version < 2**32:
@@ -161,7 +176,9 @@ def supported_version(machine: StateMachine) -> int:
 
 
 def has_timers(machine: StateMachine) -> bool:
-    """Whether both timer methods exist. In an older program, one alone may be unrelated."""
+    """Whether the state machine defines both `next_deadline` and `on_deadline`. If it defines only
+    one, log a warning instead of raising. An application older than raftcore's timers may happen to
+    have an unrelated method called `on_deadline`, for example."""
     kind, names = type(machine), ("next_deadline", "on_deadline")
     missing = [name for name in names if getattr(kind, name) is getattr(StateMachine, name)]
     if len(missing) == 1:
@@ -180,28 +197,31 @@ def log_failure(error: BaseException, text: str = "the state machine failed") ->
 
 
 def log_warning(text: str) -> None:
-    """Log a misuse that must not raise, because earlier releases accepted it."""
+    """Log a warning about a misuse of the API. It cannot be an exception, because earlier releases
+    accepted such use."""
     import logging  # noqa: PLC0415
 
     logging.getLogger("raftcore").warning("%s", text)
 
 
 def _warn_of_copy(machine: StateMachine, container: object) -> None:
-    """Warn that a snapshot in format version 1 stores copies of a shared container."""
+    """Warn that the state refers to one container from several places. Version 1 of the snapshot
+    format cannot preserve such sharing, and stores a separate copy for each reference."""
     import logging  # noqa: PLC0415
 
     logging.getLogger("raftcore").warning(
-        "the state of %s has one %s in several places, and this snapshot stores copies of it: "
-        "a member that restores it diverges when a command changes one of them. Snapshots keep "
-        "shared containers once the leader has seen all members run this release or a later one: "
-        "start those that are down, and upgrade older ones",
+        "the state of %s refers to one %s from several places, and this snapshot stores copies: "
+        "a member that restores the snapshot diverges when a command changes a copy. Snapshots "
+        "keep shared containers once the leader has seen all members run this release or a later "
+        "one: start the members that are down, and upgrade those on older releases",
         type(machine).__qualname__,
         type(container).__name__,
     )
 
 
 def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> bytes:
-    """Encode a state with a codec. Warn if the codec has to duplicate a shared object."""
+    """Encode a state with a codec. Warn if an object that is referenced from several places has to
+    be stored as separate copies."""
     from contextlib import suppress  # noqa: PLC0415
 
     from .typed.parts import copied_part  # noqa: PLC0415
@@ -212,8 +232,8 @@ def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> b
                 return _encode_state(WholeState(state), codec=codec)[0]
         log_warning(
             f"the state of {type(machine).__qualname__} has one {type(copied).__name__} inside a "
-            "typed value and in another place, and snapshots store copies of it: a member that "
-            "restores one diverges when a command changes it. Keep it in one place, and refer to "
+            "typed value and also elsewhere. Snapshots store it as separate copies, so a restored "
+            "member diverges when a command changes the object. Keep it in one place, and refer to "
             "it by a key"
         )
     return _encode_state(state, codec=codec)[0]
@@ -237,13 +257,15 @@ def check(machine: object) -> None:
     for names in (("apply",), ("save", "save_to"), ("restore", "restore_from")):
         if all(getattr(kind, name) is getattr(StateMachine, name) for name in names):
             raise TypeError(f"{kind.__qualname__} has no method {names[0]}")
-    # Check only the methods that the host will call. A program may use the other names freely.
+    # Check only the methods that the host will call. For example, the host ignores `save` if the
+    # class defines `save_to`, so the application may use the name `save` for another purpose.
     own = {it for it in _METHODS if getattr(kind, it) is not getattr(StateMachine, it)}
     own -= {name for name, other in _REPLACED_BY.items() if other in own}
     if not own >= _TIMERS:
         own -= _TIMERS
     for name in sorted(own):
         check_not_async(f"{kind.__qualname__}.{name}", getattr(machine, name))
-        # These three methods may be generators: then only the snapshot fails, and no data is lost.
+        # Reject generator functions, except for the snapshot methods. A `save`, `save_to` or
+        # `freeze` written as a generator only makes the snapshot fail, and loses no data.
         if name not in ("save", "save_to", "freeze"):
             check_not_generator(f"{kind.__qualname__}.{name}", getattr(machine, name))

@@ -31,9 +31,10 @@ from .._raftcore import _InvariantChecks
 from ._svg import timeline
 from ._violation import Violation
 
-# The format version of a recorded run, which is replayed by the rules of its version. Version 1 has
-# no version number in its JSON. In it, a removed leader keeps leading by default, and only
-# `snapshot_entries` decides when a snapshot is taken.
+# The format version of a simulation's JSON recording. A replay simulates the behaviour that belongs
+# to the recording's version. A recording without a version number has version 1. In version 1, a
+# removed leader keeps leading by default, and only `snapshot_entries` decides when a snapshot is
+# taken.
 _VERSION = 2
 
 
@@ -86,21 +87,24 @@ class _Member:
         self.node: RawNode | None = None
         self.memory = MemoryStorage()
         self.members = ConfState()
-        # The Ready being written. It reaches the disk at tick `due`; an earlier crash loses it.
+        # The Ready that is being written to the simulated disk. The write completes at tick `due`,
+        # and a crash before then can lose it.
         self.working: Ready | None = None
         self.due = 0
         self.applied = 0
-        # The node's status when `_look` last recorded its changes in the trace.
+        # The node's status when `_look` last ran. `_look` compares it with the current status, and
+        # adds the differences to the trace.
         self.seen: Status
 
 
 class SimCluster:
-    """A group of nodes 1 to `size` in virtual time.
+    """A simulated Raft group whose nodes have the ids 1 to `size`. It runs in virtual time.
 
-    Time passes only in `tick`. The same seed and the same calls give the same run, and the same
-    `trace`. The invariant checks of the core's simulator cover every call on a node, every Ready,
-    every sent message, each storage and each state machine; a failed check raises Violation with
-    its name. `machine` creates a state machine for each node. The highest member id is 7.
+    Time passes only in `tick`. The same seed and the same calls give the same execution and the
+    same `trace`. The cluster runs the invariant checks of the core's simulator on every call to a
+    node, every Ready, every sent message, each storage and each state machine. A failed check
+    raises Violation with the check's name. `machine` creates a state machine for each node. The
+    highest allowed member id is 7.
     """
 
     def __init__(
@@ -156,15 +160,17 @@ class SimCluster:
             return self
         tail = "\n".join(json.dumps(event) for event in self.trace[-20:])
         raise AssertionError(
-            f"not within {ticks} ticks; you can reproduce this with seed={self.seed}\n{tail}"
+            f"the condition was not met within {ticks} ticks; you can reproduce this with "
+            f"seed={self.seed}\n{tail}"
         )
 
     # Methods that inject faults.
 
     def partition(self, *groups: Iterable[int]) -> None:
-        """Partition the network: messages pass only within each of these groups.
+        """Partition the network, so that messages pass only within each of the given sets of
+        members.
 
-        A member that is in no group is isolated from all others.
+        A member that is not listed in any of the `groups` is isolated from all other members.
         """
         lists = [sorted(group) for group in groups]
         with self._action("partition", *lists):
@@ -186,7 +192,8 @@ class SimCluster:
             self._loss = share
 
     def delay(self, least: int, most: int) -> None:
-        """Delay each message by `least` to `most` ticks from now on, which can reorder messages."""
+        """Give each later message a random delay. The delay is between `least` and `most` ticks, so
+        messages can overtake each other."""
         with self._action("delay", least, most):
             self._delays = (max(1, least), max(1, least, most))
 
@@ -251,8 +258,8 @@ class SimCluster:
     def change(self, kind: ConfChangeKind, member: int) -> None:
         """Propose a membership change at the leader; a new member starts empty.
 
-        Without a leader nothing happens, and like any proposal the change may be refused or lost.
-        ADD_VOTER promotes a learner. A removed member keeps running until you crash it.
+        If there is no leader, `change` does nothing. Like any proposal, the change may be refused
+        or lost. ADD_VOTER promotes a learner. A removed member keeps running until you crash it.
         """
         with self._action("change", int(kind), member):
             node = self._node(self.leader())
@@ -303,27 +310,29 @@ class SimCluster:
         return self._members[member].applied
 
     def converged(self) -> bool:
-        """Whether there is a leader, and all running members have applied the same entries."""
+        """Whether all running members of the leader's group have caught up. Each must have applied
+        the leader's whole log, and their states must be equal. False if there is no leader."""
         leader = self.leader()
         if leader is None:
             return False
         status = self.node(leader).status()
-        # A node outside the group gets no entries.
+        # Consider only the current members, because a node outside the group receives no entries.
         alive = {leader, *_ids(status.conf_state)}.intersection(self.alive())
         return all(self.applied(member) == status.last_index for member in alive) and (
             len({self.machine(member).snapshot() for member in alive}) == 1
         )
 
-    # Methods that export and replay the trace of a run.
+    # Methods that export and replay the trace of a simulation.
 
     def to_json(self) -> str:
-        """Return the run as JSON: the inputs for `replay`, and the trace."""
+        """Return the simulation so far as JSON: the inputs for `replay`, and the trace."""
         run = {"setup": self._setup, "actions": self._actions, "trace": self.trace}
         return json.dumps({"version": self._version, **run}, indent=1)
 
     @classmethod
     def replay(cls, text: str, machine: Callable[[], Machine] = RegisterMachine) -> SimCluster:
-        """Replay a run from its JSON. Raises AssertionError if the trace differs."""
+        """Replay a simulation from the output of `to_json`. Raises AssertionError if the new trace
+        differs from the recorded one."""
         run = json.loads(text)
         version: int = run.get("version", 1)
         if version == 1:
@@ -338,7 +347,8 @@ class SimCluster:
         return cluster
 
     def svg(self) -> str:
-        """Draw the run: a row for each node, roles by colour, crashes and partitions."""
+        """Draw the simulation as an SVG timeline, with a row for each node. It shows roles as
+        colours, and marks crashes and partitions."""
         return timeline(self.trace, self.members, self.now)
 
     # Internals.
@@ -405,7 +415,8 @@ class SimCluster:
         except (ProposalDropped, NotLeader):
             pass
         except InvalidMessage as error:
-            # A member's response may arrive after its removal. Any other refusal is a bug.
+            # Ignore a message from a non-member: a member's response may arrive after its removal.
+            # Any other refused message is a bug.
             if error.reason is not RefusalReason.NOT_A_MEMBER:
                 raise
 
@@ -458,7 +469,10 @@ class SimCluster:
             return
         applied = one.node.apply_conf_change(entry)
         if applied.overtaken and self._version > 1:
-            # The node returned the membership of a later snapshot, which arrives in its next Ready.
+            # The node has already accepted a snapshot that is newer than this entry. So
+            # `apply_conf_change` returned the snapshot's membership, not the membership at this
+            # entry. Treat the membership as unknown until the snapshot arrives in the node's next
+            # Ready.
             one.members = ConfState()
         else:
             one.members = applied.conf_state
@@ -473,13 +487,14 @@ class SimCluster:
         memory.persist(ready)
 
     def _compact(self, one: _Member) -> None:
-        # A snapshot needs the membership, which a joining node knows only after it has applied its
-        # first membership change.
+        # Take no snapshot until the node knows the membership, which a snapshot must contain. A
+        # joining node knows it only after applying its first membership change.
         if not self._snapshot_entries or not one.members.voters:
             return
         last = one.memory.snapshot()
         is_due = one.applied - last.index >= self._snapshot_entries
-        # A new member ignores a snapshot whose membership does not include it.
+        # Also take a snapshot if the last one does not list every current member, because a new
+        # member ignores a snapshot that does not list it.
         lacks_member = last.index > 0 and not _ids(one.members) <= _ids(last.conf_state)
         if is_due or (lacks_member and self._version > 1):
             one.memory.create_snapshot(one.applied, one.machine.snapshot(), one.members)

@@ -1,7 +1,9 @@
 """Replays the commands of a simulation in two new processes, and compares the outcomes.
 
-The members of a simulation share a hash seed and a wall clock. These processes differ in both, so
-they detect an `apply` that iterates over a temporary set, or reads the clock in whole seconds.
+All members of a simulation share one hash seed and one wall clock, so they agree even if `apply`
+wrongly depends on either. The two replay processes have different hash seeds and different clocks.
+Their outcomes therefore differ if `apply` depends on the iteration order of a temporary set, or on
+the clock, even rounded to whole seconds.
 """
 
 from __future__ import annotations
@@ -25,8 +27,8 @@ from .._host.state_machine import StateMachine
 from ._states import describe, describe_state
 
 History = list[tuple[int, float, bytes | None, int]]
-"""The index, the time, the bytes and the state machine version of each command. A call of
-`on_deadline` has no bytes."""
+"""The commands applied in a simulation, each as (`at.index`, time, encoded command, state machine
+version). The encoded command is None for a call of `on_deadline`."""
 
 _IN_REPLAY = "RAFTCORE_IN_REPLAY"
 _CLOCK_SHIFT_SECONDS = 1_000_000_007
@@ -40,12 +42,14 @@ class NotReplayed(Exception):
 def first_difference(
     machine: object, digest: object, history: History, seed: int
 ) -> tuple[int, str] | None:
-    """Return the index and a report of the first difference between the two replays, or None."""
+    """Replay `history` in two processes. Return the `at.index` of the first command after which
+    they differ, and a description. Return None if they agree, or if no replay is possible."""
     name = _name(machine)
     if not history or name is None or _IN_REPLAY in os.environ:
         return None
-    # If the replay process cannot import the `digest` function, only the commands' results are
-    # compared.
+    # The two new processes import the caller's `digest` function by name, and use it to compare
+    # states. Some functions, such as lambdas, cannot be imported, and `_name` returns None for
+    # them. In that case, only the results of the commands are compared.
     task = (name, digest and _name(digest), digest is None, history)
     with ThreadPoolExecutor(2) as pool:
         first, second = pool.map(functools.partial(_run, task, seed), (0, 1))
@@ -65,7 +69,8 @@ def first_difference(
 
 
 def _name(value: Any) -> tuple[str, str] | None:
-    """Return the module and the name under which another process can import a value."""
+    """Return the module name and qualified name by which another process can import a class or
+    function, or None if it is not importable."""
     name = (getattr(value, "__module__", "__main__"), getattr(value, "__qualname__", "<"))
     return None if name[0] == "__main__" or "<" in name[1] else name
 
@@ -108,7 +113,8 @@ def _apply(machine: StateMachine, data: bytes | None, at: At) -> tuple[str, str]
 def main() -> None:
     """Read a replay task from standard input, and print the result and state after each command."""
     name, digest_name, is_saved_compared, history, shift = ast.literal_eval(sys.stdin.read())
-    # Patch the clock before importing the program, so that `from time import time` is affected too.
+    # Patch the clock before importing the application's module, so that its `from time import time`
+    # gets the patched function.
     seconds, nanoseconds = time.time, time.time_ns
     time.time, time.time_ns = lambda: seconds() + shift, lambda: nanoseconds() + shift * 10**9
     rows: list[tuple[int, str, str, str]] = []

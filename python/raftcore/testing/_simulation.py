@@ -1,4 +1,4 @@
-"""A state machine on simulated hosts, in virtual time."""
+"""Tests a state machine by running it on simulated hosts, in virtual time."""
 
 from __future__ import annotations
 
@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 
 _Machine = TypeVar("_Machine", bound=StateMachine)
 
-# The threads of these simulations must not outlive the interpreter.
+# The open simulations. They are closed at exit, because their threads must not outlive the
+# interpreter.
 _open: set[_Simulation] = set()
 
 
@@ -33,8 +34,9 @@ def _close_all() -> None:
 class SimulationFailure(AssertionError):
     """A Simulation found a bug, such as diverging members.
 
-    `index` is the `at.index` of the first command after which the members differ. It is None for
-    other failures, such as a member that has stopped.
+    The attribute `index` identifies the first command after which the members differ. It is the
+    number that `apply(command, at)` received as `at.index`. It is None for other failures, such as
+    a member that has stopped.
     """
 
     def __init__(self, seed: int, index: int | None, reason: str) -> None:
@@ -48,7 +50,8 @@ class SimulationFailure(AssertionError):
 
 
 class _Observer:
-    """Observes a member from one start to the next. The native module calls it around commands."""
+    """Observes one member's state machine until that member restarts. The native module calls this
+    object before and after each command."""
 
     def __init__(self, simulation: Simulation[Any], member: int, machine: StateMachine) -> None:
         self.machine = machine
@@ -69,21 +72,25 @@ class _Observer:
 
 
 class Simulation(Generic[_Machine]):
-    """A group whose members are simulated hosts: the real engine, without ports, files or sleeps.
+    """A group whose members are simulated hosts. They run the real host code, but use no ports,
+    files or sleeps.
 
-    `machine` creates a state machine at each start of a member, as a new process would. With
-    `pass_member` it receives the member's id, 1 to `members`, for example to find its database.
+    `machine` is called to create a new state machine each time a member starts. With `pass_member`,
+    the call receives the member's id (1 to `members`), for example to locate that member's
+    database.
 
-    After each command and each `restore`, the result, the state and the next deadline are compared
-    with those of the member that applied the command first. The state is the result of `save`, or
-    of `digest(machine)`. The comparison ignores the order of sets, but each member's sets get a
-    different iteration order, to expose code that depends on it.
+    After a member applies a command or runs `restore`, the simulation compares it with the first
+    member that reached the same command. It compares the command's result, the next deadline and
+    the state, as returned by `save` or `digest(machine)`. The comparison ignores the order of items
+    in sets. Each member's sets are given a different iteration order, to expose code that depends
+    on that order.
 
     If `machine` is a class or function that another process can import, `check` also applies all
     commands in two processes with different hash seeds and clocks. `replay=False` turns that off.
 
-    Time passes only in these methods and in calls on the groups, so the same seed with the same
-    calls gives the same run. Use it in a `with` statement, or call `close`.
+    Virtual time passes only during calls on the Simulation and its groups, so the same seed with
+    the same calls gives the same execution. Use the Simulation in a `with` statement, or call
+    `close`.
     """
 
     def __init__(
@@ -124,7 +131,8 @@ class Simulation(Generic[_Machine]):
         return _Observer(self, member, machine)
 
     def group(self, member: int) -> Group[_Machine]:
-        """Return the group on a member. It raises StoppedError after a crash or restart."""
+        """Return a member's `Group` handle. Calls on the handle raise StoppedError after that
+        member crashes or restarts."""
         self._needs_check = True
         group: Group[_Machine] = self._native.group(member, self)
         if isinstance(machine := self._machines.get(member), ReplicatedObject):
@@ -173,7 +181,8 @@ class Simulation(Generic[_Machine]):
                 with contextlib.suppress(NotAccepted, OutcomeUnknown, Rejected):
                     client(self.group(member), random.Random(number))
             except Exception:
-                # Check first: diverged or stopped members are the likely cause of this exception.
+                # Check for diverged or stopped members before re-raising, because they are the
+                # likely cause of the client's exception.
                 self._needs_check = False
                 self._native.step()
                 raise
@@ -192,7 +201,10 @@ class Simulation(Generic[_Machine]):
         try:
             found = first_difference(self._make, self._digest, history, self.seed)
         except NotReplayed as error:
-            reason = f"another process cannot apply the commands; see `replay=False`:\n{error}"
+            reason = (
+                "replaying the commands in a separate process failed; pass `replay=False` "
+                f"to skip this check:\n{error}"
+            )
             raise SimulationFailure(self.seed, None, reason) from None
         if found:
             raise SimulationFailure(self.seed, *found)

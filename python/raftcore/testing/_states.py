@@ -1,4 +1,5 @@
-"""Describes the states of state machines for comparison, and reorders their sets."""
+"""Helpers that detect divergence between members: they turn a state machine's state into comparable
+text, and vary the iteration order of its sets."""
 
 from __future__ import annotations
 
@@ -17,7 +18,8 @@ _COLLECTIONS: tuple[type[Any], ...] = (list, tuple, deque)
 
 
 def describe(value: Any, outer: tuple[int, ...] = ()) -> str:
-    """Return a string that is equal for equal values, regardless of the order of their sets."""
+    """Describe `value` as a string. Equal values give equal strings, even if sets within them
+    iterate in different orders."""
     kind = value.__class__
     if kind in _SIMPLE:
         return repr(value)
@@ -54,7 +56,8 @@ class _File(io.BytesIO):
 
 
 def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None) -> str:
-    """Describe the result of `digest`, or else the saved state of the state machine."""
+    """Return a text that represents the state of `machine`. It is based on `digest(machine)` if
+    `digest` is given, and otherwise on the machine's saved state or its own `state_digest`."""
     if digest is not None:
         return describe(digest(machine))
     if type(machine).save_to is StateMachine.save_to:
@@ -70,7 +73,8 @@ def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None
 
 
 def reorder_sets(machine: StateMachine, member: int) -> None:
-    """Give a state's sets a different iteration order on each member, as processes would.
+    """Give the sets in a state a different iteration order on each member, as they would have in
+    separate processes.
 
     The iteration order of a set depends on the size of its hash table, and on the order of
     insertion.
@@ -89,11 +93,13 @@ def reorder_sets(machine: StateMachine, member: int) -> None:
             items = list(value)
             value.clear()
             value.update(fillers, reversed(items))
-            # Unlike `difference_update`, `discard` does not shrink the set's hash table.
+            # The fillers were added only to enlarge the set's hash table. Remove them one by one
+            # with `discard`, because `difference_update` would shrink the table again.
             for filler in fillers:
                 value.discard(filler)
         pending += (item for _, _, item in parts(value))
-        # Skip objects of libraries, such as loggers: other threads may be using their sets.
+        # Follow an object's attributes only if its class is from the application's own package.
+        # Library objects such as loggers may contain sets that other threads are using.
         if kind.__module__.partition(".")[0] == package:
             pending += getattr(value, "__dict__", {}).values()
 

@@ -31,10 +31,10 @@ def check_storage(
 ) -> None:
     """Raise AssertionError unless your storage behaves like the core's MemoryStorage.
 
-    `make` creates an empty storage with the given initial members, `persist` writes a Ready to it,
-    and `reopen` closes it and opens it again from its stored data. In the test, a node on the
-    storage leads, is isolated with unreplicated entries, has those entries overwritten, catches up
-    from a snapshot, and then appends more entries.
+    `make` creates an empty storage with the given initial members. `persist` writes a Ready to the
+    storage, and `reopen` closes it and opens it again from its stored data. The check runs a node
+    on the storage. That node becomes leader, is isolated with unreplicated entries, has those
+    entries overwritten, catches up from a snapshot, and then appends more entries.
     """
     _Check(make, persist, reopen).run()
 
@@ -108,7 +108,8 @@ class _Check:
             busy = False
             for i, node in self.nodes.items():
                 messages, self.inbox[i] = self.inbox[i], []
-                # A leader that was isolated refuses some of the first messages after it reconnects.
+                # Use `step_many`, which does not raise for refused messages. A leader that was
+                # isolated refuses some of the first messages after it reconnects.
                 node.step_many(messages)
                 busy = self.handle(i, node) or busy or bool(messages)
             if not busy:

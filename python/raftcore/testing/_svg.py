@@ -1,4 +1,4 @@
-"""An election timeline as SVG: a row for each node, time to the right."""
+"""Draws an election timeline as SVG, with a row for each node and time on the horizontal axis."""
 
 from __future__ import annotations
 

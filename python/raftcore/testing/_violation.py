@@ -2,7 +2,8 @@
 
 
 class Violation(AssertionError):
-    """An invariant check failed. `check` is its name in the core's simulator."""
+    """An invariant check failed. The attribute `check` holds the name of the check, which is the
+    same as in the Rust core's simulator."""
 
     def __init__(self, check: str, detail: str) -> None:
         super().__init__(check, detail)

@@ -34,8 +34,8 @@ def sim_cluster(request: pytest.FixtureRequest) -> Callable[..., SimCluster]:
 def simulate() -> Generator[Callable[..., Simulation[Any]]]:
     """Run a state machine on simulated hosts: `simulation = simulate(Queue, seed=7)`.
 
-    It takes the options of Simulation. After the test, each simulation is checked, unless the test
-    has done that, and closed.
+    The `simulate` fixture takes the options of Simulation. After the test, it calls `check` on each
+    simulation unless the test already did, and then closes the simulation.
     """
     made: list[Simulation[Any]] = []
     with contextlib.ExitStack() as simulations:
@@ -54,8 +54,8 @@ def simulate() -> Generator[Callable[..., Simulation[Any]]]:
 def replicate(tmp_path: Path) -> Generator[Callable[..., list[Group]]]:
     """Run a state machine on real hosts: `first, *others = replicate(Queue, size=3)`.
 
-    The hosts run in this process on free ports, and are closed after the test. It takes the options
-    of Host.
+    The hosts run in this process on free ports, and are closed after the test. The `replicate`
+    fixture takes the options of Host.
     """
     with contextlib.ExitStack() as hosts:
 

@@ -1,4 +1,5 @@
-"""A Hypothesis state machine that finds, and shrinks, call sequences that break your state machine.
+"""A Hypothesis stateful test for your replicated state machine. It finds and shrinks sequences of
+calls that make your state machine fail.
 
 class TestMine(ClusterStateMachine):
     machine = MyMachine
@@ -55,7 +56,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
 
     @rule(member=_MEMBERS)
     def cut(self, member: int) -> None:
-        """Isolate a node from the others."""
+        """Isolate a node from all other nodes."""
         rest = [other for other in self.cluster.members if other != member]
         self.cluster.partition([member], rest)
 

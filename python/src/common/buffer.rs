@@ -7,7 +7,8 @@ use pyo3::types::{PyBytes, PyMemoryView};
 /// Copies the bytes of a buffer object, so that the caller may change the buffer afterwards.
 ///
 /// # Errors
-/// `TypeError` for an object without the buffer protocol, such as a list of ints or a `str`.
+/// Fails with `TypeError` for an object without the buffer protocol, such as a list of ints or a
+/// `str`.
 pub(crate) fn payload(object: &Bound<'_, PyAny>) -> PyResult<Bytes> {
     if let Ok(bytes) = object.cast::<PyBytes>() {
         return Ok(Bytes::copy_from_slice(bytes.as_bytes()));
@@ -17,7 +18,8 @@ pub(crate) fn payload(object: &Bound<'_, PyAny>) -> PyResult<Bytes> {
     Ok(Bytes::copy_from_slice(flat.cast::<PyBytes>()?.as_bytes()))
 }
 
-/// A field of a value class that is `bytes` in Python.
+/// A byte string that converts to and from Python's `bytes`. The classes defined with `value!` use
+/// it for their fields.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug)]
 pub(crate) struct Blob(pub(crate) Bytes);
 

@@ -10,10 +10,10 @@ pub(crate) type Members = PyOnceLock<(i64, Vec<Py<PyAny>>)>;
 
 /// The id of the interpreter that runs this call. A process may have several, and each of them has
 /// its own enumeration classes.
-#[allow(unsafe_code, reason = "PyO3 has no safe function for it")]
+#[allow(unsafe_code, reason = "PyO3 has no safe way to get the interpreter id")]
 pub(crate) fn interpreter(_py: Python<'_>) -> i64 {
-    // SAFETY: `_py` proves that this thread is attached to an interpreter, which is all that both
-    // functions require.
+    // SAFETY: both FFI calls require only that this thread is attached to an interpreter, which
+    // `_py` proves.
     unsafe { ffi::PyInterpreterState_GetID(ffi::PyInterpreterState_Get()) }
 }
 
@@ -21,7 +21,9 @@ fn class<'py>(py: Python<'py>, name: &str) -> PyResult<Bound<'py, PyAny>> {
     py.import("raftcore._enums")?.getattr(name)
 }
 
-/// Returns the cached enum members, which belong to the first interpreter that needed them.
+/// Returns the cached members of the enum class `name`, with the id of the Python interpreter that
+/// they belong to. That is the first interpreter that called this function, which may not be the
+/// current one.
 pub(crate) fn cached<'a>(
     py: Python<'_>,
     cache: &'a Members,

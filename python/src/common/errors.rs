@@ -192,8 +192,8 @@ fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> P
     if let Some(cause) = error.os_error() {
         let code = cause.raw_os_error();
         let arguments = (code, cause.to_string());
-        // On Windows the code is not an errno. `OSError` derives the errno from its fourth
-        // argument.
+        // On Windows, `code` is a Windows error code, not an errno. Pass it as the fourth argument
+        // of `OSError` (`winerror`), from which Python derives the errno.
         #[cfg(windows)]
         let arguments = (code, arguments.1, py.None(), code);
         raised.set_cause(py, Some(PyOSError::new_err(arguments)));

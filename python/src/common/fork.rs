@@ -1,10 +1,10 @@
 //! Prevents deadlocks in a forked child process.
 //!
-//! A child has only the thread that forked, so a lock that another thread held stays locked. The
-//! locks of our own objects are harmless, because the child refuses to use those objects. But PyO3
-//! and the interpreter each have a global lock that a thread takes without the GIL: PyO3's to drop
-//! a reference, the interpreter's to create a thread state. Such code runs in a critical section
-//! ([`without_fork`]), and a fork waits until no thread is in one.
+//! A forked child has only the thread that called `fork`, so a lock that another thread held stays
+//! locked. This is harmless for the locks of raftcore's objects, because the child refuses to use
+//! those objects. But threads also take two global locks without holding the GIL: a PyO3 lock when
+//! they drop a reference, and an interpreter lock when they create a thread state. Such code runs
+//! inside [`without_fork`], and a fork waits until no thread is inside that function.
 
 use std::cell::Cell;
 use std::mem::ManuallyDrop;
@@ -17,13 +17,17 @@ pub(crate) use raftcore_log::this_process;
 
 use super::errors::plain;
 
-/// How long a fork waits for critical sections. A section takes longer only if it runs a Python
-/// destructor, or waits for the GIL under tracemalloc. It holds neither global lock then.
+/// The longest time that a fork waits for other threads to leave [`without_fork`]. The wait keeps
+/// the child from inheriting one of the two locks described at the top of this file. Only two
+/// things keep a thread inside for this long: running a Python destructor, or waiting for the GIL
+/// under tracemalloc. In both cases the thread holds neither of those two locks. So the fork can
+/// safely go ahead after the timeout.
 const SECTION_TIMEOUT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_micros(50);
 
-/// The numbers of threads inside `fork` and inside [`without_fork`]. Counters are used instead of a
-/// lock, so that a child can reset them.
+/// `FORKS` counts the threads that are forking. `SECTIONS` counts the threads inside
+/// [`without_fork`]. Each kind of thread waits for the other kind's count to reach zero. A lock
+/// could also keep them apart, but a forked child could not reset it.
 static FORKS: AtomicUsize = AtomicUsize::new(0);
 static SECTIONS: AtomicUsize = AtomicUsize::new(0);
 
@@ -31,8 +35,8 @@ thread_local! {
     static IS_IN_SECTION: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Fails if this process was forked after `process` opened the object: another thread of the parent
-/// may have held any of its locks.
+/// Fails if the caller is a forked child of `process`, the process that opened `object`. At the
+/// time of the fork, another thread may have held any of the object's locks.
 pub(crate) fn check_process(process: u32, object: &str) -> PyResult<()> {
     if process != this_process() {
         let text =
@@ -74,9 +78,11 @@ pub(crate) fn wait_for_sections() {
     }
 }
 
-/// Registers handlers that make every fork wait for the critical sections. `os.register_at_fork` is
-/// not enough: other hooks, and the destructors of the parent's thread states, run between its
-/// hooks and the fork.
+/// Makes every fork wait until no other thread is inside [`without_fork`]. The handlers also block
+/// entry to that function until the fork is over. So they use `pthread_atfork`, which runs them
+/// directly before and after the fork. Python's `os.register_at_fork` would block entry for too
+/// long. Other hooks would run during that time, and the child would destroy the thread states that
+/// it inherited. That code could call [`without_fork`] and wait forever.
 #[cfg(unix)]
 #[allow(unsafe_code, reason = "libc's fork handlers")]
 pub(crate) fn register_handlers() {
@@ -94,8 +100,8 @@ pub(crate) fn register_handlers() {
         SECTIONS.store(usize::from(IS_IN_SECTION.get()), SeqCst);
     }
 
-    // The first call of `this_process` starts counting forks, which is how a child process is
-    // recognized.
+    // `this_process` detects a forked child with a fork counter, which it installs on its first
+    // call. Call it now, so that all later forks are counted.
     let _ = this_process();
     // SAFETY: the fork handlers do not unwind, and the handler that runs in the child only stores
     // to atomics.
@@ -116,7 +122,7 @@ impl<T> ForkSafe<T> {
     }
 
     /// Unwraps the value. The `Python` token proves that the thread holds the GIL.
-    #[allow(unsafe_code, reason = "it moves out of a type with a destructor")]
+    #[allow(unsafe_code, reason = "`into_inner` moves the value out of a type with a destructor")]
     pub(crate) fn into_inner(self, _: Python<'_>) -> T {
         // SAFETY: `self` is neither used nor dropped afterwards.
         unsafe { ManuallyDrop::take(&mut ManuallyDrop::new(self).0) }
@@ -132,7 +138,7 @@ impl<T> Deref for ForkSafe<T> {
 }
 
 impl<T> Drop for ForkSafe<T> {
-    #[allow(unsafe_code, reason = "the field must be dropped inside the section")]
+    #[allow(unsafe_code, reason = "the value must be dropped inside `without_fork`")]
     fn drop(&mut self) {
         // SAFETY: the value is not used afterwards.
         without_fork(|| unsafe { ManuallyDrop::drop(&mut self.0) });

@@ -7,9 +7,9 @@ use pyo3::types::PyBytes;
 
 /// A Python object that is created on first access and then cached.
 ///
-/// PyO3's `PyOnceLock` releases the GIL during initialization, and has to wait to get it back. This
-/// type does not: two threads may both create the object, and both then use the one that was stored
-/// first.
+/// PyO3's `PyOnceLock` releases the GIL during initialization, and has to wait to get it back.
+/// `Lazy` never releases the GIL itself. Two threads may therefore both create the object, and both
+/// then use the one that was stored first.
 pub(crate) struct Lazy<T>(OnceLock<Py<T>>);
 
 impl<T> Lazy<T> {

@@ -1,4 +1,5 @@
-//! Code that both the core and the host use. It imports neither.
+//! Code shared by the Python bindings of the core and of the host. It depends on neither of those
+//! modules.
 
 pub(crate) mod buffer;
 pub(crate) mod enums;

@@ -1,9 +1,11 @@
-//! Parks threads that are running Python code called from Rust when the interpreter shuts down:
-//! host threads, and the program's daemon threads.
+//! At interpreter shutdown, parks (permanently blocks) threads that are running Python code called
+//! from Rust. These are the host's threads and the application's daemon threads.
 //!
-//! Before 3.14, Python terminates such a thread with `pthread_exit` when it next takes the GIL.
-//! glibc then unwinds the stack, and aborts the process at Rust's frames. So the thread is parked
-//! before that, as later versions of Python do. Other C libraries do not unwind.
+//! During shutdown, Python before 3.14 terminates a thread with `pthread_exit` when that thread
+//! next takes the GIL. With glibc, `pthread_exit` unwinds the stack, and the process aborts when
+//! the unwinding reaches a Rust frame. This module prevents the abort by blocking the thread before
+//! the unwinding starts. Python 3.14 and later block the thread themselves. Other C libraries do
+//! not unwind the stack, so they need no such measure.
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 pub(crate) use glibc::ParkAtExit;
@@ -19,7 +21,10 @@ impl ParkAtExit {
 }
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
-#[allow(unsafe_code, reason = "the functions behind the C macro `pthread_cleanup_push`")]
+#[allow(
+    unsafe_code,
+    reason = "calls the glibc functions behind the C macro `pthread_cleanup_push`"
+)]
 mod glibc {
     use std::cell::Cell;
     use std::ffi::{c_int, c_void};
@@ -39,8 +44,9 @@ mod glibc {
     }
 
     thread_local! {
-        /// How many `ParkAtExit` guards share this thread's cleanup buffer. Greenlets can drop the
-        /// guards in any order.
+        /// How many `ParkAtExit` guards exist on this thread. All of them share the pthread cleanup
+        /// buffer in `BUFFER`. Separate buffers would have to be removed in reverse order, but
+        /// greenlets can drop the guards in any order.
         static GUARDS: Cell<usize> = const { Cell::new(0) };
         static BUFFER: Cell<*mut Buffer> = const { Cell::new(std::ptr::null_mut()) };
     }
@@ -53,8 +59,11 @@ mod glibc {
 
     /// While this guard exists, `pthread_exit` on its thread blocks forever instead of unwinding.
     ///
-    /// glibc runs a cleanup handler as soon as its buffer is outside the remaining stack. This
-    /// buffer is on the heap, so the handler runs before the first frame is unwound.
+    /// The guard registers a glibc cleanup handler that sleeps forever. Each handler is registered
+    /// with a buffer, which normally lives in a stack frame. `pthread_exit` unwinds frame by frame,
+    /// and runs a handler as soon as no remaining frame contains its buffer. This guard puts its
+    /// buffer on the heap, so no frame ever contains it. The handler therefore runs before the
+    /// first frame is unwound.
     pub(crate) struct ParkAtExit(PhantomData<*mut Buffer>);
 
     impl ParkAtExit {

@@ -4,7 +4,8 @@
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 
-/// A list field of a value class. It is a tuple in Python.
+/// A list that converts to a Python tuple. The classes defined with `value!` use it for their
+/// fields.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Many<T>(pub(crate) Vec<T>);
 

@@ -52,7 +52,8 @@ value! {
     ) {
         /// The changes of single members, in order.
         changes: Many<ConfChangeSingle>,
-        /// Whether the change uses a joint configuration, and how that is left.
+        /// Whether the change uses a joint configuration, and how the group leaves that
+        /// configuration.
         transition: ConfChangeTransition,
         /// Opaque bytes for the application.
         context: Blob,

@@ -30,7 +30,7 @@ macro_rules! config {
                 *, id, seed=None, applied=0, membership_index=None, read_only=ReadOnly(0),
                 $($field=$default),*
             ))]
-            #[allow(clippy::too_many_arguments, reason = "each is a keyword argument in Python")]
+            #[allow(clippy::too_many_arguments, reason = "these are Python keyword arguments")]
             fn new(
                 py: Python<'_>,
                 id: u64,
@@ -70,19 +70,20 @@ macro_rules! config {
                 self.inner.seed
             }
 
-            /// The index of the last entry that the application's state already contains at a
-            /// restart, whether from its own storage or from a snapshot. Entries up to this index
-            /// are not returned for applying again. `aio.Node` and `threading.Node` set it when
-            /// they restore a snapshot.
+            /// For a restart: the index of the last entry that the application's state already
+            /// contains. That state may come from the application's own storage or from a snapshot.
+            /// The node does not return entries up to this index for applying again. `aio.Node` and
+            /// `threading.Node` set this index when they restore a snapshot.
             #[getter]
             const fn applied(&self) -> u64 {
                 self.inner.applied.0
             }
 
-            /// The index of the last membership change that the stored membership contains, or that
-            /// the application rejected. Store it together with the membership; later changes up to
-            /// `applied` are replayed from the log. None means the index of the snapshot that the
-            /// membership comes from.
+            /// The log index up to which the stored membership is current. This is the index of the
+            /// last membership change that the application applied or rejected. Store this index
+            /// together with the membership. At startup, the node replays the later changes from
+            /// the log, up to `applied`. If this is None, the node uses the index of the snapshot
+            /// that contains the stored membership.
             #[getter]
             fn membership_index(&self) -> Option<u64> {
                 self.inner.membership_index.map(|index| index.0)
@@ -128,7 +129,7 @@ macro_rules! config {
                 self.inner.id ^ self.inner.seed
             }
 
-            #[allow(clippy::type_complexity, reason = "the tuple that pickle requires")]
+            #[allow(clippy::type_complexity, reason = "pickle requires this tuple type")]
             fn __reduce__<'py>(
                 this: &Bound<'py, Self>,
             ) -> PyResult<(
@@ -136,7 +137,8 @@ macro_rules! config {
                 (Bound<'py, PyType>, Bound<'py, PyTuple>, Bound<'py, PyDict>),
             )> {
                 let py = this.py();
-                // pickle uses `__newobj_ex__` for a constructor with keyword-only arguments.
+                // The constructor has keyword-only arguments. To pass them when unpickling,
+                // `copyreg.__newobj_ex__` is needed.
                 let make = py.import("copyreg")?.getattr("__newobj_ex__")?;
                 Ok((make, (this.get_type(), PyTuple::empty(py), this.get().fields(py)?)))
             }
@@ -168,7 +170,8 @@ config! {
     election_timeout_ticks: u32 = 10,
     /// Ticks between a leader's heartbeats.
     heartbeat_interval_ticks: u32 = 1,
-    /// Whether an append thread and an apply thread process each Ready, instead of `advance`.
+    /// Whether separate append and apply threads process each Ready. They report completion with
+    /// `storage_response`, and `advance` is not used.
     async_storage_writes: bool = false,
     /// The maximum size in bytes of the entries in one append message.
     max_message_bytes: u64 = 1048576,
@@ -180,7 +183,7 @@ config! {
     max_uncommitted_bytes: u64 = 0,
     /// The maximum number of unacknowledged append messages to one member.
     max_inflight_messages: usize = 256,
-    /// The maximum unacknowledged payload bytes to one member. Zero means no limit.
+    /// The maximum payload bytes sent to one member and not yet acknowledged. Zero means no limit.
     max_inflight_bytes: u64 = 0,
     /// Whether a leader steps down after an election timeout without contact with a quorum.
     check_quorum: bool = true,
@@ -190,7 +193,8 @@ config! {
     max_pending_reads: usize = 65536,
     /// Whether a follower forwards proposals to the leader.
     forward_proposals: bool = true,
-    /// Whether a leader replaces a membership change that is not allowed yet by an empty entry.
+    /// Whether a leader replaces a proposed membership change with an empty entry if another change
+    /// is pending, or if the current configuration does not allow the change.
     validate_conf_changes: bool = true,
     /// Whether a leader that is removed or demoted steps down when it applies the change.
     step_down_on_removal: bool = true,
@@ -201,8 +205,8 @@ config! {
     votes_wait_for_sync: bool = true,
     /// Whether a request with a stale term always gets a response with the current term.
     answer_stale_requests: bool = true,
-    /// Ticks after which a leader resends a snapshot whose outcome was not reported. The timeout
-    /// doubles with each retry. Zero means never.
+    /// The number of ticks after which a leader resends a snapshot if `report_snapshot` was not
+    /// called for it. The timeout doubles with each retry. Zero disables resending.
     snapshot_timeout_ticks: u32 = 500,
 }
 

@@ -40,11 +40,12 @@ impl<'py> FromPyObject<'_, 'py> for Records {
 /// A storage on disk, with the interface of a MemoryStorage. Data from `persist` survives a power
 /// loss.
 ///
-/// It opens the folder `path` for one group, and creates it if necessary. `voters` or `conf_state`
-/// set the initial members of a new group, and are ignored for an existing one. For many groups,
-/// and for the other arguments, see StorageFolder. Raises FolderError.
+/// The constructor opens the data folder `path` for one group, and creates the folder if necessary.
+/// `voters` or `conf_state` set the initial members of a new group, and are ignored for an existing
+/// one. For many groups, and for the other arguments, see StorageFolder. Raises FolderError.
 ///
-/// It is thread-safe. Calls that wait for the disk hold neither the GIL nor the node's lock.
+/// A DurableStorage is thread-safe. Calls that wait for the disk hold neither the GIL nor the
+/// node's lock.
 #[pyclass(frozen, module = "raftcore", weakref)]
 pub(crate) struct DurableStorage {
     folder: Arc<OpenFolder>,
@@ -79,7 +80,8 @@ impl DurableStorage {
         self.folder.run(py, |folder| act(&folder.group(self.id)?.with_blocking_reads(true)))
     }
 
-    /// Returns a snapshot's position and membership. It looks up a missing `term` or `conf_state`.
+    /// Returns the position and membership for a new snapshot. If the caller gave no `term` or
+    /// `conf_state`, they are looked up in the storage.
     fn place_of(
         &self,
         py: Python<'_>,
@@ -94,8 +96,9 @@ impl DurableStorage {
             let members = match given {
                 Some(given) => (given, None),
                 None if is_own => self.memberships.for_snapshot(storage, index)?,
-                // A snapshot from another member may be ahead of the local log, so use the stored
-                // membership.
+                // The snapshot comes from another member, so its index may be beyond the end of the
+                // local log. Use the stored membership, because the local log may not show the
+                // membership at that index.
                 None => (storage.initial_state()?.1, None),
             };
             Ok((Position { term, index }, members))
@@ -119,7 +122,8 @@ impl DurableStorage {
         })
     }
 
-    /// Writes a part of a Ready, and returns when it is durable.
+    /// Writes a partial `Ready` that holds just one of these: entries, a hard state or a snapshot.
+    /// Returns once the write is durable.
     fn write_part(&self, py: Python<'_>, mut ready: raftcore::Ready) -> PyResult<()> {
         ready.must_sync = true;
         self.write_ready(py, &ready, None, true)
@@ -184,10 +188,10 @@ impl DurableStorage {
     }
 
     /// Writes the snapshot, entries and hard state of a Ready or StorageAppend, and syncs if
-    /// `must_sync` is set. `records` are small key-value records of the application, written
-    /// atomically with that data: each replaces the record with the same key, and an empty value
-    /// deletes it. Raises FolderError. After the reason FULL nothing is lost: free some space and
-    /// repeat the call with the same Ready.
+    /// `must_sync` is set or there are `records`. `records` are small key-value records of the
+    /// application, written atomically with that data. Each replaces the record with the same key,
+    /// and an empty value deletes it. Raises FolderError. If the error's reason is FULL, nothing is
+    /// lost: free some disk space and repeat the call with the same Ready.
     #[pyo3(signature = (what, *, records=None))]
     fn persist(
         &self,
@@ -242,9 +246,9 @@ impl DurableStorage {
         self.write_part(py, ready)
     }
 
-    /// Stores the membership that a restarted node begins with, for programs that keep their own
-    /// state on disk. `index` is the last entry that the membership reflects. It is durable after
-    /// the next sync.
+    /// Stores the membership that a restarted node begins with, for applications that keep their
+    /// own state on disk. `index` is the last entry that the membership reflects. The membership is
+    /// durable after the next sync.
     fn set_conf_state(
         &self,
         py: Python<'_>,
@@ -255,18 +259,19 @@ impl DurableStorage {
         self.run(py, |storage| Ok(storage.set_conf_state(Index(index), conf_state)?))
     }
 
-    /// Returns the last index that the stored membership reflects, from `set_conf_state` or the
-    /// snapshot.
+    /// Returns the index of the last entry that the stored membership reflects. The index comes
+    /// from `set_conf_state` or from the snapshot.
     fn membership_index(&self, py: Python<'_>) -> PyResult<u64> {
         Ok(self.run(py, |storage| Ok(storage.membership_index()?))?.0)
     }
 
-    /// Stores the application's state after the entry at `index` as the snapshot for lagging
-    /// members. It is durable after the next sync. `conf_state` is the membership after that entry.
-    /// It defaults to the membership that this storage's node had at `index`, or else to the stored
-    /// one; a warning is logged if the log suggests a different membership. The log keeps its
-    /// entries: see `compact`. For a state that does not fit into memory, see `write_snapshot`.
-    /// Raises SnapshotOutOfDate, Unavailable, FolderError.
+    /// Stores `data` as the snapshot that is sent to lagging members. `data` is the application's
+    /// state after the entry at `index`, and `conf_state` is the membership after that entry. By
+    /// default, `conf_state` is the membership that this storage's node had at `index`; if that is
+    /// unknown, the stored membership is used. A warning is logged if the log suggests a different
+    /// membership. The snapshot is durable after the next sync. No log entries are dropped: see
+    /// `compact`. For a state that does not fit into memory, see `write_snapshot`. Raises
+    /// SnapshotOutOfDate, Unavailable, FolderError.
     #[pyo3(signature = (index, data, conf_state=None))]
     fn create_snapshot(
         &self,
@@ -283,11 +288,11 @@ impl DurableStorage {
         Ok(snapshot.into())
     }
 
-    /// Returns a file object for writing a snapshot that need not fit into memory: either the
-    /// application's own state after the entry at `index`, or, with `term`, a snapshot that another
-    /// member sends. The storage is unchanged until the file's `snapshot` is passed to
-    /// `store_snapshot`, or to the node in the snapshot message. Raises Unavailable, Compacted,
-    /// FolderError.
+    /// Returns a file object for writing a snapshot that need not fit into memory. Omit `term` to
+    /// save the application's own state after the entry at `index`. Pass `term` to receive a
+    /// snapshot from another member. Writing the file does not yet store the snapshot. To store it,
+    /// pass the file's `snapshot` attribute to `store_snapshot`, or put that attribute into the
+    /// snapshot message that you pass to the node. Raises Unavailable, Compacted, FolderError.
     #[pyo3(signature = (index, conf_state=None, *, term=None))]
     fn write_snapshot<'py>(
         &self,
@@ -301,16 +306,18 @@ impl DurableStorage {
         snapshot_file::writer(py, &self.folder, writer)
     }
 
-    /// Stores this snapshot as the one for lagging members. It is durable after the next sync. The
-    /// log keeps its entries: see `compact`. Raises SnapshotOutOfDate, FolderError.
+    /// Stores `snapshot` as the current snapshot, which is sent to lagging members. It is durable
+    /// after the next sync. The log keeps its entries: see `compact`. Raises SnapshotOutOfDate,
+    /// FolderError.
     fn store_snapshot(&self, py: Python<'_>, snapshot: &Bound<'_, Snapshot>) -> PyResult<()> {
         let snapshot = &*snapshot.get().inner;
         self.run(py, |storage| Ok(storage.store_snapshot(snapshot)?))
     }
 
-    /// Opens the contents of a snapshot from `snapshot()`, a Ready or an outgoing message. An open
-    /// reader stays valid until it is closed. Raises FolderError if a newer snapshot has replaced
-    /// this one: then report the delivery as failed with `report_snapshot`.
+    /// Returns an `io.BufferedReader` with the contents of a snapshot from `snapshot()`, a Ready or
+    /// an outgoing message. A reader that is already open can be read to its end, even if the
+    /// snapshot is replaced. Raises FolderError if a newer snapshot has replaced this one: then
+    /// report the delivery as failed with `report_snapshot`.
     fn open_snapshot<'py>(
         &self,
         py: Python<'py>,
@@ -326,9 +333,10 @@ impl DurableStorage {
         snapshot_file::reader(py, &self.folder, reader)
     }
 
-    /// Drops the entries up to and including `index`, durably after the next sync. Pass only an
-    /// applied index. Raises Compacted, Unavailable, and UsageError if neither a snapshot nor the
-    /// stored membership covers `index`: a restart would then need the dropped entries.
+    /// Drops the entries up to and including `index`. The change is durable after the next sync.
+    /// Pass only an applied index. Raises Compacted or Unavailable if `index` is outside the log.
+    /// Raises UsageError if `index` is beyond both the snapshot and the stored membership's index,
+    /// because a restart would then need the dropped entries.
     fn compact(&self, py: Python<'_>, index: u64) -> PyResult<()> {
         self.run(py, |storage| Ok(storage.compact(Index(index))?))
     }
@@ -339,7 +347,8 @@ impl DurableStorage {
         Ok((hard_state.into(), conf_state.into()))
     }
 
-    /// Returns the entries in [low, high), limited to `max_bytes`, but at least one.
+    /// Returns the entries in [low, high). Their total size is limited to `max_bytes`, but at least
+    /// one entry is returned.
     #[pyo3(signature = (low, high, max_bytes=u64::MAX))]
     fn entries(
         &self,
@@ -399,15 +408,15 @@ impl DurableStorage {
     }
 }
 
-/// A folder on disk with a DurableStorage for each of any number of groups. One sync covers all
-/// groups.
+/// A data folder that holds the logs of any number of groups, each as a DurableStorage. One sync
+/// covers all groups.
 ///
 /// The folder is created if it does not exist, and only one process can have it open.
 /// `segment_bytes` is the size of a log file, `reserve_bytes` the space reserved to finish accepted
 /// writes when the disk is full, and `memory_bytes` the size of the cache of recent entries. Raises
 /// FolderError.
 ///
-/// It is thread-safe. Calls that wait for the disk release the GIL.
+/// A StorageFolder is thread-safe. Calls that wait for the disk release the GIL.
 #[pyclass(frozen, module = "raftcore", weakref)]
 pub(crate) struct StorageFolder(pub(crate) Arc<OpenFolder>);
 
@@ -455,8 +464,8 @@ impl StorageFolder {
         self.0.run(py, |folder| Ok(folder.groups()))
     }
 
-    /// Deletes a group and all its data, durably after the next sync. Raises FolderError, and
-    /// UsageError while a node uses the group.
+    /// Deletes a group and all its data. The deletion is durable after the next sync. Raises
+    /// UsageError if a node is using the group, and FolderError for other failures.
     fn delete_group(&self, py: Python<'_>, id: u64) -> PyResult<()> {
         if !self.0.take_group(id) {
             let text = "a node uses this group: close the node first";
@@ -467,27 +476,28 @@ impl StorageFolder {
         deleted
     }
 
-    /// Makes all earlier writes of all groups durable, in one write. Concurrent calls share that
-    /// write. Raises FolderError: after the reason FULL nothing is lost and the call can be
-    /// repeated; after STOPPED, reopen the folder.
+    /// Makes all earlier writes of all groups durable, in one disk write. Concurrent calls share
+    /// that write. Raises FolderError. If its reason is FULL, nothing is lost and the call can be
+    /// repeated. If its reason is STOPPED, reopen the folder.
     fn sync(&self, py: Python<'_>) -> PyResult<()> {
         self.0.run(py, |folder| Ok(folder.sync()?))
     }
 
-    /// Whether only the reserved space is left on the disk. If so, stop accepting proposals, and
-    /// store snapshots and compact, or free space elsewhere. Every sync updates this flag.
+    /// Whether the disk is full except for the reserved space. If so, stop accepting proposals and
+    /// free some space, either by storing snapshots and compacting or by deleting other files.
+    /// Every sync updates this flag.
     #[getter]
     fn is_space_short(&self, py: Python<'_>) -> PyResult<bool> {
         self.0.run(py, |folder| Ok(folder.is_space_short()))
     }
 
-    /// Returns counters since the folder was opened, and its current size.
+    /// Returns the folder's metrics: counters since it was opened, and its current size.
     fn metrics<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         self.0.metrics(py)
     }
 
-    /// Syncs, and closes the folder and the storages of all its groups, so that it can be opened
-    /// again. Closing twice is harmless.
+    /// Syncs, and closes the folder and the storages of all its groups. The folder can then be
+    /// opened again. Closing twice is harmless.
     fn close(&self, py: Python<'_>) -> PyResult<()> {
         self.0.close(py)
     }
@@ -512,8 +522,9 @@ impl StorageFolder {
     }
 }
 
-/// The `Storage` through which a node reads its group. Reads block on the disk only inside
-/// `wait_during`; otherwise they are deferred to `RawNode::fetch`.
+/// The `Storage` through which a node reads its group's durable log. A read of uncached data waits
+/// for the disk only inside `wait_during`. Otherwise the read returns at once without the data, and
+/// `RawNode::fetch` loads the data later.
 pub(crate) struct GroupReader {
     folder: Arc<OpenFolder>,
     id: u64,
@@ -525,7 +536,8 @@ pub(crate) struct GroupReader {
 }
 
 impl GroupReader {
-    /// Runs a call on the node with blocking reads enabled and the GIL released.
+    /// Runs `act`, a call on the node, with the GIL released. During that call, the node's storage
+    /// reads may block on the disk.
     pub(crate) fn wait_during<T: Send>(&self, py: Python<'_>, act: impl Send + FnOnce() -> T) -> T {
         self.waits.store(true, Ordering::Relaxed);
         let result = py.detach(act);
@@ -537,7 +549,8 @@ impl GroupReader {
         self.lacks.load(Ordering::Relaxed)
     }
 
-    /// Reads the data that the node requested from the disk.
+    /// Loads from disk the entries or snapshot that the node is waiting for. The node's earlier
+    /// non-blocking reads failed because this data was not in memory.
     pub(crate) fn fetch(&self, py: Python<'_>) -> PyResult<()> {
         self.lacks.store(false, Ordering::Relaxed);
         self.folder.run(py, |folder| Ok(folder.group(self.id)?.fetch()?))

@@ -114,7 +114,7 @@ impl Entry {
         represent("Entry", &fields)
     }
 
-    #[allow(clippy::type_complexity, reason = "the tuple that pickle requires")]
+    #[allow(clippy::type_complexity, reason = "pickle requires this tuple type")]
     fn __reduce__<'py>(
         this: &Bound<'py, Self>,
     ) -> (Bound<'py, PyType>, (u64, u64, Bound<'py, PyBytes>, EntryKind)) {
@@ -201,7 +201,7 @@ impl Entries {
         }
     }
 
-    /// Supports pickling, as a list of `Entry`.
+    /// Supports pickling, as a tuple of `Entry`.
     fn __reduce__<'py>(this: &Bound<'py, Self>) -> PyResult<(Bound<'py, PyType>, (Py<PyTuple>,))> {
         let objects = this.get().objects(this.py())?.unbind();
         Ok((this.get_type(), (objects,)))
@@ -213,8 +213,8 @@ impl Entries {
         self.inner.last().map(|entry| entry.position().into())
     }
 
-    /// Returns all entries as tuples `(index, term, kind, data)`, for `executemany` and for fast
-    /// apply loops.
+    /// Returns all entries as tuples `(index, term, kind, data)`. These suit a database's
+    /// `executemany`, and fast loops that apply entries.
     fn rows<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyList>> {
         let rows = PyList::empty(py);
         for entry in self.inner.slices().flatten() {

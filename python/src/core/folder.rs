@@ -25,8 +25,8 @@ pub(crate) struct OpenFolder {
     folder: Mutex<Option<Folder>>,
     /// The ids of the groups that a node is using.
     taken: Mutex<BTreeSet<u64>>,
-    /// Messages for Python's `logging`, queued until the current call on the folder returns: a
-    /// logging handler may call the folder.
+    /// Messages for Python's `logging`. They are queued until the current call on the folder
+    /// returns, because a logging handler may itself call the folder.
     lines: Arc<Mutex<Vec<(Level, String)>>>,
 }
 
@@ -54,14 +54,15 @@ impl OpenFolder {
         Ok(Arc::new(opened))
     }
 
-    /// Returns the folder unless it is closed. A node's storage reads use this, because they need
-    /// no Python exception.
+    /// Returns the folder, or `None` if it is closed. A Raft node uses this method when it reads
+    /// from its storage because, unlike `run`, it creates no Python exception.
     pub(crate) fn get(&self) -> Option<Folder> {
         lock(&self.folder).clone()
     }
 
-    /// Whether this process was forked after the folder was opened. Another thread of the parent
-    /// may have held any lock at that moment, so nothing here can be used.
+    /// Whether this process is a forked child of the process that opened the folder. A child must
+    /// not use the folder, because another thread may have held any of its locks at the time of the
+    /// fork.
     pub(crate) fn is_foreign(&self) -> bool {
         self.process != this_process()
     }
@@ -84,7 +85,7 @@ impl OpenFolder {
         })
     }
 
-    /// Flushes queued log lines and converts the error to an exception.
+    /// Logs the queued log lines, and converts an error in `result` to a Python exception.
     fn finish<T>(&self, py: Python<'_>, result: Result<T, StorageError>) -> PyResult<T> {
         let lines = std::mem::take(&mut *lock(&self.lines));
         if !lines.is_empty() {
@@ -109,7 +110,8 @@ impl OpenFolder {
         }
         let Some(folder) = lock(&self.folder).take() else { return Ok(()) };
         match py.detach(move || folder.sync()) {
-            // The earlier call whose failure stopped the log has already raised this error.
+            // `Stopped` means that the log stopped because an earlier call failed. That call has
+            // already raised the error, so do not raise it again.
             Err(error) if error.kind == ErrorKind::Stopped => Ok(()),
             result => self.finish(py, result.map_err(StorageError::from)),
         }
@@ -155,7 +157,7 @@ pub(crate) fn options(segment_bytes: u64, reserve_bytes: u64, memory_bytes: u64)
     options
 }
 
-/// Returns a table of the groups in a folder that no program has open.
+/// Returns a text table of the groups in a data folder. No process may have the folder open.
 #[pyfunction]
 pub(crate) fn _inspect_folder(
     py: Python<'_>,

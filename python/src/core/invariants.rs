@@ -1,4 +1,5 @@
-//! The simulator's invariant checks for nodes that Python drives, which `raftcore.testing` uses.
+//! Exposes the simulator's invariant checks to Python. `raftcore.testing` applies them to the nodes
+//! that it drives.
 
 use std::sync::{Arc, Mutex};
 
@@ -15,7 +16,8 @@ use super::values::{ConfState, node_id};
 use super::watch::{Checks, violation_error, with};
 use crate::common::buffer::Blob;
 
-/// The simulator's invariant checks of one group. Raises raftcore.testing.Violation.
+/// Checks the simulator's invariants for one group. A failed check raises
+/// raftcore.testing.Violation.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _InvariantChecks(Checks);
 
@@ -31,7 +33,8 @@ impl _InvariantChecks {
         Ok(Self(Arc::new(Mutex::new(checks.map_err(violation_error)?))))
     }
 
-    /// Starts checking the calls of a node that was created from this storage.
+    /// Starts checking the invariants on every call to `node`. `config` and `storage` are the ones
+    /// that the node was created from.
     fn watch(
         &self,
         py: Python<'_>,
@@ -67,7 +70,8 @@ impl _InvariantChecks {
         with(&self.0, |checks| checks.on_applied(id, &entry.get().inner, &state.0))
     }
 
-    /// Checks a node's membership after the entry at this index.
+    /// Checks that a node has the right membership after applying the entry at `index`. `members`
+    /// must equal the result of all membership changes up to that entry.
     fn changed(&self, id: u64, index: u64, members: &Bound<'_, ConfState>) -> PyResult<()> {
         let (id, members) = (node_id(id)?, members.get().to_core());
         with(&self.0, |checks| checks.on_members(id, Index(index), &members))

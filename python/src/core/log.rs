@@ -1,5 +1,5 @@
-//! Forwards events of a node or folder to Python's `logging`. Events are queued while the object is
-//! locked and logged afterwards, so that a logging handler may call the object.
+//! Forwards the events of a node or data folder to Python's `logging`. Events are queued while the
+//! node or folder is locked, and logged afterwards, so that a logging handler may call its methods.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -37,8 +37,9 @@ impl Lines {
             return;
         }
         let lines = std::mem::take(&mut *self.lines.lock().unwrap_or_else(PoisonError::into_inner));
-        // Importing logging takes longer than importing raftcore. A program that did not import it
-        // has not configured it either.
+        // Drop the lines if the application has not imported `logging`, because then it cannot have
+        // configured logging. Do not import `logging` here: that takes longer than importing
+        // raftcore itself.
         let modules = py.import("sys").and_then(|sys| sys.getattr("modules"));
         if modules.is_ok_and(|modules| modules.contains("logging").unwrap_or(false)) {
             log_lines(py, &format!("node {node}"), &lines);
@@ -46,7 +47,7 @@ impl Lines {
     }
 }
 
-/// Logs a warning of a storage, if there is one.
+/// Logs `warning`, if it is set, with "storage" as its source.
 pub(crate) fn warn_of_storage(py: Python<'_>, warning: Option<impl ToString>) {
     if let Some(warning) = warning {
         log_lines(py, "storage", &[(Level::Warn, warning.to_string())]);
@@ -57,7 +58,8 @@ pub(crate) fn warn_of_storage(py: Python<'_>, warning: Option<impl ToString>) {
 pub(crate) fn log_lines(py: Python<'_>, source: &str, lines: &[(Level, String)]) {
     let _parking = ParkAtExit::new();
     if let Err(error) = try_log(py, source, lines) {
-        // An exception from a logging handler must not fail the caller's call.
+        // Report an exception from a logging handler as unraisable, so that it does not fail the
+        // raftcore call that logged the line.
         error.write_unraisable(py, None);
     }
 }

@@ -1,8 +1,10 @@
 //! Chooses the membership of a durable snapshot when the caller passes no `conf_state`.
 //!
-//! The log does not show which changes the application vetoed, but the node's membership history
-//! does. If that history does not cover the snapshot's index, the snapshot gets the stored
-//! membership, and a warning is logged.
+//! The log is not a reliable source, because it also holds membership changes that the application
+//! vetoed. So the storage keeps an in-memory history of the memberships that the node really used.
+//! The snapshot gets the one that was in effect at the snapshot's index. If the history cannot
+//! tell, the snapshot gets the membership that is saved on disk. The log serves only as a
+//! cross-check: a warning is logged if its changes give another membership.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -11,14 +13,15 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use raftcore::{ConfState, Event, Index, Membership, Storage, StorageError};
 use raftcore_log::GroupStorage;
 
-/// The number of memberships kept. Few suffice: snapshots are usually taken at the last applied
-/// entry.
+/// How many recent memberships are remembered. A few are enough, because snapshots are usually
+/// taken at the last applied entry.
 const KEPT: usize = 16;
 
-/// Memberships, oldest first, each with an index range that contains the entry that caused it.
+/// A node's recent memberships, oldest first. Each is paired with a range of log indexes. The entry
+/// that produced the membership lies somewhere in that range.
 type History = VecDeque<(Membership, RangeInclusive<Index>)>;
 
-/// The recent memberships of the node that uses a storage.
+/// A history of a node's recent memberships, kept by the node's storage.
 #[derive(Default)]
 pub(crate) struct Memberships(Mutex<History>);
 
@@ -27,7 +30,7 @@ impl Memberships {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Clears the history when a new node starts on the storage.
+    /// Forgets all recorded memberships. Called when a new node starts using the storage.
     pub(crate) fn clear(&self) {
         self.lock().clear();
     }
@@ -66,8 +69,9 @@ impl Memberships {
         let members = of_node.unwrap_or(stored);
         let warning = (!members.is_equivalent(&logged)).then(|| {
             format!(
-                "the snapshot at index {index} leaves out membership changes in the log: unless \
-                 the application vetoed them, pass the membership with the snapshot"
+                "the membership of the snapshot at index {index} leaves out membership changes \
+                 that are in the log: unless the application vetoed those changes, pass the \
+                 correct membership with the snapshot"
             )
         });
         Ok((members, warning))

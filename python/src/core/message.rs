@@ -96,8 +96,9 @@ impl Message {
         }
     }
 
-    /// Returns a copy of the message with its snapshot replaced, for a transport that streams the
-    /// contents. Raises ValueError if the message has no snapshot.
+    /// Returns a copy of the message that carries `snapshot` in place of its own. This is for a
+    /// transport that streams snapshot contents separately. Raises ValueError if the message has no
+    /// snapshot.
     fn with_snapshot(&self, snapshot: &Bound<'_, Snapshot>) -> PyResult<Self> {
         if !matches!(self.inner.body, Body::Snapshot(_)) {
             return Err(PyValueError::new_err("this message carries no snapshot"));
@@ -173,7 +174,8 @@ thread_local! {
     static BUFFER: RefCell<BytesMut> = RefCell::new(BytesMut::new());
 }
 
-/// The encoding buffer is freed instead of reused if it grows beyond this size.
+/// A message above this size is encoded without the reusable buffer, so that the buffer stays
+/// small.
 const BUFFER_BYTES: usize = 1 << 20;
 
 /// Encodes a message to `bytes`, using a reusable thread-local buffer.

@@ -1,4 +1,5 @@
-//! The classes of the core: `RawNode`, its values and its storages. Nothing here imports the host.
+//! The Python classes of the Raft core: `RawNode`, its value types and its storages. This module
+//! does not depend on the host.
 
 pub(crate) mod conf_change;
 pub(crate) mod config;

@@ -1,4 +1,5 @@
-//! `RawNode`: one member of a group, without I/O. Every call on the core goes through `with`.
+//! `RawNode`: one member of a group, without I/O. Every call on the Raft core goes through
+//! `RawNode::with`, which locks the node.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -37,15 +38,16 @@ use crate::common::value::Many;
 /// `ready()` returns a Ready, process that and call `advance`. `storage` is a DurableStorage, a
 /// MemoryStorage, or your own object with the methods of `raftcore.Storage`.
 ///
-/// A call that raises leaves the node unchanged; only FaultedError is permanent. The node is
-/// thread-safe.
+/// A call that raises an exception leaves the node unchanged, except that FaultedError means the
+/// node has stopped permanently. The node is thread-safe.
 #[pyclass(frozen, module = "raftcore", weakref)]
 pub(crate) struct RawNode {
     id: u64,
-    /// Identifies the node within the process, to recognize a Ready of another node.
+    /// A number that identifies this node within the process. It lets `advance` detect a Ready that
+    /// came from another node.
     serial: u64,
-    /// The fork count (`this_process`) of the process that created the node, to detect use in a
-    /// forked child.
+    /// The value of `this_process`, a fork counter, when the node was created. A different value
+    /// later means that the node is being used in a forked child.
     process: u32,
     state: Mutex<Option<State>>,
     /// The id of the thread that is inside a call on this node, or zero. It is used to detect
@@ -62,12 +64,13 @@ pub(crate) struct RawNode {
 
 struct State {
     node: Node<Backend>,
-    /// The core's Ready that was returned and not yet advanced. `advance` passes it back to the
-    /// core.
+    /// The core's `Ready` that was handed to the application and not yet advanced. `advance` passes
+    /// it back to the core.
     outstanding: Option<raftcore::Ready>,
 }
 
-/// A dummy payload: the invariant checks need to see each proposal, but not its contents.
+/// A dummy payload that stands in for each proposal in the invariant checks. The checks need to
+/// know that a proposal was made, but not its contents.
 static PAYLOAD: Bytes = Bytes::new();
 
 static SERIAL: AtomicU64 = AtomicU64::new(1);
@@ -95,7 +98,8 @@ impl RawNode {
         result
     }
 
-    /// Like `with`, for a method of the core's node. Converts its error to an exception.
+    /// Runs `act` on the core's `Node` with the lock held, and converts its error to a Python
+    /// exception.
     fn call<T>(
         &self,
         py: Python<'_>,
@@ -118,8 +122,8 @@ impl RawNode {
         })
     }
 
-    /// Runs a call that scans the log for membership changes. It releases the GIL if the log is on
-    /// disk.
+    /// Runs `act`, a node call that may scan the log for membership changes. If the log is on disk,
+    /// `act` runs with the GIL released, and its log reads may wait for the disk.
     fn wait_for<T: Send>(&self, py: Python<'_>, act: impl Send + FnOnce() -> T) -> T {
         match &self.disk {
             Some(disk) => disk.wait_during(py, act),
@@ -148,7 +152,8 @@ impl RawNode {
         })
     }
 
-    /// Steps a message from a peer. The outer error is a failed invariant check.
+    /// Passes a peer's message to the node's `step`, whose result is the inner `Result`. The outer
+    /// error reports a failed invariant check.
     fn take(
         &self,
         py: Python<'_>,
@@ -204,7 +209,9 @@ impl RawNode {
         drop(state);
     }
 
-    /// Fails unless this node is the leader: only a leader can return a proposal's position.
+    /// Fails unless this node is the leader. The `propose` methods call this first, because they
+    /// return the log index and term of the new entry. A follower could only forward the proposal,
+    /// and would know neither.
     fn lead(py: Python<'_>, node: &Node<Backend>) -> PyResult<()> {
         if let Some(fault) = node.fault() {
             return Err(raise(Error::Faulted(fault.clone())));
@@ -271,11 +278,11 @@ impl RawNode {
         self.call(py, |node| node.bootstrap(&peers))
     }
 
-    /// Makes this node the only member of its group, after the quorum was lost permanently. Call it
-    /// first on a node that was just created from its stored state. The next Readies contain the
-    /// membership changes: persist and apply them as usual. The node then elects itself.
-    /// Acknowledged entries that this node does not have are lost, and the removed members must
-    /// never run again. Raises UsageError.
+    /// Makes this node the only member of its group, after the quorum was lost permanently. This
+    /// must be the first call on a node that was just created from its stored state. The next
+    /// Readies contain the membership changes: persist and apply them as usual. The node then
+    /// elects itself. Acknowledged entries that this node does not have are lost, and the removed
+    /// members must never run again. Raises UsageError.
     fn recover_lost_quorum(&self, py: Python<'_>) -> PyResult<()> {
         self.with(py, |state| self.wait_for(py, || state.node.recover_lost_quorum()).map_err(raise))
     }
@@ -283,22 +290,23 @@ impl RawNode {
     /// Advances the node's logical clock by one tick. All timeouts are counted in ticks.
     fn tick(&self, py: Python<'_>) -> PyResult<()> {
         self.checked_call(py, Input::Tick, |node| match node.tick() {
-            // Ticks take effect again once `ready` or `fetch` has read the entries from disk.
+            // The tick needs entries that are only on disk. The error is temporary, so do not raise
+            // it. Ticks take effect again once `ready` or `fetch` has read those entries.
             Err(Error::Storage(StorageError::TemporarilyUnavailable)) => Ok(()),
             result => result,
         })
     }
 
-    /// Processes a message from a peer, as bytes or as a Message. Raises DecodeError,
-    /// InvalidMessage, and ProposalDropped or NotLeader for a forwarded proposal that is not
-    /// accepted.
+    /// Processes a message from a peer, given as bytes or as a Message. Raises DecodeError or
+    /// InvalidMessage for a bad message. If the message is a forwarded proposal that is not
+    /// accepted, raises ProposalDropped or NotLeader.
     fn step(&self, py: Python<'_>, message: &Bound<'_, PyAny>) -> PyResult<()> {
         let message = guarded(|| decoded(message))?;
         self.with(py, |state| self.take(py, &mut state.node, message)?.map_err(raise))
     }
 
     /// Processes many messages in order. Returns the exceptions of the refused messages, usually an
-    /// empty list. A refused message does not stop the others.
+    /// empty list. After a refused message, the remaining messages are still processed.
     fn step_many(&self, py: Python<'_>, messages: &Bound<'_, PyAny>) -> PyResult<Vec<PyErr>> {
         let messages = messages.try_iter()?.collect::<PyResult<Vec<_>>>()?;
         let mut refused = Vec::new();
@@ -364,7 +372,8 @@ impl RawNode {
 
     /// Proposes a payload on any node; a follower forwards it to the leader. The outcome is not
     /// reported: if the payload commits, it appears among the committed entries. Returns the
-    /// leader's id. Raises ProposalDropped, and NotLeader if `forward_proposals` is off.
+    /// leader's id. May raise ProposalDropped. On a follower, raises NotLeader if
+    /// `forward_proposals` is off.
     fn forward(&self, py: Python<'_>, data: &Bound<'_, PyAny>) -> PyResult<u64> {
         let data = payload(data)?;
         self.checked_call(py, Input::Propose(&PAYLOAD), |node| {
@@ -375,9 +384,9 @@ impl RawNode {
         })
     }
 
-    /// Proposes a membership change on the leader. Raises NotLeader, ProposalDropped, and
-    /// ConfChangeRefused if the current configuration does not allow the change: the leader has
-    /// then appended an empty entry instead.
+    /// Proposes a membership change on the leader. May raise NotLeader or ProposalDropped. Raises
+    /// ConfChangeRefused if the current configuration does not allow the change. In that case the
+    /// leader has appended an empty entry instead of the change.
     fn propose_conf_change(
         &self,
         py: Python<'_>,
@@ -409,9 +418,9 @@ impl RawNode {
         }
     }
 
-    /// Applies a committed membership change: a ConfChange, a ConfChangeV2, or preferably the Entry
-    /// that contains it, because that has the index. Call it for each change before `advance`.
-    /// Skipping the call vetoes the change, and every node must then skip it.
+    /// Applies a committed membership change. Pass a ConfChange, a ConfChangeV2, or the Entry that
+    /// contains the change. The Entry is preferred, because it also has the log index. Call this
+    /// method for each change before `advance`. To veto a change, omit the call on every node.
     fn apply_conf_change(
         &self,
         py: Python<'_>,
@@ -470,8 +479,8 @@ impl RawNode {
         self.checked_call(py, input, |node| node.report_snapshot(member, status))
     }
 
-    /// Whether there may be a Ready: `ready` can still return None. Cheap enough to be called after
-    /// every other call.
+    /// Whether a Ready may be available. Even after True, `ready` can return None. This is cheap
+    /// enough to call after each call on the node.
     fn has_ready(&self, py: Python<'_>) -> PyResult<bool> {
         Ok(self.with(py, |state| Ok(state.node.has_ready()))? || self.lacks_entries())
     }
@@ -479,9 +488,9 @@ impl RawNode {
     /// Returns the pending work, or None if there is none. Raises ReadyOrderError if the previous
     /// Ready was not advanced.
     ///
-    /// On a DurableStorage, it first reads needed entries that are no longer cached, without
-    /// holding a lock. With `wait=False` it returns None instead: then call `fetch` in another
-    /// thread.
+    /// With a DurableStorage, `ready` may first have to read entries from the disk. It holds no
+    /// lock while it reads. With `wait=False`, it returns None instead of reading; call `fetch` in
+    /// another thread to read the entries.
     #[pyo3(signature = (*, wait=true))]
     fn ready(&self, py: Python<'_>, wait: bool) -> PyResult<Option<Ready>> {
         loop {
@@ -510,23 +519,25 @@ impl RawNode {
     }
 
     /// Reports that this Ready is fully processed. Raises ReadyOrderError if it is not the
-    /// outstanding Ready, or if the storage lacks its entries: then persist them and call again.
+    /// outstanding Ready, or if its entries are not in the storage. In the second case, persist the
+    /// entries and call again.
     fn advance(&self, py: Python<'_>, ready: &Bound<'_, Ready>) -> PyResult<()> {
         let ready = ready.get();
         self.with(py, |state| {
             let ours = ready.node == self.serial;
             let number = ready.contents.number;
             let Some(core) = state.outstanding.take_if(|one| ours && one.number() == number) else {
-                // Advance a dummy Ready, so that the core decides which error to return, even if
-                // the node has faulted.
+                // The given Ready is not the outstanding one, so the call must fail. Let the core
+                // choose the error, by passing it a dummy Ready. The error depends on the node's
+                // state, for example on whether the node has faulted.
                 let answer = state.node.advance(raftcore::Ready::default());
                 return answer.map_err(raise);
             };
             let result = state.node.advance(core);
             self.watch.check(&state.node, &Input::Advance, result.as_ref().err())?;
             if result.is_err() {
-                // After a failed advance the core returns the same Ready again, so it stays
-                // outstanding.
+                // A failed `advance` leaves the Ready outstanding. Get it back from the core, which
+                // returns the same Ready again.
                 state.outstanding = state.node.ready().ok().flatten();
             }
             result.map_err(raise)
@@ -612,7 +623,7 @@ impl RawNode {
     }
 
     fn __clear__(&self) {
-        // The last reference to the node is gone, so its lock is free.
+        // Python calls `__clear__` only when the node is unreachable, so no thread holds its lock.
         if let Ok(mut state) = self.state.try_lock() {
             let closed = state.take();
             drop(state);

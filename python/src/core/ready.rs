@@ -1,7 +1,8 @@
-//! `Ready` and the work items of the storage threads. Each owns its data, and stays valid.
+//! `Ready` and the work items of the storage threads. Each of these objects owns its data, so it
+//! stays valid after later calls on the node.
 //!
-//! `advance` returns the core's Ready to the core. So its contents are moved out first, and
-//! converted to Python objects on access.
+//! `advance` consumes the core's `Ready`, but the Python `Ready` must remain usable. The fields are
+//! therefore moved out of the core's `Ready` beforehand, and converted to Python objects on access.
 
 use std::sync::Arc;
 
@@ -296,7 +297,8 @@ impl StorageApply {
     }
 }
 
-/// A storage thread's completion notice for its node. Pass it to `RawNode.storage_response` once.
+/// Tells a node that a storage thread has finished a work item. Pass it to
+/// `RawNode.storage_response` exactly once.
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct StorageResponse {
     pub(crate) inner: LocalResponse,

@@ -14,7 +14,8 @@ use crate::common::errors::{guarded, malformed};
 use crate::common::lazy::Lazy;
 use crate::common::value::represent;
 
-/// The application's state after a log position. It replaces the log up to that position.
+/// The application's state after applying the log up to some position. The snapshot replaces the
+/// log up to that position.
 #[pyclass(frozen, eq, hash, module = "raftcore")]
 pub(crate) struct Snapshot {
     pub(crate) inner: Arc<raftcore::Snapshot>,
@@ -114,7 +115,7 @@ impl Snapshot {
         represent("Snapshot", &fields)
     }
 
-    #[allow(clippy::type_complexity, reason = "the tuple that pickle requires")]
+    #[allow(clippy::type_complexity, reason = "pickle requires this tuple type")]
     fn __reduce__<'py>(
         this: &Bound<'py, Self>,
     ) -> (Bound<'py, PyType>, (u64, u64, ConfState, Bound<'py, PyBytes>)) {

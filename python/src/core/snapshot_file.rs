@@ -58,7 +58,11 @@ impl _SnapshotWriter {
             let mut inner = self.inner.lock().unwrap_or_else(PoisonError::into_inner);
             match &mut *inner {
                 Some(writer) => writer.write_all(&data).map_err(failed)?,
-                None => return Err(StorageError::failed("the snapshot is finished")),
+                None => {
+                    return Err(StorageError::failed(
+                        "the snapshot file was already finished or abandoned",
+                    ));
+                }
             }
             Ok(data.len())
         })
@@ -67,7 +71,9 @@ impl _SnapshotWriter {
     fn finish(&self, py: Python<'_>) -> PyResult<Snapshot> {
         let snapshot = self.folder.run(py, |_| {
             let writer = self.inner.lock().unwrap_or_else(PoisonError::into_inner).take();
-            let writer = writer.ok_or_else(|| StorageError::failed("the snapshot is finished"))?;
+            let writer = writer.ok_or_else(|| {
+                StorageError::failed("the snapshot file was already finished or abandoned")
+            })?;
             Ok(writer.finish()?)
         })?;
         Ok(snapshot.into())

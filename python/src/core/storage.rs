@@ -22,7 +22,8 @@ use crate::common::errors::{Raised, exception, guarded, raise_storage};
 use crate::common::parking::ParkAtExit;
 use crate::common::value::Many;
 
-/// A log in memory. An application with its own log on disk fills a MemoryStorage from it at start.
+/// A Raft log in memory. An application that keeps its own log on disk copies that log into a
+/// MemoryStorage at startup.
 ///
 /// The contents are lost when the process exits: for durability use a DurableStorage, or also write
 /// to your own log. Only one node at a time can use a MemoryStorage.
@@ -109,7 +110,8 @@ impl MemoryStorage {
         self.change(|log| persist(log, snapshot, &work.entries, hard_state))
     }
 
-    /// Appends consecutive entries, replacing any stored entries from their first index on.
+    /// Appends consecutive entries. Stored entries at or after the index of the first new entry are
+    /// replaced.
     fn append(&self, entries: &Bound<'_, PyAny>) -> PyResult<()> {
         let entries = entry::list(entries)?;
         self.change(|log| log.append(&entries))
@@ -124,8 +126,10 @@ impl MemoryStorage {
         })
     }
 
-    /// Stores the membership that a restarted node begins with. If it equals the node's current
-    /// membership, `create_snapshot` ignores the changes that were vetoed so far.
+    /// Stores the membership that a restarted node begins with. An application that has vetoed
+    /// (chosen not to apply) a membership change should call this with the node's current
+    /// membership. Otherwise `create_snapshot` would include the vetoed change in the snapshot's
+    /// membership.
     fn set_conf_state(&self, conf_state: &Bound<'_, values::ConfState>) -> PyResult<()> {
         let conf_state = conf_state.get().to_core();
         self.change(|log| {
@@ -140,11 +144,15 @@ impl MemoryStorage {
         self.change(|log| log.apply_snapshot(snapshot))
     }
 
-    /// Stores the application's state after the entry at `index` as the snapshot for lagging
-    /// members. `conf_state` is the membership after that entry. It defaults to the stored
-    /// membership plus, with a warning, the later changes in the log; so call `set_conf_state`
-    /// first after a veto. The log keeps its entries: see `compact`. Raises SnapshotOutOfDate,
-    /// Unavailable.
+    /// Stores a snapshot for lagging members. `data` is the application's state after the entry at
+    /// `index`, and `conf_state` is the membership after that entry. The log keeps its entries: see
+    /// `compact`. Raises SnapshotOutOfDate or Unavailable.
+    ///
+    /// Without `conf_state`, this method works out the membership itself. It starts from the stored
+    /// membership, and applies the log's later membership changes up to `index`. But the log does
+    /// not show whether you vetoed (did not apply) a change. So the method warns whenever its
+    /// result differs from the stored membership. After a veto, call `set_conf_state` first. The
+    /// vetoed change then counts as already handled, and is not applied.
     #[pyo3(signature = (index, data, conf_state=None))]
     fn create_snapshot(
         &self,
@@ -161,8 +169,8 @@ impl MemoryStorage {
         Ok(snapshot.into())
     }
 
-    /// Drops the entries up to and including `index`. Pass only an applied index. Raises Compacted,
-    /// Unavailable.
+    /// Drops the entries up to and including `index`, which must already be applied. Raises
+    /// Compacted or Unavailable.
     fn compact(&self, index: u64) -> PyResult<()> {
         self.change(|log| log.compact(Index(index)))
     }
@@ -173,7 +181,8 @@ impl MemoryStorage {
         Ok((hard_state.into(), conf_state.into()))
     }
 
-    /// Returns the entries in [low, high), limited to `max_bytes`, but at least one.
+    /// Returns the entries in [low, high), up to a total size of `max_bytes`. At least one entry is
+    /// returned, even if it is larger.
     #[pyo3(signature = (low, high, max_bytes=u64::MAX))]
     fn entries(&self, low: u64, high: u64, max_bytes: u64) -> PyResult<entry::Entries> {
         self.change(|log| log.entries(Index(low), Index(high), max_bytes)).map(Into::into)
@@ -206,7 +215,8 @@ impl MemoryStorage {
     }
 }
 
-/// Like the core's `MemoryStorage::persist`, but takes the fields instead of the core's Ready.
+/// Writes a snapshot, entries and hard state to `log`. Like the core's `MemoryStorage::persist`,
+/// but takes them as separate arguments instead of a Ready.
 fn persist(
     log: &mut raftcore::MemoryStorage,
     snapshot: Option<&Snapshot>,
@@ -230,8 +240,9 @@ pub(crate) enum Backend {
     Python(Arc<Callbacks>),
 }
 
-/// A storage written in Python. The node and its Python handle share a single reference to it, so
-/// that the garbage collector counts that reference once.
+/// A storage object written in Python. Both the Raft node and its Python wrapper object need the
+/// storage. They share this single Python reference through an `Arc`, so that the garbage collector
+/// counts the reference only once.
 pub(crate) struct Callbacks(Py<PyAny>);
 
 impl Callbacks {
@@ -241,8 +252,8 @@ impl Callbacks {
 }
 
 impl Backend {
-    /// Selects the backend for the `storage` argument, and reserves a built-in storage for the
-    /// node.
+    /// Selects the backend for the `storage` argument. A `MemoryStorage` or `DurableStorage` is
+    /// marked as in use, so that no other node can take it.
     pub(crate) fn take(object: &Bound<'_, PyAny>) -> PyResult<Self> {
         if let Ok(memory) = object.cast::<MemoryStorage>() {
             let shared = Arc::clone(&memory.get().shared);

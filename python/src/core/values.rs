@@ -58,7 +58,8 @@ value! {
         let positions = (self.first..=self.last).map(|index| Position { term, index });
         PyTuple::new(py, positions.collect::<Vec<_>>())?.try_iter()
     }
-    /// Returns the position of the batch's payload with this list index.
+    /// Returns the term and index of one proposal in the batch. `place` is an index as for a Python
+    /// list, and may be negative.
     fn __getitem__(&self, place: isize) -> PyResult<Position> {
         let from_end = if place < 0 { self.__len__() } else { 0 };
         let place = usize::try_from(place.saturating_add_unsigned(from_end));
@@ -76,7 +77,7 @@ value! {
     HardState (term=0, vote=None, commit=0) {
         /// The latest term the node has seen.
         term: u64,
-        /// The member that the node voted for in that term.
+        /// The member that the node voted for in `term`, or None.
         vote: Option<u64>,
         /// The commit index.
         commit: u64,
@@ -136,7 +137,7 @@ value! {
         voters: Many<u64>,
         /// Members that receive the log but do not count towards a quorum.
         learners: Many<u64>,
-        /// The outgoing voters of a joint configuration; empty otherwise.
+        /// The outgoing voters of a joint configuration. Empty if the configuration is not joint.
         voters_outgoing: Many<u64>,
         /// Outgoing voters that become learners when the joint configuration is left.
         learners_next: Many<u64>,
@@ -183,7 +184,7 @@ impl From<raftcore::ConfState> for ConfState {
 value! {
     /// The response to `read_index`. The read can be served once `index` is applied.
     ReadState (index, context) {
-        /// The index to apply before serving the read.
+        /// The log index that the application must have applied before it serves the read.
         index: u64,
         /// The context that was passed to `read_index`.
         context: Blob,
@@ -201,7 +202,8 @@ value! {
     Peer (id, context=Blob::default()) {
         /// The id of the member.
         id: u64,
-        /// Opaque bytes for the entry that adds the member, for example its address.
+        /// Opaque bytes, such as the member's address, to store in the log entry that adds the
+        /// member.
         context: Blob,
     }
 }

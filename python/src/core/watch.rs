@@ -1,4 +1,4 @@
-//! The hook through which a node reports its calls to the simulator's invariant checks.
+//! A hook that runs the simulator's invariant checks after each call on a node.
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 

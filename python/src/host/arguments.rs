@@ -1,4 +1,5 @@
-//! Converts the arguments of host calls. An error names the argument and the expected type.
+//! Converts the Python arguments of host methods to Rust values. A conversion error names the
+//! argument and the expected type.
 
 use std::fmt::{self, Display};
 use std::path::PathBuf;
@@ -8,11 +9,12 @@ use pyo3::exceptions::{PyOverflowError, PyTypeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyString};
 
-/// The argument, or the part of an argument, that an error names. A `str` converts to an argument
-/// name.
+/// Identifies an argument, or a part of an argument, in an error message. A `str` converts to a
+/// `Subject` for the whole argument of that name.
 #[derive(Clone, Copy)]
 pub(super) struct Subject<'a> {
-    /// The part of the argument, such as "each key".
+    /// Which part of the argument the error is about, such as "each key". `None` means the whole
+    /// argument.
     part: Option<&'a str>,
     argument: &'a str,
 }
@@ -38,7 +40,8 @@ impl Display for Subject<'_> {
     }
 }
 
-/// Converts an argument. `expected` completes the sentence "it must be".
+/// Converts a Python argument to `T`. `expected` describes the valid values for the error message,
+/// where it follows the words "must be".
 pub(super) fn argument<'a, 'py, T: FromPyObjectOwned<'py>>(
     name: impl Into<Subject<'a>>,
     expected: &str,
@@ -104,8 +107,8 @@ pub(super) fn bytes_or_text(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Ve
     Ok(bytes.as_bytes().into())
 }
 
-/// Converts a request id. A UUID becomes its string form, so it equals the same id from an HTTP
-/// header.
+/// Converts a request id to bytes. A UUID is converted to its string form, so that it matches the
+/// same id received as text, for example in an HTTP header.
 pub(super) fn request_id(value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
     let name = "request_id";
     if value.is_instance_of::<PyString>() || value.is_instance_of::<PyBytes>() {

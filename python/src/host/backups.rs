@@ -25,7 +25,7 @@ value! {
     Restored (group, index) {
         /// The id of the group.
         group: u64,
-        /// The `at.index` of the last command in the backup.
+        /// The sequence number (`at.index`) of the last command in the backup.
         index: u64,
     }
 }
@@ -37,7 +37,8 @@ enum Request {
     Read(usize, SyncSender<Vec<u8>>),
 }
 
-/// The helper thread's proxy for the file. It fails once the caller has stopped serving requests.
+/// A proxy through which the helper thread reads or writes the Python file. The caller's thread
+/// does the actual I/O, and the proxy fails once that thread has stopped serving requests.
 struct Stream(SyncSender<Request>);
 
 fn abandoned<E>(_: E) -> io::Error {
@@ -80,9 +81,10 @@ fn serve(mut requests: Receiver<Request>, file: &Bound<'_, PyAny>) -> PyResult<(
     let _parking = ParkAtExit::new();
     let (py, process) = (file.py(), this_process());
     loop {
-        // The file or a signal handler may have forked.
+        // A method of the Python file or a signal handler may have forked the process.
         check_process(process)?;
-        // `Receiver` is `Send` but not `Sync`, so the closure needs a mutable reference.
+        // Capture the receiver by mutable reference, because the closure below must be `Send`. A
+        // shared reference would not be `Send`, since `Receiver` is not `Sync`.
         let requests = &mut requests;
         let request = py.detach(move || requests.recv_timeout(SIGNAL_INTERVAL));
         py.check_signals()?;
@@ -93,7 +95,8 @@ fn serve(mut requests: Receiver<Request>, file: &Bound<'_, PyAny>) -> PyResult<(
             }
             Ok(Request::Read(len, reply)) => {
                 let bytes = file.call_method1("read", (len,))?;
-                // The helper thread waits for this reply, unless it has panicked.
+                // Ignore the result of `send`. The helper thread is waiting for this reply, so
+                // `send` fails only if that thread has panicked.
                 let _ = reply.send(bytes.cast::<PyBytes>()?.as_bytes().to_vec());
             }
             Err(RecvTimeoutError::Timeout) => {}
@@ -112,8 +115,8 @@ fn finish<T: Send>(py: Python<'_>, call: Call<T>, shared: Option<&Shared>) -> Py
     py.detach(|| call.join()).map_err(panicked)?.map_err(|error| raise(py, &error, shared))
 }
 
-/// Writes a backup. An interrupted caller returns at once, without waiting for the quorum or the
-/// snapshot.
+/// Writes a backup to `file`. If the caller is interrupted, for example by Ctrl-C, this function
+/// returns at once, without waiting for the quorum or the snapshot.
 pub(super) fn backup(
     group: raftcore_host::Group,
     file: &Bound<'_, PyAny>,
@@ -142,7 +145,8 @@ pub(crate) fn _restore_backup(
     let process = this_process();
     let served = serve(requests, file);
     check_process(process)?;
-    // An interrupted caller also waits, until the folder is rolled back and unlocked.
+    // Wait for the helper thread even if the caller was interrupted, so that the data folder is
+    // rolled back and unlocked before this function returns.
     let restored = finish(file.py(), call, None);
     served.and(restored).map(|it| Restored { group: it.group, index: it.index })
 }

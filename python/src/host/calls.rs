@@ -49,7 +49,7 @@ impl<T: Send> Waiter<T> {
     fn wait(&self, py: Python<'_>) -> PyResult<T> {
         let process = this_process();
         loop {
-            // A signal handler may have forked.
+            // A signal handler may have forked the process during the wait.
             check_process(process)?;
             match py.detach(|| self.wait_at_most(SIGNAL_INTERVAL)) {
                 Some(value) => return Ok(value),
@@ -67,7 +67,9 @@ pub(super) fn wait_for<T: Send + 'static>(
     check_may_wait()?;
     let waiter = Waiter::new();
     let giver = waiter.clone();
-    // A simulation creates state machines in this thread, so it needs the program's stack size.
+    // `act` may call application code. For example, a simulated cluster calls the application to
+    // create its state machines. That code may need more stack than a Rust thread has by default.
+    // `thread_for_program` provides the larger stack.
     binding::thread_for_program("raftcore-call").spawn(move || giver.give(act()))?;
     waiter.wait(py)
 }
@@ -84,8 +86,8 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
                 .map_or_else(|error| error, |reason| exception(py, "Rejected", (reason,)));
         }
         ErrorKind::Misuse if error.detail == Some(ErrorDetail::RequestIdReused) => {
-            // This is an attribute and not a subclass, because existing programs compare the
-            // exception's type.
+            // Raise a plain `UsageError`, and mark the reused request id with an attribute. A
+            // subclass would break existing applications that compare the exception's exact type.
             let raised = exception(py, "UsageError", (text,));
             return raised.value(py).setattr("is_request_id_reused", true).err().unwrap_or(raised);
         }
@@ -102,13 +104,15 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
     raised
 }
 
-/// Issues the calls of a group or a session.
+/// Makes calls to the host on behalf of a `Group` or `Session` object.
 pub(super) struct Caller {
     process: u32,
     pub(super) shared: Arc<Shared>,
-    /// Keeps the Python host object alive, which closes when it is garbage-collected.
+    /// Keeps the Python `Host` object alive, because the host closes when that object is
+    /// garbage-collected.
     owner: Py<PyAny>,
-    /// An event loop's mailbox and `create_future`. With `None`, calls block.
+    /// An event loop's result queue and its `create_future` method, for calls that return futures.
+    /// If `None`, calls block.
     futures: Option<(Py<_Mailbox>, Py<PyAny>)>,
 }
 
@@ -135,8 +139,9 @@ impl Caller {
         check_process(self.process)
     }
 
-    /// Like [`call`](Self::call), for a call that only reads or waits. Ctrl-C cancels it. A
-    /// returned future has the call's id in its attribute `_call`, for `Group._cancel`.
+    /// Like [`call`](Self::call), for an operation that only reads or waits, so that Ctrl-C can
+    /// cancel it. If a future is returned, its attribute `_call` holds the operation's id, which
+    /// `Group._cancel` uses.
     pub(super) fn call_cancellable<T: Send + 'static>(
         &self,
         (py, group): (Python<'_>, &Group),
@@ -153,8 +158,9 @@ impl Caller {
         Ok(returned)
     }
 
-    /// Issues a call. `start` passes the callback to the host, and `finish` converts the host's
-    /// response to a Python result. Returns that result, or a future of it.
+    /// Makes a call to the host. `start` begins the operation with the completion callback that it
+    /// is given, and `finish` converts the host's response to a Python result. Returns that result,
+    /// or a future of it.
     pub(super) fn call<T: Send + 'static>(
         &self,
         py: Python<'_>,

@@ -1,7 +1,8 @@
 //! Runs each callback in an empty `contextvars.Context`, which also resets the `decimal` context.
 //!
-//! In the thread's own context, a variable that one callback sets would leak into the next callback
-//! on that thread. Members schedule callbacks differently, so their states would diverge.
+//! If callbacks used the thread's own context, a context variable that one callback sets would leak
+//! into the next callback on that thread. Each member assigns callbacks to threads differently, so
+//! the members' states would diverge.
 
 use std::cell::Cell;
 use std::io;
@@ -16,20 +17,21 @@ use crate::common::lazy::Lazy;
 type Call<'a> = *mut (dyn FnMut() + 'a);
 
 thread_local! {
-    /// The closure that [`run_pending`] calls. The stable ABI can enter a context only through
-    /// `Context.run`.
+    /// The closure that [`run_pending`] calls. It is passed through this variable because Python's
+    /// stable ABI can enter a context only through `Context.run`, which takes a Python function.
     static PENDING: Cell<Option<Call<'static>>> = const { Cell::new(None) };
 }
 
-/// Runs a Python callback on a host thread, with the GIL and an empty context.
+/// Runs a Python callback on a host thread, with the GIL held and in a new, empty
+/// `contextvars.Context`.
 ///
 /// # Errors
-/// The interpreter has shut down, or is out of memory.
+/// Fails if the Python interpreter has shut down, or is out of memory.
 pub(super) fn call_back<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     attach(|py| in_new_context(py, |_| act(py)))?
 }
 
-/// Runs `act` in a new, empty context, and passes that context to it.
+/// Runs `act` in a new, empty `contextvars.Context`, which `act` also receives as its argument.
 #[allow(unsafe_code, reason = "a Python function cannot capture a borrowed closure")]
 pub(super) fn in_new_context<'py, T>(
     py: Python<'py>,
@@ -65,7 +67,8 @@ impl Drop for Pending {
 #[allow(unsafe_code, reason = "a Python function cannot capture a borrowed closure")]
 fn run_pending() {
     if let Some(call) = PENDING.take() {
-        // SAFETY: `in_new_context` waits on this thread, and does not use the closure meanwhile.
+        // SAFETY: the closure is alive, because `in_new_context`, which owns it, is further up this
+        // thread's stack. That function does not use the closure during this call.
         unsafe { (*call)() };
     }
 }

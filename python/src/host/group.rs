@@ -21,14 +21,14 @@ type Timeout<'a, 'py> = Option<&'a Bound<'py, PyAny>>;
 
 /// A handle to a replicated state machine, returned by `Host.group`. It is thread-safe.
 ///
-/// Commands, results and the values that `read` returns are plain values: None, bool, int, float,
-/// str, bytes, and lists, tuples, dicts and sets of them. The state machine's codec adds other
-/// types. The caller gets a copy.
+/// Commands, their results and the values that `read` returns must be plain values: None, bool,
+/// int, float, str, bytes, and lists, tuples, dicts and sets of them. A state machine can support
+/// other types through a codec. The caller always receives a copy of a value.
 ///
-/// The exception tells what happened to a command. NotAccepted: it was not and will not be applied.
-/// OutcomeUnknown: it may or may not be applied. Rejected: the state machine rejected it.
-/// StoppedError: this process cannot continue in the group. Every call returns or raises within its
-/// `timeout` in seconds, which defaults to the host's `timeout`.
+/// When a command fails, the exception class shows its outcome. NotAccepted: the command was not
+/// and will not be applied. OutcomeUnknown: it may or may not be applied. Rejected: the state
+/// machine rejected it. StoppedError: this process cannot continue in the group. Every call returns
+/// or raises within its `timeout` in seconds, which defaults to the host's `timeout`.
 #[pyclass(frozen, generic, module = "raftcore", weakref)]
 pub(crate) struct Group {
     group: raftcore_host::Group,
@@ -54,7 +54,7 @@ fn result(caller: &Caller) -> impl FnOnce(Python<'_>, PyResult<Vec<u8>>) -> Retu
     move |py, answer| Ok(shared.values.decode_result(py, &answer?)?.unbind())
 }
 
-/// Converts a response that is an index, a term or a member number.
+/// Converts a numeric response of the host, such as an index or a term, to a Python `int`.
 fn integer(py: Python<'_>, answer: PyResult<u64>) -> Returned {
     answer?.into_py_any(py)
 }
@@ -82,10 +82,10 @@ impl Group {
         self.caller.call(command.py(), start, result(&self.caller))
     }
 
-    /// Replicates a command exactly once for a client-chosen id of 1 to 128 bytes. A retry on any
-    /// member within `request_window` returns the first result. Raises UsageError with
-    /// `is_request_id_reused` for the same id with a different command, and NotAccepted while the
-    /// table of ids is full.
+    /// Replicates a command exactly once for a client-chosen request id of 1 to 128 bytes. Within
+    /// the time set by the option `request_window`, a retry on any member returns the first result.
+    /// Raises UsageError, with `is_request_id_reused` set, if the id was used for a different
+    /// command. Raises NotAccepted while the group's table of request ids is full.
     #[pyo3(signature = (request_id, command, *, timeout=None))]
     fn propose_once(
         &self,
@@ -107,8 +107,9 @@ impl Group {
     fn read(&self, function: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (py, group) = (function.py(), self.handle(timeout)?);
         let function = ForkSafe::new(arguments::callable("function", function)?);
-        // The engine thread may drop this closure without running it. PyO3 then defers releasing
-        // its references to the next thread that takes the GIL, so the engine does not block.
+        // The closure `read` holds Python references, and the host's engine thread may drop it
+        // without running it. Dropping it does not wait for the GIL: PyO3 defers releasing the
+        // references until some thread next takes the GIL.
         let shared = Arc::clone(&self.caller.shared);
         let read = move || shared.read(&function);
         let shared = Arc::clone(&self.caller.shared);
@@ -119,23 +120,26 @@ impl Group {
         self.caller.call_cancellable((py, &group), start, finish)
     }
 
-    /// Returns a handle whose `read` needs no quorum, and may be stale. Its reads wait until this
-    /// member has applied `min_index`, a value from `index()` on any member.
+    /// Returns a group handle whose `read` needs no quorum, and may return stale data. Its reads
+    /// wait until this member has applied `min_index`, which is a value that `index()` returned on
+    /// any member.
     #[pyo3(signature = (min_index=None))]
     fn local(&self, py: Python<'_>, min_index: Option<&Bound<'_, PyAny>>) -> PyResult<Self> {
         let min_index = min_index.map_or(Ok(0), |index| arguments::number("min_index", index))?;
         Ok(Self::new(self.group.local(min_index), self.caller.clone_ref(py)))
     }
 
-    /// Returns the `at.index` of the last command that this member has applied. It is at least the
-    /// index of every result that this member has returned. It never blocks.
+    /// Returns the sequence number (`at.index`) of the last command that this member has applied.
+    /// It is at least the number of every command whose result this member has returned. This
+    /// method never blocks.
     fn index(&self) -> PyResult<u64> {
         self.caller.check_process()?;
         Ok(self.group.index())
     }
 
-    /// Waits until this member has applied every command that any member acknowledged before this
-    /// call, and returns the applied index.
+    /// Waits until this member has caught up, and returns its applied index. This member has then
+    /// applied every command that was acknowledged to a client before this call. It does not matter
+    /// which member acknowledged the command.
     #[pyo3(signature = (*, timeout=None))]
     fn barrier(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
@@ -152,9 +156,10 @@ impl Group {
         self.caller.call_cancellable((index.py(), &group), start, integer)
     }
 
-    /// Waits for a change of leadership. Returns the term in which this member is the leader with
-    /// an up-to-date state, or 0 if it is not, as soon as that value differs from `known_term`.
-    /// Raises NotAccepted on timeout. `lead` is built on it.
+    /// Waits until this member's leadership term differs from `known_term`, and returns the new
+    /// value. The leadership term is the current term while this member is the leader and its state
+    /// is up to date, and 0 at other times. Raises NotAccepted on timeout. `lead` is built on this
+    /// method.
     #[pyo3(signature = (known_term, *, timeout=None))]
     fn watch_leadership(
         &self,
@@ -189,10 +194,10 @@ impl Group {
         self.caller.call(py, |callback| group.session_with(callback), finish)
     }
 
-    /// Adds a host to the group, and returns its member number. The host receives the state, and
-    /// becomes a voter once it has caught up: see `wait_until_voter`. Its program must be running,
-    /// or be started later. For an existing member, the call updates the address, and re-adds the
-    /// host if it has lost its disk.
+    /// Adds a host to the group, and returns its member number (its Raft id in this group). The
+    /// host receives the state, and becomes a voter once it has caught up: see `wait_until_voter`.
+    /// The application must be running on that host, or be started there later. If the host is
+    /// already a member, the call updates its address, and adds it again if it has lost its disk.
     #[pyo3(signature = (host, address, *, timeout=None))]
     fn add_member(
         &self,
@@ -206,8 +211,8 @@ impl Group {
         self.caller.call(host.py(), start, integer)
     }
 
-    /// Adds a host that receives the state and never votes, and returns its member number.
-    /// `add_member` promotes it.
+    /// Adds a host as a learner, which receives the state but does not vote. Returns its member
+    /// number (its Raft id in this group). The learner is promoted only by a call to `add_member`.
     #[pyo3(signature = (host, address, *, timeout=None))]
     fn add_learner(
         &self,
@@ -272,19 +277,21 @@ impl Group {
         self.caller.call(py, |callback| group.hand_over_with(callback), none)
     }
 
-    /// Takes a snapshot, and returns the last index that the stored snapshot contains.
+    /// Takes a snapshot, and returns the last index that the stored snapshot covers.
     #[pyo3(signature = (*, timeout=None))]
     fn snapshot(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
         self.caller.call(py, |callback| group.snapshot_with(callback), integer)
     }
 
-    /// Writes a backup to a path or a binary file object, and returns its last index. The backup
-    /// contains every command that was acknowledged before this call. On a `local` handle it needs
-    /// no quorum. `timeout` limits only the wait for the quorum, not the writing.
+    /// Writes a backup to a path or a binary file object, and returns the last index in the backup.
+    /// The backup contains every command that was acknowledged before this call. `timeout` limits
+    /// only the wait for those commands, not the writing. On a handle returned by `local`, the call
+    /// needs no quorum, and the backup may be stale.
     ///
-    /// A path is replaced atomically. A file object is used only by the calling thread, and is not
-    /// closed; after an exception, discard its contents.
+    /// If the destination is a path, the file is replaced atomically. If it is a file object, only
+    /// the calling thread uses it, and it is not closed. After an exception, discard whatever was
+    /// written to the file object.
     #[pyo3(signature = (file, *, timeout=None))]
     fn backup(
         this: &Bound<'_, Self>,
@@ -302,9 +309,10 @@ impl Group {
         backups::backup(self.handle(timeout)?, file, &self.caller.shared)
     }
 
-    /// Raises the group's version to this program's `machine_version`, and returns the group's new
-    /// version. Raises NotAccepted if a member supports only an older version, or does not respond.
-    /// Afterwards no member can be downgraded to an older program.
+    /// Raises the group's state machine version to this application's `machine_version`, and
+    /// returns the active version. Raises NotAccepted if a member supports only an older version,
+    /// or does not respond. After the upgrade, no member can be downgraded to an application that
+    /// supports only an older version.
     #[pyo3(signature = (*, timeout=None))]
     fn upgrade(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
@@ -320,9 +328,10 @@ impl Group {
         self.caller.call(py, start, |py, found| Verification::from(found?).into_py_any(py))
     }
 
-    /// Returns the command that stopped this member, as it was passed to `propose`. Returns its raw
-    /// bytes if the codec cannot decode it, and `b""` if `on_deadline` failed. `status` has its
-    /// index. Raises NotAccepted if no command has failed.
+    /// Returns the command whose failure stopped this member, in the form that was passed to
+    /// `propose`. Returns the command's raw bytes if the codec cannot decode it, and `b""` if the
+    /// failure was in `on_deadline`. `status` reports the command's index. Raises NotAccepted if no
+    /// command has failed.
     #[pyo3(signature = (*, timeout=None))]
     fn failed_command(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, shared) = (self.handle(timeout)?, Arc::clone(&self.caller.shared));
@@ -338,10 +347,10 @@ impl Group {
         self.caller.call(py, |callback| group.failed_command_with(callback), finish)
     }
 
-    /// Skips the command that stopped this member, permanently and on all members. The command
-    /// keeps its index, and counts as rejected. Afterwards restart the stopped members, or close
-    /// and reopen their groups. Raises Rejected if another member has applied the command, and
-    /// NotAccepted if this member has not stopped at it.
+    /// Skips the command whose failure stopped this member, permanently and on all members. The
+    /// command keeps its index, and counts as rejected. Afterwards restart the stopped members, or
+    /// close and reopen their groups. Raises Rejected if another member has applied the command,
+    /// and NotAccepted if this member has not stopped at that command.
     #[pyo3(signature = (index, *, timeout=None))]
     fn skip_command(&self, index: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (group, command) = (self.handle(timeout)?, arguments::number("index", index)?);
@@ -357,8 +366,8 @@ impl Group {
         self.caller.call_cancellable((py, &group), start, none)
     }
 
-    /// Hands leadership over, persists, and releases the state machine. The host can open the
-    /// group again.
+    /// Closes the group on this host: transfers leadership away, lets a durable state machine
+    /// persist its state, and releases the state machine. The host can open the group again later.
     #[pyo3(signature = (*, timeout=None))]
     fn close(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
@@ -378,19 +387,21 @@ impl Group {
         Ok(py.detach(|| self.group.status()).into())
     }
 
-    /// Cancels the call behind a future, which frees its slot among the host's pending calls.
+    /// Cancels the host call that returned `future`, so that the call stops counting towards the
+    /// host's limit of pending calls.
     fn _cancel(&self, future: &Bound<'_, PyAny>) -> PyResult<()> {
         binding::cancel(&self.group, future.getattr("_call")?.extract()?);
         Ok(())
     }
 
-    /// Reports that the leader task of this term failed. The host logs a warning and ends the term.
+    /// Reports that the application's leader-only task failed in `term`. The host logs a warning,
+    /// and this member transfers leadership or starts a new term.
     fn _report_failed_task(&self, term: u64) {
         binding::report_failed_task(&self.group, term);
     }
 
-    /// Returns a handle whose calls, including those of its sessions, return futures that `mailbox`
-    /// completes.
+    /// Returns a group handle whose methods return futures instead of blocking, as do the methods
+    /// of its sessions. `mailbox` completes the futures.
     fn _with_futures(&self, mailbox: &Bound<'_, _Mailbox>, create_future: Py<PyAny>) -> Self {
         Self::new(self.group.clone(), self.caller.with_futures(mailbox, create_future))
     }
@@ -402,8 +413,9 @@ impl Group {
 
 /// A session from `Group.session`, whose commands are applied once even if they are retried.
 ///
-/// The host retries a command until it has the result or the timeout expires. On timeout, `propose`
-/// raises OutcomeUnknown with the `number` of the command; pass that to `repeat` to retry.
+/// The host retries a session's command until it has the result or the timeout expires. On timeout,
+/// `propose` raises OutcomeUnknown, whose attribute `number` identifies the command. To retry the
+/// command, pass that number to `repeat`.
 #[pyclass(frozen, generic, module = "raftcore", weakref)]
 pub(crate) struct Session {
     session: raftcore_host::Session,
@@ -414,7 +426,8 @@ impl Session {
     /// Sends a new command, or retries the command with the number `repeated`.
     fn send(&self, command: &Bound<'_, PyAny>, repeated: Option<u64>) -> Returned {
         let (py, data) = (command.py(), self.caller.shared.values.encode_command(command)?);
-        // The thread that starts the call also finishes it, so the number is set by then.
+        // `start` stores the command's number in `number`, and `finish` reads it. Both closures run
+        // on the same thread, so the store happens before the read.
         let number = Arc::new(AtomicU64::new(repeated.unwrap_or_default()));
         let start = |callback| match repeated {
             Some(repeated) => self.session.repeat_with(repeated, &data, callback),
@@ -422,7 +435,8 @@ impl Session {
         };
         let (sent, result) = (Arc::clone(&number), result(&self.caller));
         let finish = move |py: Python<'_>, answer| with_number(py, result(py, answer), &sent);
-        // An interrupted caller needs the number, too.
+        // Also attach the command's number to an exception that interrupts the wait, such as
+        // `KeyboardInterrupt`, so that the caller can retry the command.
         with_number(py, self.caller.call(py, start, finish), &number)
     }
 }

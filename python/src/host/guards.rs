@@ -1,4 +1,5 @@
-//! Checks that keep a call from deadlocking: after a fork, inside a callback, or on a mutex.
+//! Guards against deadlocks: in a call made after a fork, in a call made from a callback, and when
+//! locking a mutex.
 
 use std::cell::Cell;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,7 +1,10 @@
-//! Tracks the program's objects that native code still references at exit.
+//! Counts the references from native code to the application's Python objects, so that leftover
+//! references can be detected when the interpreter exits.
 //!
-//! The garbage collector cannot see those references. Through its class or its traceback, such an
-//! object keeps the globals of a module alive, and a file among them would never be flushed.
+//! Python never frees an object while native code refers to it. The garbage collector cannot see
+//! such a reference, so it cannot break a cycle through it. The object can in turn keep a module's
+//! globals alive, through its class or its traceback. If one of those globals is an open file, the
+//! file is not flushed at exit.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -10,7 +13,8 @@ use pyo3::types::PyDict;
 
 static HOLDERS: AtomicUsize = AtomicUsize::new(0);
 
-/// Counts one native reference to a state machine, a codec, an exception or an event callback.
+/// A guard that is counted in `HOLDERS` while it lives. Native code keeps one for each reference
+/// that it holds to a state machine, a codec, an exception or an event callback.
 pub(super) struct Holder(());
 
 impl Holder {
@@ -26,9 +30,13 @@ impl Drop for Holder {
     }
 }
 
-/// Makes Python clear the globals of all modules at exit, if native references may keep them from
-/// being collected. Python does that only for module objects that are still alive, starting with
-/// the last in `sys.modules`.
+/// Makes Python clear the globals of every module at exit, so that open files in them are flushed.
+/// This is needed only if native code still refers to an object of the application. That object may
+/// keep a module's globals alive even after the module object is freed.
+///
+/// Python clears a module's globals only if the module object is still alive. So this function
+/// leaks a reference to every module. Python starts clearing at the end of `sys.modules`, so
+/// `__main__` is moved there to go first.
 pub(super) fn let_python_clear_globals(py: Python<'_>) -> PyResult<()> {
     if HOLDERS.load(Ordering::Relaxed) == 0 {
         return Ok(());

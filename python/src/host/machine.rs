@@ -46,12 +46,13 @@ pub(super) struct Machine {
     /// The id of the group, for log messages. `None` in a simulation.
     pub(super) group: Option<u64>,
     has_timers: bool,
-    /// The latest machine version that the program supports. `version` is the group's current
-    /// version.
+    /// The latest state machine version that the application supports. The field `version` holds
+    /// the version that the group currently uses.
     supported: u32,
     pub(super) version: u32,
-    /// The cached result of `next_deadline`. It is refreshed after each state change, while the GIL
-    /// is held anyway and an exception can still stop the member.
+    /// The cached result of the Python method `next_deadline`. It is refreshed right after each
+    /// state change, for two reasons. The GIL is already held at that point, and an exception from
+    /// the method can still be reported, which stops the member.
     deadline: Option<Duration>,
 }
 
@@ -113,7 +114,8 @@ impl Machine {
             Err(error) if is_a(py, &error, "DecodeError") => {
                 return Err(ApplyError::rejected("the command is malformed"));
             }
-            // Other members may apply the command: a rejection here would let them diverge.
+            // Stop this member instead of rejecting the command. Other members may be able to
+            // decode and apply it, so a rejection would make the states diverge.
             Err(error) => {
                 let why = self.failed(py, error);
                 let text = format!("command {} cannot be decoded: {why}", at.index);
@@ -133,8 +135,9 @@ impl Machine {
     }
 
     /// Applies commands until one fails, and returns whether all succeeded. Each command starts
-    /// with an empty context, because members split the log into different batches. A context that
-    /// is still empty is reused.
+    /// with an empty `contextvars.Context`. If a batch shared one context, a command could see
+    /// variables set by earlier ones, and members would diverge because they batch commands
+    /// differently. A context that is still empty after a command is reused.
     fn apply_all(
         &self,
         py: Python<'_>,
@@ -157,7 +160,7 @@ impl Machine {
         Ok(!has_failed)
     }
 
-    /// Calls a method whose exception stops this member.
+    /// Runs `act` on the Python state machine. If `act` raises an exception, this member stops.
     fn call<T>(
         &self,
         act: impl FnOnce(Python<'_>, &Bound<'_, PyAny>) -> PyResult<T>,
@@ -169,14 +172,14 @@ impl Machine {
     }
 }
 
-/// Whether an exception is an instance of this class from `raftcore/_errors.py`.
+/// Whether `error` is an instance of the class named `class` in `raftcore/_errors.py`.
 fn is_a(py: Python<'_>, error: &PyErr, class: &str) -> bool {
     let class = py.import("raftcore._errors").and_then(|errors| errors.getattr(class));
     class.is_ok_and(|class| error.is_instance(py, &class))
 }
 
-/// Runs a state machine callback under the group's format version. Fails if the interpreter has
-/// shut down.
+/// Runs a state machine callback with the GIL held. During the callback, values are encoded in
+/// `format_version`, the group's format version. Fails if the interpreter has shut down.
 fn attached<T>(
     format_version: u32,
     act: impl FnOnce(Python<'_>) -> io::Result<T>,
@@ -186,8 +189,8 @@ fn attached<T>(
 
 impl Drop for Machine {
     fn drop(&mut self) {
-        // Release the object with the GIL held. Otherwise `__del__` would run on whichever thread
-        // takes the GIL next.
+        // Release the Python state machine here, with the GIL held. Without the GIL, its `__del__`
+        // would run later, on whichever thread takes the GIL next.
         if thread::is_single() {
             let _ = call_back(|py| {
                 self.shared.set_object(None);
@@ -218,8 +221,10 @@ impl StateMachine for Machine {
         let version = self.shared.format_version();
         match plain::with_format_version(version, || thread::attach(apply)?) {
             Ok(deadline) => self.deadline = deadline,
-            // `next_deadline` failed, and any command of the batch may be the cause. An error after
-            // all results blames no command, so that an operator is not told to skip the wrong one.
+            // `next_deadline` failed, and any command of the batch may be the cause. Append the
+            // error as an extra result, which the host treats as a failure of the whole batch. If
+            // the error were attributed to one command, an operator could be told to skip the wrong
+            // command.
             Err(error) if results.len() > 1 => results.push(Err(error.into())),
             Err(error) => *results = vec![Err(error.into())],
         }
@@ -263,7 +268,8 @@ impl StateMachine for Machine {
         let version = self.shared.format_version();
         let frozen = attached(version, |py| match self.object.call_method0(py, "freeze") {
             Ok(frozen) => Ok((!frozen.is_none(py)).then(|| ForkSafe::new(frozen))),
-            // The member keeps running, and falls back to `save` for this snapshot.
+            // An exception from `freeze` is only logged. The member keeps running, and takes this
+            // snapshot with `save`.
             Err(error) => {
                 report(py, self.group, &error);
                 Ok(None)
@@ -278,7 +284,9 @@ impl StateMachine for Machine {
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
-        // The host calls `persisted` first, so the deadline of the initial state is fetched here.
+        // The host calls this method before it uses the state in any other way. So the state
+        // machine counts as used from here on. `next_deadline` only returns the cached
+        // `self.deadline`, so the call below also fills that cache.
         self.shared.is_used.store(true, Ordering::Release);
         let (mark, deadline) = self.call(|py, object| {
             Ok((object.call_method0("persisted")?.extract()?, self.ask_deadline(py)?))
@@ -304,7 +312,8 @@ impl StateMachine for Machine {
         attached(self.shared.format_version(), |py| {
             let module = py.import("raftcore._host.digest");
             let digest = module.and_then(|it| it.call_method1("digest_of", (&*self.object,)));
-            // The member keeps running, so this exception is not stored as the reason for a stop.
+            // A failed digest does not stop the member, so the exception is only logged, and not
+            // stored in `Shared::failure`.
             digest
                 .and_then(|digest| digest.extract())
                 .map_err(|error| io::Error::other(report(py, self.group, &error)))
@@ -316,8 +325,8 @@ impl StateMachine for Machine {
     }
 }
 
-/// Lets a Python function write a snapshot to `out` through a file object. `write` returns that
-/// function.
+/// Writes a snapshot to `out`. The closure `write` returns the Python function that saves the
+/// state. That function is called with a Python file object that wraps `out`.
 fn write_from(
     out: &mut dyn Write,
     group: Option<u64>,

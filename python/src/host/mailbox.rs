@@ -18,7 +18,8 @@ use crate::common::parking::ParkAtExit;
 /// The return value or exception of a call.
 pub(super) type Returned = PyResult<Py<PyAny>>;
 
-/// A response of the host. The caller's thread runs it to get the Python result.
+/// A closure that holds a response of the host. The caller's thread runs the closure to convert the
+/// response to a Python result.
 pub(super) type Outcome = Box<dyn FnOnce(Python<'_>) -> Returned + Send>;
 
 /// The queue of pending results for one event loop.
@@ -29,7 +30,8 @@ pub(super) type Outcome = Box<dyn FnOnce(Python<'_>) -> Returned + Send>;
 pub(crate) struct _Mailbox {
     process: u32,
     answers: Mutex<Vec<(ForkSafe<Py<PyAny>>, Outcome)>>,
-    /// `None` if the mailbox was created with a wake callback.
+    /// The socket pair that wakes the event loop. `None` if the mailbox was created with a wake
+    /// callback.
     #[cfg(unix)]
     sockets: Option<(UnixStream, UnixStream)>,
     wake: OnceLock<Py<PyAny>>,
@@ -47,13 +49,13 @@ impl _Mailbox {
             return;
         }
         if let Some(wake) = this.wake.get() {
-            // Ignore errors: a closed loop needs no results.
+            // Ignore errors: if the event loop is closed, nothing is waiting for the results.
             let _ = call_back(|py| {
                 mailbox.getattr(py, "deliver").and_then(|it| wake.call1(py, (it,))).is_ok()
             });
             return;
         }
-        // If the socket buffer is full, a wake-up is already pending.
+        // Ignore write errors: if the socket buffer is full, a wake-up is already pending.
         #[cfg(unix)]
         let _ = this.sockets.as_ref().map(|sockets| (&sockets.0).write(&[0]));
     }
@@ -61,7 +63,7 @@ impl _Mailbox {
 
 #[pymethods]
 impl _Mailbox {
-    /// Passing `wake` has the same effect as calling `wake_by`.
+    /// Creates an empty mailbox. Passing `wake` has the same effect as calling `wake_by(wake)`.
     #[new]
     #[pyo3(signature = (wake=None))]
     fn new(wake: Option<Py<PyAny>>) -> PyResult<Self> {
@@ -89,8 +91,9 @@ impl _Mailbox {
         Err(pyo3::exceptions::PyNotImplementedError::new_err("this mailbox has no socket to watch"))
     }
 
-    /// Passes `deliver` to this function from now on, instead of writing to the socket. The
-    /// function must not refer to the mailbox: the garbage collector cannot see that cycle.
+    /// Makes the mailbox wake the event loop by calling `function(deliver)`, instead of writing to
+    /// the socket. `function` must not refer to the mailbox. That would create a reference cycle
+    /// which the garbage collector cannot see.
     fn wake_by(&self, function: Py<PyAny>) {
         // Only the first callback is kept.
         let _ = self.wake.set(function);
@@ -123,14 +126,16 @@ fn complete(future: &Bound<'_, PyAny>, outcome: Outcome) -> PyResult<()> {
         Err(error) => future.call_method1("set_exception", (awaitable(py, error),)),
     };
     match set {
-        // A cancelled future rejects its result, which is not an error.
+        // Setting the result of a cancelled future raises an exception. Ignore that case, and
+        // report only errors from a future that is not done.
         Err(error) if !future.call_method0("done")?.is_truthy()? => Err(error),
         _ => Ok(()),
     }
 }
 
-/// Converts an exception so that `await` can raise it. StopIteration would end the coroutine, so it
-/// is wrapped in a RuntimeError, as Python does when it escapes a coroutine.
+/// Converts an exception so that `await` can raise it. A StopIteration would end the coroutine, so
+/// it is wrapped in a RuntimeError. Python does the same with a StopIteration that escapes a
+/// coroutine.
 fn awaitable(py: Python<'_>, error: PyErr) -> PyErr {
     if !error.is_instance_of::<PyStopIteration>(py) {
         return error;

@@ -59,12 +59,12 @@ fn tell(function: &Py<PyAny>, event: &Event) {
     });
 }
 
-/// The native part of `Host`. It has no lock, because other threads and signal handlers use it
-/// while it closes.
+/// The native part of the Python class `Host`. It is not guarded by a lock, because other threads
+/// and signal handlers must be able to use it while the host is closing.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Host {
     process: u32,
-    /// `None` only during `drop`.
+    /// The Rust host. It is `None` only during `drop`.
     host: Option<Arc<Host>>,
     address: String,
     /// Whether `close` was called.
@@ -120,7 +120,7 @@ impl _Host {
         self.process != this_process() || self.is_closed.load(Ordering::Relaxed)
     }
 
-    /// Prepares to open groups.
+    /// Returns an `_Opening`, the object that opens the groups in `wanted`.
     #[allow(clippy::needless_pass_by_value, reason = "PyO3 makes the list")]
     fn opening(&self, wanted: Vec<Wanted<'_>>) -> PyResult<_Opening> {
         _Opening::new(Arc::clone(self.get()?), &wanted)
@@ -136,8 +136,8 @@ impl _Host {
         Ok(py.detach(|| host.metrics()).into())
     }
 
-    /// Closes the host. Every caller waits until it is closed, or until a hung callback or disk
-    /// times out.
+    /// Closes the host. Every caller of this method waits until the host is closed. If a callback
+    /// or the disk hangs, the wait ends after a timeout.
     fn close(&self, py: Python<'_>) -> PyResult<()> {
         let Some(host) = self.host.as_ref().filter(|_| self.process == this_process()) else {
             return Ok(());

@@ -19,23 +19,25 @@ use crate::common::fork::this_process;
 
 type Opened = Vec<raftcore_host::Group>;
 
-/// The id of a group, its state machine, and its initial members if they differ from the host's.
+/// A group to open: its id, its state machine, and optionally initial members that override those
+/// given to the host.
 pub(super) type Wanted<'py> = (Bound<'py, PyAny>, Bound<'py, PyAny>, Option<Bound<'py, PyAny>>);
 
 #[derive(Default)]
 struct State {
-    /// The host and the groups to open, until the first waiter starts the call.
+    /// The host and the groups to open. `None` after the first call of `wait`, which takes them to
+    /// start the operation.
     unstarted: Option<(Arc<Host>, Vec<NewGroup>)>,
     answer: Option<Result<Opened, Error>>,
     waiting: Vec<Callback<Opened>>,
 }
 
-/// One call that opens groups. It starts on the first `wait`.
+/// An operation that opens one or more groups. It starts on the first call of `wait`.
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Opening {
     process: u32,
     state: Arc<Mutex<State>>,
-    /// The shared state of each group, in the order of the result.
+    /// The `Shared` state of each group, in the order in which `wait` returns the groups.
     shared: Arc<[Arc<Shared>]>,
 }
 
@@ -82,8 +84,9 @@ impl _Opening {
 
 #[pymethods]
 impl _Opening {
-    /// Returns the groups, or a future of them if `futures` is given. The groups keep `owner`
-    /// alive, so that the host is not garbage-collected while they are in use.
+    /// Waits until the groups are open, and returns them. If `futures` is given, returns a future
+    /// instead of waiting. Each group holds a reference to `owner`, so that the host is not
+    /// garbage-collected while the group is in use.
     #[pyo3(signature = (owner, futures=None))]
     fn wait(
         &self,
@@ -108,7 +111,10 @@ impl _Opening {
         caller.call(py, |callback| self.subscribe(callback), finish)
     }
 
-    /// For each group, whether the call has failed without using its state machine.
+    /// For each group, whether the application may reuse its state machine after a failed attempt
+    /// to open the groups. Two conditions must hold. First, the request has not been started, or
+    /// the host has refused it as a misuse. Second, the host has never called the state machine, so
+    /// it cannot hold a restored state.
     #[getter]
     fn unused(&self) -> PyResult<Vec<bool>> {
         check_process(self.process)?;

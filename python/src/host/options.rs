@@ -15,9 +15,11 @@ value! {
     /// Three PEM files that encrypt and authenticate a host's connections. They are reloaded when
     /// they change.
     Tls (authority, certificate, key) {
-        /// The CA certificates that all hosts trust. No other CA is trusted.
+        /// The certificates of the certificate authority (CA) that all hosts trust. The file must
+        /// contain no other certificates.
         authority: PathBuf,
-        /// The certificate of this host, for the name or the IP address in its address.
+        /// The certificate of this host. It must be issued for the DNS name or IP address in the
+        /// host's address.
         certificate: PathBuf,
         /// The private key of this host's certificate.
         key: PathBuf,

@@ -14,24 +14,26 @@ value! {
     Recovered (group, folder, last) {
         /// The id of the group.
         group: u64,
-        /// The folder of the remaining member.
+        /// The data folder of the group's only remaining member.
         folder: PathBuf,
         /// The index of the last entry that is kept. Later entries are lost.
         last: u64,
     }
 }
 
-/// Recovers groups that have permanently lost their quorum, from the folders of the surviving
+/// Recovers groups that have permanently lost their quorum, from the data folders of the surviving
 /// hosts. The survivors must be stopped, and the lost hosts must never run again.
 ///
-/// A group that still has a quorum among the folders is unchanged. In each other group, the intact
-/// member with the newest log becomes the only member. Entries that it lacks are lost, even if they
-/// were acknowledged. The other folders drop the group, after each was copied into its subfolder
-/// `set-aside-1`, or the next free number. Reopen the hosts, add them with `Group.add_member`, and
-/// then delete those copies. A group that no survivor can continue is skipped, and named on
-/// standard error.
+/// A group that still has a quorum among the given data folders is left unchanged. In every other
+/// group, the intact member with the newest log becomes the only member. Entries that are missing
+/// from that member's log are lost, even if they were acknowledged. Each other data folder is first
+/// copied into its subfolder `set-aside-1` (or the next free number), and the group is then deleted
+/// from the folder. A group that no survivor can continue is skipped and reported on standard
+/// error. After the recovery, reopen the hosts, add the other hosts back with `Group.add_member`,
+/// and then delete the `set-aside` copies.
 ///
-/// Raises StoppedError when a folder has no log or is in use. The call can be repeated.
+/// Raises StoppedError if a data folder has no log or is in use. If the call fails or is
+/// interrupted, it is safe to repeat it.
 #[pyfunction]
 pub(crate) fn recover_lost_quorum(folders: &Bound<'_, PyAny>) -> PyResult<Vec<Recovered>> {
     let py = folders.py();
@@ -43,10 +45,10 @@ pub(crate) fn recover_lost_quorum(folders: &Bound<'_, PyAny>) -> PyResult<Vec<Re
     converted(py, recovered)
 }
 
-/// Returns a report on the folder of a stopped host, for `recover_survivor` on the other survivors.
-/// The report is a few lines of text, and contains no application state.
+/// Returns a report on the data folder of a stopped host, to be passed to `recover_survivor` on the
+/// other surviving hosts. The report is a few lines of text, and contains no application state.
 ///
-/// Raises StoppedError when the folder has no log, or the log is damaged or in use.
+/// Raises StoppedError if the data folder has no log, or the log is damaged or in use.
 #[pyfunction]
 pub(crate) fn inspect_survivor(folder: &Bound<'_, PyAny>) -> PyResult<String> {
     let (py, folder) = (folder.py(), path("folder", folder)?);
@@ -54,13 +56,14 @@ pub(crate) fn inspect_survivor(folder: &Bound<'_, PyAny>) -> PyResult<String> {
     report.map_err(|error| raise(py, &error, None))
 }
 
-/// Like `recover_lost_quorum`, for survivors on several machines. Returns the groups that continue
-/// in this folder.
+/// Like `recover_lost_quorum`, but for surviving hosts whose data folders are on different
+/// machines. Each recovered group continues on a single host. Returns the groups that continue on
+/// the host whose data folder is `folder`.
 ///
-/// Stop all survivors, and call `inspect_survivor` on each. Then call this function on each, with
-/// all reports, so that all reach the same decision. A survivor without a report counts as lost. On
-/// the host where a group continues, add the other hosts with `Group.add_member`. The call can be
-/// repeated.
+/// Stop all surviving hosts, and call `inspect_survivor` on each to get its report. Then call
+/// `recover_survivor` on each host with all the reports, so that every host reaches the same
+/// decision. A host without a report counts as lost. Finally, on the host that keeps a group, add
+/// the other hosts with `Group.add_member`. It is safe to call `recover_survivor` again.
 ///
 /// Raises UsageError, and changes nothing, if a report is truncated, modified or outdated.
 #[pyfunction]

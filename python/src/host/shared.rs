@@ -1,8 +1,8 @@
-//! The state that a group's handles share with its state machine: the codec, the object that reads
-//! access, and the exception that stopped the state machine.
+//! The data that a group's handles share with its state machine: the codec, the Python state
+//! machine object (for reads), and the exception that stopped the state machine.
 //!
-//! No Python object is created or dropped while a lock is held: that can run arbitrary code, and
-//! release the GIL.
+//! This module never creates or drops a Python object while it holds a lock, because doing so can
+//! run arbitrary Python code and release the GIL.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Mutex, OnceLock};
@@ -21,10 +21,14 @@ use crate::common::fork::ForkSafe;
 #[derive(Default)]
 pub(super) struct Shared {
     pub(super) values: ForkSafe<Values>,
-    /// The state machine while the group is open. It may refer to a handle, and the garbage
-    /// collector cannot see that cycle.
+    /// The Python state machine. This reference is dropped when the group closes. The state machine
+    /// may refer to a group handle, which forms a reference cycle that the garbage collector cannot
+    /// see.
     object: Mutex<Option<ForkSafe<Py<PyAny>>>>,
-    /// Set while this struct references a state machine, its codec or its exception.
+    /// Counts this struct as one holder of Python objects: a state machine, its codec or its
+    /// exception. `None` if the struct holds none of them. Such objects can keep open files from
+    /// being flushed at exit. So if any holder remains at exit, `let_python_clear_globals` has
+    /// Python release those files.
     holder: Mutex<Option<Holder>>,
     /// The group's format version, which determines the encodings allowed in commands and
     /// snapshots.
@@ -33,7 +37,7 @@ pub(super) struct Shared {
     pub(super) is_used: AtomicBool,
     /// The exception that stopped the state machine.
     pub(super) failure: ForkSafe<OnceLock<Py<PyBaseException>>>,
-    /// In a simulation: the name of the last read's function.
+    /// The name of the function that was last passed to `read`. Recorded only in a simulation.
     last_read: Option<Mutex<String>>,
 }
 

@@ -20,7 +20,8 @@ use crate::common::fork::{ForkSafe, this_process};
 
 type Native = Simulation<(raftcore_host::Group, Arc<Shared>)>;
 
-/// A state machine and its observer, which `raftcore/testing/_simulation.py` defines.
+/// A state machine under test, and the Python object that inspects its state for the simulation.
+/// `raftcore/testing/_simulation.py` defines the observer.
 struct Tested {
     machine: Machine,
     observer: ForkSafe<Py<PyAny>>,
@@ -43,7 +44,7 @@ impl Tested {
         started.map_err(|error| error.to_string())?
     }
 
-    /// Calls the observer through `ask`, and returns the resulting string as bytes.
+    /// Runs `ask` on the Python object `observer`, and returns the resulting string as bytes.
     fn text(
         &self,
         ask: impl for<'py> FnOnce(&Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>>,
@@ -108,7 +109,8 @@ impl Subject for Tested {
 #[pyclass(frozen, module = "raftcore._raftcore")]
 pub(crate) struct _Simulation {
     process: u32,
-    /// `None` after `close`. Only threads that do not hold the GIL lock it.
+    /// The Rust simulation, or `None` after `close`. The mutex is locked only by threads that do
+    /// not hold the GIL.
     native: Arc<Mutex<Option<Native>>>,
 }
 
@@ -214,7 +216,8 @@ impl Drop for _Simulation {
         if self.process != this_process() {
             std::mem::forget(native);
         } else if !native.try_lock().is_ok_and(|native| native.is_none()) {
-            // Drop the simulation in another thread: that waits for a thread that may need the GIL.
+            // Drop the simulation in another thread, because dropping it waits for a thread that
+            // may need the GIL.
             let _ = std::thread::Builder::new().spawn(move || drop(native));
         }
     }

@@ -18,26 +18,26 @@ value! {
     ) {
         /// The id of the member's host.
         host: u64,
-        /// The member number, which the group never reuses.
+        /// The member's Raft id in this group. The group never reuses a member number.
         member: u64,
         /// The member's address, as stored in the replicated membership.
         address: String,
         /// Whether the member is a voter. Otherwise it is a learner.
         is_voter: bool,
-        /// On the leader: how many entries the member is behind.
+        /// How many entries the member is behind the leader. Set only in the leader's status.
         lag: Option<u64>,
-        /// The time since this host last received from the member. None if it never did, and for
-        /// this host itself.
+        /// The time since this host last received a message from the member. None if it has
+        /// received none, or if the member is this host.
         last_contact: Option<Duration>,
-        /// Whether the member's host has lost its disk. The member does not count until it is added
-        /// again.
+        /// Whether the member's host has lost its disk. Such a member does not count towards a
+        /// quorum until it is added again.
         is_lost: bool,
         /// Whether the member was added with `add_learner`, and so is not promoted automatically.
         never_votes: bool,
         /// The option `metadata` of the member's host.
         metadata: Vec<u8>,
-        /// On the leader: "healthy", "slow_disk", "behind", "disk_full", "not_running", "down" or
-        /// "lost".
+        /// The member's health: "healthy", "slow_disk", "behind", "disk_full", "not_running",
+        /// "down" or "lost". Set only in the leader's status.
         health: Option<String>,
     }
 }
@@ -52,7 +52,7 @@ value! {
         group: u64,
         /// The id of this host.
         host: u64,
-        /// This host's member number in the group, or zero before it is a member.
+        /// This host's member number (Raft id) in the group, or zero until the host is a member.
         member: u64,
         /// The id of the leader's host, or None if it is unknown.
         leader: Option<u64>,
@@ -68,18 +68,20 @@ value! {
         commands: u64,
         /// The members, sorted by member number.
         members: Many<MemberStatus>,
-        /// Before the group's first start: the founders that have not responded yet.
+        /// The initial members that have not responded yet, while a new group waits for them before
+        /// its first start.
         waits_for: Many<u64>,
-        /// Why this host has stopped in this group, if it has.
+        /// The reason why this host has stopped running the group, or None if it has not stopped.
         stopped: Option<String>,
         /// Whether this member knows a leader and has caught up. Use it for a readiness probe.
         is_ready: bool,
-        /// Whether the group is resting on this host: it sends and writes nothing until there is
-        /// work.
+        /// Whether the group is resting (idle) on this host. A resting group sends and writes
+        /// nothing until there is work.
         is_resting: bool,
         /// The group's current state machine version, or zero before this host is a member.
         machine_version: u32,
-        /// The `at.index` of the command at which this member has stopped.
+        /// The sequence number (`at.index`) of the command whose failure stopped this member, or
+        /// None.
         failed_command: Option<u64>,
         /// The indexes of the commands that an operator has skipped.
         skipped_commands: Many<u64>,
@@ -95,15 +97,17 @@ value! {
     }
 }
 value! {
-    /// The result of `Group.verify`. All states are equal if `differing` and `silent` are empty.
+    /// The result of `Group.verify`. All members have the same state if `differing` and `silent`
+    /// are empty.
     Verification (index, differing, silent) {
-        /// The `at.index` of the last command in the states that were compared.
+        /// The sequence number (`at.index`) of the last command applied to the states that were
+        /// compared.
         index: u64,
-        /// The hosts whose digest is not the most common one. In a tie, all hosts that returned a
-        /// digest.
+        /// The hosts whose state digest differs from the most common digest. If there is a tie for
+        /// the most common, all hosts that returned a digest are listed.
         differing: Many<u64>,
-        /// The hosts that returned no digest: they are down, stopped or behind, or failed to
-        /// compute it.
+        /// The hosts that returned no digest. Such a host is down, has stopped, lags behind, or
+        /// failed to compute the digest.
         silent: Many<u64>,
     }
 }
@@ -124,7 +128,8 @@ value! {
         host: Option<u64>,
         /// The term of the leader.
         term: Option<u64>,
-        /// The voting hosts. In a "waits" event, the founders that have not responded.
+        /// The hosts that are voters. In a "waits" event, this field instead lists the initial
+        /// members that have not responded yet.
         voters: Many<u64>,
         /// The hosts that are learners.
         learners: Many<u64>,
@@ -140,37 +145,40 @@ value! {
         log_unfinished_writes, log_segments, log_bytes_in_memory, is_space_short,
         certificate_days=None, authority_days=None
     ) {
-        /// Calls that returned a result.
+        /// The number of calls to the host that returned a result.
         answered: u64,
-        /// Calls that were not accepted.
+        /// The number of calls to the host that failed with NotAccepted.
         not_accepted: u64,
-        /// Calls that ended with an unknown outcome.
+        /// The number of calls to the host that failed with OutcomeUnknown.
         unknown: u64,
-        /// Commands that state machines have rejected.
+        /// The number of commands that state machines have rejected.
         rejected: u64,
-        /// Other hosts that are connected.
+        /// The number of other hosts that this host is connected to.
         connections: u64,
-        /// Batches that the log has written and synced.
+        /// The number of batches that the log has written and synced to disk.
         log_syncs: u64,
         /// Bytes written to the log.
         log_bytes_written: u64,
-        /// Incomplete writes that were truncated when the folder was opened.
+        /// The number of incomplete log writes that were truncated when the data folder was opened.
         log_unfinished_writes: u64,
         /// How many log files are in use.
         log_segments: u64,
         /// The size of the cache of recent entries, in bytes.
         log_bytes_in_memory: u64,
-        /// Whether only the reserved space is left on the disk, so that writes are refused.
+        /// Whether the disk is full except for the host's reserved space, so that writes are
+        /// refused.
         is_space_short: bool,
-        /// Days until this host's certificate expires, negative afterwards. None without TLS.
-        certificate_days: Option<Days>,
-        /// Days until the first of the CA certificates expires, negative afterwards. None without
+        /// Days until this host's certificate expires, negative once it has expired. None without
         /// TLS.
+        certificate_days: Option<Days>,
+        /// Days until the earliest expiry among the CA certificates, negative once one has expired.
+        /// None without TLS.
         authority_days: Option<Days>,
     }
 }
 
-/// A float with `Eq` and `Hash`, which the fields of a value class need.
+/// A number of days. It wraps `f64` to implement `Eq` and `Hash`, which every field of the
+/// immutable Python value classes needs.
 #[derive(Clone, Copy, Debug, FromPyObject, IntoPyObject, IntoPyObjectRef)]
 pub(crate) struct Days(f64);
 

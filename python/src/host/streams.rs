@@ -1,8 +1,9 @@
-//! The streams of a snapshot, which the host lends to Python.
+//! File-like objects through which Python code writes and reads the host's snapshot streams.
 //!
-//! Python uses the streams on the host's own thread, so `save` and `restore` run on the same
-//! threads as the other methods. Python may keep the objects, or pass them to other threads: they
-//! fail once the loan has ended.
+//! A file object calls the snapshot stream directly, without a helper thread. So `save` and
+//! `restore` run on the same host threads as the other state machine methods. Python code may keep
+//! the file object, or pass it to another thread. Using the object raises an error once the state
+//! machine method that received it has returned.
 #![allow(unsafe_code, reason = "a Python object cannot hold a borrow")]
 
 use std::io::{self, Read, Write};
@@ -25,16 +26,18 @@ struct Loan<T: ?Sized> {
 }
 
 struct State<T: ?Sized> {
-    /// `None` after the end of the loan.
+    /// The borrowed snapshot stream. `None` once the borrow has ended and Python may not use the
+    /// stream any more.
     stream: Option<*mut T>,
     /// The first error of the stream.
     error: Option<io::Error>,
 }
 
-// SAFETY: the streams of the host are files, buffers and hashes, which any thread may use.
+// SAFETY: `T` is always a stream that the host passes in: a file, a buffer or a hasher. Any thread
+// may use these.
 unsafe impl<T: ?Sized> Send for State<T> {}
 
-/// Ends a loan, also in a panic.
+/// A guard that revokes Python's access to the stream when it is dropped, even during a panic.
 struct End<'a, T: ?Sized>(&'a Loan<T>);
 
 impl<T: ?Sized> Drop for End<'_, T> {
@@ -44,11 +47,11 @@ impl<T: ?Sized> Drop for End<'_, T> {
 }
 
 impl<T: ?Sized> Loan<T> {
-    /// Lends `stream` while `act` runs. An error of the stream takes precedence over the error of
-    /// `act` that it caused.
+    /// Gives Python access to `stream` while `act` runs. If the stream fails, its error is returned
+    /// in preference to the result of `act`.
     ///
     /// # Safety
-    /// `stream` is valid, and nothing else uses it, until this returns.
+    /// `stream` must stay valid, and nothing else may use it, until this function returns.
     unsafe fn during<R>(
         stream: *mut T,
         act: impl FnOnce(Arc<Self>) -> io::Result<R>,
@@ -73,7 +76,8 @@ impl<T: ?Sized> Loan<T> {
             let stream = state.stream?;
             let result = match &state.error {
                 Some(error) => return Some(Err(error.to_string())),
-                // SAFETY: the loan cannot end while this thread has the lock.
+                // SAFETY: the stream is still borrowed, because ending the borrow needs the lock
+                // that this thread holds.
                 None => act(unsafe { &mut *stream }),
             };
             Some(result.map_err(|error| state.error.insert(error).to_string()))
@@ -93,7 +97,8 @@ impl _SnapshotOutput {
         out: &mut dyn Write,
         act: impl FnOnce(Self) -> io::Result<R>,
     ) -> io::Result<R> {
-        // SAFETY: only the lifetime changes, and `out` is borrowed until the loan has ended.
+        // SAFETY: the transmute changes only the lifetime. `out` stays borrowed until
+        // `Loan::during` returns, and the pointer is not used after that.
         unsafe {
             let out = std::mem::transmute::<&mut dyn Write, *mut (dyn Write + 'static)>(out);
             Loan::during(out, |loan| act(Self(loan)))
@@ -119,7 +124,8 @@ impl _SnapshotInput {
         from: &mut dyn Read,
         act: impl FnOnce(Self) -> io::Result<R>,
     ) -> io::Result<R> {
-        // SAFETY: only the lifetime changes, and `from` is borrowed until the loan has ended.
+        // SAFETY: the transmute changes only the lifetime. `from` stays borrowed until
+        // `Loan::during` returns, and the pointer is not used after that.
         unsafe {
             let from = std::mem::transmute::<&mut dyn Read, *mut (dyn Read + 'static)>(from);
             Loan::during(from, |loan| act(Self(loan)))

@@ -1,8 +1,10 @@
-//! Attaches host threads to the interpreter. They must all go through [`attach`].
+//! Attaches the host's threads to the Python interpreter. A host thread must always enter Python
+//! through [`attach`].
 //!
 //! Creating and destroying a Python thread state can cost more than applying a batch of commands.
-//! So a pool thread keeps its thread state until it exits. The thread of the option `single_thread`
-//! does so on every platform, because the values of `threading.local` belong to the thread state.
+//! So a thread of the host's pool keeps its thread state until it exits, where the platform allows
+//! that. With the option `single_thread`, the one callback thread keeps its state on every
+//! platform, because `threading.local` values live in the thread state.
 #![allow(unsafe_code, reason = "PyO3 has no safe functions for thread states")]
 
 use std::cell::{Cell, RefCell};
@@ -19,9 +21,11 @@ use crate::common::enums::interpreter;
 use crate::common::fork::{this_process, wait_for_sections, without_fork};
 use crate::common::parking::ParkAtExit;
 
-/// Whether pool threads can keep their thread state. Only glibc promises to run Rust's thread-local
-/// destructors before it clears the pthread key by which the interpreter finds the thread state. On
-/// Windows those destructors run under the loader lock.
+/// Whether a pool thread can keep its Python thread state until the thread exits. A kept state is
+/// freed by a Rust thread-local destructor. During that destructor, Python must still be able to
+/// look up the state under its pthread key. But an exiting thread also clears its pthread keys.
+/// Only glibc guarantees that the destructor runs first. Windows is also unsuitable because it
+/// holds the process-wide loader lock during such destructors.
 const CAN_KEEP: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
 const PYTHON_3_12: std::ffi::c_ulong = 0x030c_0000;
 /// The id of the main interpreter, to which host threads attach.
@@ -29,9 +33,11 @@ const MAIN: i64 = 0;
 
 /// Whether the interpreter is about to shut down.
 static IS_ENDING: AtomicBool = AtomicBool::new(false);
-/// The main interpreter if forks must wait while a thread state is created, else null. Python 3.11
-/// takes a lock for that, which the child also needs. Later versions reset the lock, or hold it
-/// across the fork.
+/// On Python 3.11, the main interpreter. On later versions, null. If the pointer is set,
+/// `NewState::attach` creates thread states for that interpreter inside [`without_fork`]. The
+/// reason is that Python holds a lock while it creates a thread state. On 3.11, a child forked at
+/// that moment would wait for the lock forever. Later versions reset the lock in the child, or hold
+/// it across the fork.
 static DELAYS_FORKS: AtomicPtr<ffi::PyInterpreterState> = AtomicPtr::new(std::ptr::null_mut());
 
 thread_local! {
@@ -39,7 +45,8 @@ thread_local! {
     static IS_SINGLE: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Wraps the main function of the `single_thread` thread, and frees its thread state at the end.
+/// The body of the thread that runs all callbacks of a host with the option `single_thread`. Calls
+/// the thread's main function `run`, and then frees the thread's Python thread state.
 pub(super) fn run_single(run: &mut dyn FnMut()) {
     IS_SINGLE.set(true);
     run();
@@ -57,16 +64,18 @@ pub(super) fn adopt_stack_size(py: Python<'_>) -> PyResult<()> {
         binding::raise_stack_size(16 << 20);
     }
     let stack_size = py.import("_thread")?.getattr("stack_size")?;
-    // Calling `stack_size()` without an argument also resets the size, so set it again.
+    // `stack_size()` without an argument returns the size, but also resets it to the default. So
+    // restore the size after reading it.
     let bytes: usize = stack_size.call0()?.extract()?;
     stack_size.call1((bytes,))?;
     binding::raise_stack_size(bytes);
     Ok(())
 }
 
-/// Allows host threads to attach. An exit handler may open a host after [`_before_exit`].
+/// Allows host threads to attach to the interpreter (take the GIL). [`_before_exit`] forbids that
+/// at exit, but a later exit handler may still open a host, so this function lifts the ban.
 pub(super) fn admit_threads(py: Python<'_>) {
-    // SAFETY: this thread is attached, and the version is a constant.
+    // SAFETY: this thread is attached to the interpreter, and `Py_Version` is a constant.
     let (state, version) = unsafe { (ffi::PyInterpreterState_Get(), ffi::Py_Version) };
     if version < PYTHON_3_12 && interpreter(py) == MAIN {
         DELAYS_FORKS.store(state, Ordering::SeqCst);
@@ -74,7 +83,8 @@ pub(super) fn admit_threads(py: Python<'_>) {
     IS_ENDING.store(false, Ordering::SeqCst);
 }
 
-/// Stops host threads from attaching, because the interpreter is about to shut down.
+/// Stops host threads from attaching to the Python interpreter (taking the GIL), because the
+/// interpreter is about to shut down.
 #[pyfunction]
 pub(crate) fn _before_exit(py: Python<'_>) -> PyResult<()> {
     if interpreter(py) != MAIN {
@@ -85,10 +95,11 @@ pub(crate) fn _before_exit(py: Python<'_>) -> PyResult<()> {
     let_python_clear_globals(py)
 }
 
-/// Runs `act` with the GIL on this thread. Calls that would wait for a host fail meanwhile.
+/// Runs `act` on this thread with the GIL held. While `act` runs, any call on this thread that
+/// would wait for a host fails instead of blocking.
 ///
 /// # Errors
-/// The interpreter has shut down.
+/// Fails if the Python interpreter has shut down.
 pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     let ended = || io::Error::other("the Python interpreter has shut down");
     let (_inside, _parking) = (enter(), ParkAtExit::new());
@@ -96,7 +107,8 @@ pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     let has_state = unsafe { !ffi::PyGILState_GetThisThreadState().is_null() };
     let is_kept = KEPT.try_with(|kept| kept.borrow().is_some()) == Ok(true);
     if has_state && !is_kept {
-        // This thread belongs to the program, or is already attached.
+        // No new thread state is needed: this is one of the application's own Python threads, or it
+        // is already attached to the interpreter.
         return Python::try_attach(act).ok_or_else(ended);
     }
     if has_ended() {
@@ -116,8 +128,9 @@ fn has_ended() -> bool {
     IS_ENDING.load(Ordering::SeqCst) || unsafe { ffi::Py_IsInitialized() } == 0
 }
 
-/// Exits a child process that was forked in a callback and has returned from it. Its only thread
-/// would otherwise continue as a host thread, and wait forever for the other threads.
+/// Exits a child process that was forked inside a callback, once the callback has returned. The
+/// child's only thread would otherwise continue as a host thread, and wait forever for host threads
+/// that exist only in the parent.
 fn end_child() {
     // SAFETY: `_exit` terminates the process without running any more of its code.
     #[cfg(unix)]
@@ -130,7 +143,8 @@ fn end_child() {
 struct NewState;
 
 impl NewState {
-    /// Returns `None` if the interpreter has shut down.
+    /// Creates a Python thread state for this thread, and attaches it. Returns `None` if the
+    /// interpreter has shut down.
     fn attach() -> Option<Self> {
         let interpreter = DELAYS_FORKS.load(Ordering::SeqCst);
         if interpreter.is_null() {
@@ -138,12 +152,15 @@ impl NewState {
             unsafe { ffi::PyGILState_Ensure() };
             return Some(Self);
         }
-        // `PyGILState_Ensure` would wait inside the critical section for the GIL, which the forking
-        // thread holds. SAFETY: the interpreter is running, and this call needs no attached thread.
+        // Create the thread state with `PyThreadState_New`, which does not take the GIL.
+        // `PyGILState_Ensure` could deadlock: it would wait for the GIL inside `without_fork`,
+        // while a forking thread holds the GIL and waits for `without_fork` to end.
+        // SAFETY: the interpreter is running, and `PyThreadState_New` needs no attached thread.
         let make = || (!has_ended()).then(|| unsafe { ffi::PyThreadState_New(interpreter) });
         let state = without_fork(make);
         let state = state.filter(|state| !state.is_null())?;
-        // SAFETY: the state belongs to this thread, which is not attached.
+        // SAFETY: `state` belongs to this thread, and this thread is not attached to the
+        // interpreter yet.
         unsafe { ffi::PyEval_RestoreThread(state) };
         Some(Self)
     }
@@ -152,7 +169,7 @@ impl NewState {
 impl Drop for NewState {
     fn drop(&mut self) {
         let is_of_pool = || std::thread::current().name() == Some("raftcore-host");
-        // SAFETY: this thread is attached.
+        // SAFETY: this thread is attached to the interpreter.
         let keep = |kept: &RefCell<_>| {
             *kept.borrow_mut() = Some(Kept(unsafe { ffi::PyEval_SaveThread() }));
         };
@@ -180,10 +197,13 @@ impl Drop for Kept {
     }
 }
 
-/// Deletes this thread's state, and detaches. A new state counts as one `PyGILState_Ensure`.
+/// Deletes this thread's Python thread state, and detaches from the interpreter. A new thread state
+/// has a `PyGILState_Ensure` count of one. So a single `PyGILState_Release` brings the count to
+/// zero, which both deletes the state and detaches.
 ///
 /// # Safety
-/// The thread must be attached with a state from [`NewState::attach`], outside of all calls.
+/// The thread must be attached with a thread state from [`NewState::attach`], and no Python call
+/// may be in progress on it.
 unsafe fn delete_state() {
     // SAFETY: the caller guarantees that this thread is attached with its own thread state.
     unsafe { ffi::PyGILState_Release(ffi::PyGILState_STATE::PyGILState_UNLOCKED) };

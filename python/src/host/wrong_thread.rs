@@ -7,8 +7,9 @@ const ADVICE: &str = "The host calls a state machine in threads of its own. If a
     to its thread, pass single_thread=True to Host, and make the object at its first use, not in \
     __init__. The function that `freeze` returns always runs in another thread";
 
-/// Libraries share no exception class for this error. These phrases come from the messages of
-/// sqlite3, APSW, greenlet, tkinter, PyO3 and others.
+/// Phrases that identify an error about using an object in the wrong thread, since libraries have
+/// no common exception class for it. They come from the messages of sqlite3, APSW, greenlet,
+/// tkinter, PyO3 and others.
 const PHRASES: [&str; 6] = [
     "same thread",
     "different thread",
@@ -20,7 +21,8 @@ const PHRASES: [&str; 6] = [
 /// The maximum length of the `__cause__` chain to follow. The chain may be cyclic.
 const MAX_CAUSES: usize = 8;
 
-/// If the exception is about the wrong thread, adds the advice as a note and returns the advice.
+/// If the exception reports that an object was used in the wrong thread, adds `ADVICE` to the
+/// exception as a note, and returns `ADVICE`.
 pub(super) fn advise(py: Python<'_>, error: &PyErr) -> Option<&'static str> {
     let causes = std::iter::successors(Some(error.clone_ref(py)), |it| it.cause(py));
     causes.take(MAX_CAUSES).find(|it| is_about_thread(py, it))?;
@@ -28,7 +30,8 @@ pub(super) fn advise(py: Python<'_>, error: &PyErr) -> Option<&'static str> {
     Some(ADVICE)
 }
 
-/// Returns an exception's message, plus the advice if it is about the wrong thread.
+/// Returns an exception's message. `ADVICE` is appended if the exception reports that an object was
+/// used in the wrong thread.
 pub(super) fn describe(py: Python<'_>, error: &PyErr) -> String {
     advise(py, error).map_or_else(|| error.to_string(), |advice| format!("{error} ({advice})"))
 }

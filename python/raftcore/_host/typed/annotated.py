@@ -1,11 +1,15 @@
-"""The annotated form of a value: its fields as msgspec and pydantic serialize them, without types.
+"""Encodes values in the "annotated form": a value's fields as msgspec and pydantic serialize them,
+without type information.
 
-The type annotations of the decoding program supply the types. Every raftcore release that has
-codecs can decode this form.
+The encoded data does not say which class each nested object has. The decoder learns that from the
+type annotations of the application's classes, which gives the form its name. Every raftcore release
+that has codecs can decode this form.
 
-Fields that equal their constant defaults are omitted, so that an older program without those fields
-can read the rest. They are stored separately as `Defaults`, because a later program may have
-different defaults.
+An encoded value keeps its fields in two parts. Fields that equal their constant defaults
+normally go in `Defaults`, and all others go in the main part. The decoder rejects an unknown field
+in the main part, but ignores one in `Defaults`. So an older application can read a value as long as
+its new fields keep their defaults. `Defaults` is still needed, because a later version of the
+application may change a default.
 """
 
 from __future__ import annotations
@@ -20,8 +24,9 @@ import msgspec
 from .parts import _CONTAINERS, _SIMPLE, is_model, path_to, walk
 from .records import Record, record_of, varying_default
 
-#: None, or two dicts: the fields of an object that equal their defaults, and the `Defaults` of its
-#: nested values by key or position.
+#: The fields that were omitted from an encoded object because they equal their defaults. Either
+#: None or a pair of dicts. The first dict holds the object's own omitted fields. The second holds
+#: the `Defaults` of the nested values, by key or position.
 Defaults = Any
 
 _NO_DEFAULTS: Defaults = ({}, {})
@@ -34,7 +39,8 @@ def to_plain(value: object) -> Any:
     def convert(part: Any) -> Any:
         if is_model(part.__class__):
             try:
-                # Silence pydantic's warnings: the round-trip check reports the same problems.
+                # Silence pydantic's serialization warnings. They are redundant: the codec finds the
+                # same problems when it decodes the encoded value and compares it with the original.
                 return part.model_dump(mode="json", round_trip=True, by_alias=False, warnings=False)
             except UnicodeDecodeError as error:
                 found = (it for _, it in walk(part) if it.__class__ is bytes and it == error.object)
@@ -51,7 +57,8 @@ def to_plain(value: object) -> Any:
 
 
 def from_plain(kind: Any, plain: Any) -> Any:
-    """Build a value of this type from its annotated form. Runs validators and `__post_init__`."""
+    """Build a value of type `kind` from `plain`, its fields as builtin types. This runs validators
+    and `__post_init__`."""
     return msgspec.convert(plain, kind, builtin_types=[bytes], dec_hook=decode_model)
 
 
@@ -63,16 +70,21 @@ def decode_model(kind: Any, plain: Any) -> Any:
     if not is_model(kind):
         # Return the value unchanged: msgspec itself checks the type of this hook's result.
         return plain
-    # Validate from JSON: only then do strict models accept a string for a datetime.
+    # Convert the data to JSON before validating it, because strict pydantic models accept a string
+    # for a datetime only in JSON input.
     return kind.model_validate_json(msgspec.json.encode(plain), by_alias=False, by_name=True)
 
 
 def rewritten_fields(model: Any, plain: Any, record: Record) -> list[str]:
-    """Return the fields that the program's serializers have changed or left out in `plain`."""
+    """Return the names of the fields that the application's custom serializers alter or leave out.
+    `plain` is the output for `model` with those serializers. Each field in it is compared with
+    pydantic's standard output. `record` lists the model's fields."""
     from pydantic_core import to_jsonable_python  # noqa: PLC0415
 
     def is_visible(name: str, part: Any) -> bool:
-        # The serializers of a pydantic dataclass run only when the enclosing model is dumped.
+        # Return whether `plain` holds this field in pydantic's standard form. A pydantic dataclass
+        # inside the field may have custom serializers of its own. The comparison below cannot
+        # detect their effect, so assume that they alter the field.
         kinds = {it.__class__ for _, it in walk(part)}
         if any(hasattr(it, "__pydantic_serializer__") and not is_model(it) for it in kinds):
             return False
@@ -99,14 +111,16 @@ def unset_fields(value: object) -> dict[str, list[str]]:
 
 
 def mark_unset(value: object, unset: dict[str, list[str]]) -> None:
-    """Mark the fields that `unset_fields` returned as unset again."""
+    """Mark fields of the pydantic models in a decoded value as unset, by removing them from
+    `model_fields_set`. `unset` is the result of `unset_fields` for the original value."""
     for path, part in walk(value) if unset else ():
         if path in unset and is_model(part.__class__):
             part.model_fields_set.difference_update(unset[path])
 
 
 def _pairs(value: Any, plain: Any, record: Record | None) -> list[tuple[Any, Any]]:
-    """Return the children of a value, each with its key or position in `plain`."""
+    """Return the children of `value`, each with its key or position in `plain`, the serialized form
+    of `value`."""
     kind = value.__class__
     if plain.__class__ not in _CONTAINERS:
         return []
@@ -129,7 +143,9 @@ def _pairs(value: Any, plain: Any, record: Record | None) -> list[tuple[Any, Any
 
 
 def split(value: Any, plain: Any, found: set[Record]) -> tuple[Any, Defaults]:
-    """Split `plain` into non-default fields and `Defaults`. Add the visited records to `found`."""
+    """Split `plain`, the serialized form of `value`, into two results: the fields that differ from
+    their defaults, and a `Defaults` with the remaining fields. Add the `Record` (class metadata) of
+    each visited object to `found`."""
     record = record_of(value.__class__)
     own: dict[Any, Any] = {}
     inner: dict[Any, Defaults] = {}
@@ -154,8 +170,9 @@ def split(value: Any, plain: Any, found: set[Record]) -> tuple[Any, Defaults]:
 
 def _split_own(value: Any, plain: Any, record: Record) -> tuple[dict[Any, Any], Any]:
     defaults = [it for it in record.constants if it.is_default(getattr(value, it.name))]
-    # Keep fields that were set explicitly: a reader without `Defaults` support would treat them as
-    # unset.
+    # pydantic remembers which fields were set explicitly. Keep those fields in the main part of the
+    # encoding, even if they equal their defaults. Older raftcore releases read only the main part,
+    # and would treat a field missing there as unset.
     omitted = record.literals - value.model_fields_set if record.is_model else record.literals
     if plain.__class__ is dict:
         own = {it.key: plain[it.key] for it in defaults if it.key in plain}
@@ -165,8 +182,9 @@ def _split_own(value: Any, plain: Any, record: Record) -> tuple[dict[Any, Any], 
         return own, plain
     if plain.__class__ not in (list, tuple) or record.is_model:
         return {}, plain
-    # An object that is encoded as an array can omit only trailing fields. Such objects are also
-    # stored in the exact form (`exact.py`), with all fields.
+    # This object is encoded as an array, so only trailing fields can be dropped. Their values need
+    # not be saved in `Defaults`. The codec always stores a second, complete copy of such an object,
+    # using `exact.py`.
     rest = list(plain)
     for field in reversed([*record.fields.values()] if len(plain) >= len(record.fields) else []):
         if field not in defaults or field.name not in omitted:
@@ -187,7 +205,9 @@ def merged(plain: Any, defaults: Defaults) -> Any:
 
 
 def paths(plain: Any, defaults: Defaults = None, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield each non-default part and its path. Paths omit item positions: sets are unordered."""
+    """Yield each value nested in `plain`, with its path. Skip fields that equal their defaults. A
+    path has `[...]` in place of an item's position, because the items of a set have no fixed
+    order."""
     yield path, plain
     own, inner = defaults or _NO_DEFAULTS
     if plain.__class__ is dict:
@@ -200,12 +220,15 @@ def paths(plain: Any, defaults: Defaults = None, path: str = "") -> Iterator[tup
 
 
 def count_paths(plain: Any, defaults: Defaults = None) -> Counter[str]:
-    """Count the non-default values at each field path in `plain`."""
+    """Count how often each path occurs in the encoded value `plain`. Fields that equal their
+    defaults are not counted."""
     return Counter(path for path, _ in paths(plain, defaults))
 
 
 def check_missing(value: Any, plain: Any, missing: Counter[str], path: str = "") -> None:
-    """Raise TypeError if a field at one of the `missing` paths has a non-constant default."""
+    """Raise TypeError if decoding filled in a missing field from a default such as `uuid4` or the
+    current time. Each member would get a different value for that field. `missing` holds the paths
+    of the fields that the stored value lacked."""
     record, is_dict = record_of(value.__class__), plain.__class__ is dict
     for field in record.fields.values() if record else ():
         if field.is_varying and (f"{path}.{field.key}" if is_dict else f"{path}[...]") in missing:

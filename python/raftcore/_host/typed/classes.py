@@ -19,7 +19,7 @@ from .annotated import decode_model
 from .parts import is_model
 
 _STANDARD = (date, datetime, time, timedelta, Decimal, UUID)
-# pydantic converts the classes of these modules by itself.
+# Modules whose classes pydantic serializes natively.
 _LEAF_MODULES = ("pydantic", "pydantic_core", "pathlib", "ipaddress", "fractions", "re")
 
 
@@ -28,32 +28,40 @@ class Classes:
 
     def __init__(self, classes: tuple[type, ...], named: dict[str, type]) -> None:
         self.names: dict[type, str] = {}
-        #: The field types of pydantic models that only pydantic itself can serialize, such as URLs.
+        #: Types such as URLs, which only pydantic can serialize. They are collected from the fields
+        #: of the registered models.
         self.leaves: dict[str, type] = {}
         self._classes: dict[str, type] = {}
         for name, kind in named.items():
             self._add(name, kind)
         self._seen: set[type] = set()
         behind_names = self._add_all([*_STANDARD, *classes, *named.values()])
-        # Ignore errors for classes that are reached only through type aliases and TypedDicts:
-        # programs never had to give them unique names.
+        # A field's annotation may hide further classes behind a type alias or a TypedDict. Add
+        # those classes to `names` too, where possible. Applications need not give them unique
+        # names, so a clash must not make the codec unusable. A class that causes an error is simply
+        # left out.
         while behind_names:
             with suppress(TypeError, NameError):
                 behind_names += self._add_all([behind_names.pop()])
-        #: Whether a model has a default factory for a private or excluded attribute.
+        #: Whether any registered pydantic model has a default factory for an attribute that is not
+        #: serialized (a private or excluded one).
         self.has_hidden_defaults = any(map(_has_hidden_default, filter(is_model, self.names)))
         # Sort subclasses first, so that a value matches its most specific class.
         self.leaves = dict(sorted(self.leaves.items(), key=lambda it: (-len(it[1].__mro__), it[0])))
 
     def _add_all(self, pending: list[type]) -> list[type]:
-        """Register classes and their field types. Return the classes in aliases and TypedDicts."""
+        """Register the `pending` classes and, recursively, the classes that their field annotations
+        name directly. Return the classes that those annotations contain once type aliases and
+        TypedDicts are expanded too. Some of these may not be registered yet. The caller registers
+        them separately, because it must ignore their errors."""
         behind_names: list[type] = []
         while pending:
             kind = pending.pop()
             if kind in self._seen:
                 continue
             self._seen.add(kind)
-            # This raises TypeError for annotations that msgspec does not support.
+            # Create a decoder only as a check: it raises TypeError for annotations that msgspec
+            # does not support.
             msgspec.msgpack.Decoder(kind, dec_hook=decode_model)
             if kind not in self.names:
                 self._add(kind.__name__, kind)
@@ -105,7 +113,8 @@ def _annotations(kind: Any) -> list[Any]:
 
 
 def _classes_in(annotation: Any, followed: list[object] | None) -> Iterator[type]:
-    """Yield the classes in an annotation. With `followed`, also resolve aliases and TypedDicts."""
+    """Yield the classes in a type annotation. If `followed` (the annotations already visited) is
+    not None, also resolve type aliases and TypedDicts."""
     inner = list(typing.get_args(annotation))
     if followed is not None and not any(annotation is it for it in followed):
         followed.append(annotation)
@@ -121,7 +130,7 @@ def _meaning_of(annotation: Any) -> list[Any]:
     if hasattr(annotation, "__required_keys__"):
         return list(typing.get_type_hints(typing.get_origin(annotation) or annotation).values())
     if isinstance(annotation, Enum):
-        # An enum member inside a `Literal`.
+        # The annotation is an enum member, as in `Literal[Colour.RED]`: use its class.
         return [annotation.__class__]
     # Unwrap a NewType, an alias, a type variable or a generic class.
     names = ("__supertype__", "__value__", "__bound__", "__origin__")

@@ -1,4 +1,5 @@
-"""The base class `Codec`, with the round-trip check that applies to all codecs."""
+"""The base class `Codec`. For every codec, it checks that an encoded value decodes to an identical
+value."""
 
 from __future__ import annotations
 
@@ -9,33 +10,36 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-#: Whether the value being encoded is part of a command. As a context variable, it also reaches a
-#: codec that the program's own codec wraps.
+#: Whether the value being encoded is part of a command. The application's own codec may wrap
+#: another codec; as a context variable, the flag also reaches that inner codec.
 IS_COMMAND = ContextVar("is_command", default=False)
 
 
 class Codec:
-    """Converts the values of a program's own types to plain values and back.
+    """Converts values of the application's own types to plain values (built-in types such as bytes
+    and dict) and back.
 
-    Select a codec with `class Machine(raftcore.StateMachine, codec=...)`. It receives each value
-    that is not plain in commands, results, rejections and snapshots. It must be thread-safe.
-    `raftcore.codecs.MsgspecCodec` suits most programs.
+    Select a codec with `class Machine(raftcore.StateMachine, codec=...)`. The codec receives every
+    value in a command, result, rejection or snapshot that is not of a supported built-in type. It
+    must be thread-safe. `raftcore.codecs.MsgspecCodec` suits most applications.
     """
 
     def encode(self, value: Any) -> Any:
-        """Return a plain value, such as bytes, that also identifies the type of `value`."""
+        """Encode `value` as a built-in type such as bytes. The result must also identify the type
+        of `value`."""
         raise NotImplementedError
 
     def decode(self, plain: Any) -> Any:
         """Reverse `encode`. The same input must always give the same value.
 
-        Raise an exception for input that this program does not fully understand. That stops the
-        member.
+        `decode` must raise an exception for input that this version of the application does not
+        fully understand. The exception stops the member.
         """
         raise NotImplementedError
 
     def _encode_checked(self, value: object, is_command: bool) -> object:
-        """Encode a value, and raise TypeError unless decoding gives an identical one."""
+        """Encode a value. Raise TypeError if decoding the result does not give an identical
+        value."""
         token = IS_COMMAND.set(is_command)
         try:
             plain = self.encode(value)
@@ -55,16 +59,20 @@ class Codec:
         return plain
 
     def _checks_itself(self) -> bool:
-        """Return whether `encode` does its own round-trip check, and accepts a WholeState."""
+        """Return whether this codec's `encode` verifies that its output decodes correctly. If so,
+        `encode` also accepts a `WholeState`, which wraps a whole state as one value."""
         return False
 
     def _as_digested(self, value: object) -> object:
-        """Return the object that represents `value` in a state digest."""
+        """Return the form of `value` to hash for a state digest: the value as it would be after a
+        restore."""
         return self.decode(self.encode(value))
 
 
 class WholeState:
-    """A state that is encoded as one typed value, because typed values in it share objects."""
+    """Wraps a state so that the codec encodes the whole state as one value. If several instances of
+    the application's classes refer to the same object, they still share one object after
+    decoding."""
 
     def __init__(self, state: object) -> None:
         self.state = state

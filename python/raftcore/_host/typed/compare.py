@@ -27,8 +27,8 @@ from .parts import (
 
 _COLLECTIONS = (*_CONTAINERS, deque)
 
-# Functions that extract the comparable state of classes without `__reduce_ex__` support, by class
-# name.
+# Classes whose objects cannot be compared through `__reduce_ex__`, keyed by module and name. Each
+# maps to a function that returns the state to compare.
 _STATES: dict[str, Callable[[Any], object]] = {
     **dict.fromkeys(("_thread.lock", "_thread.RLock", "_thread._local"), lambda _: None),
     **{f"multiprocessing.synchronize.{it}": lambda _: None for it in ("Lock", "RLock")},
@@ -41,18 +41,21 @@ _STATES: dict[str, Callable[[Any], object]] = {
     "weakref.ReferenceType": lambda it: it(),
 }
 
-#: The path to a part that differs, and that part's value before and after encoding and decoding.
+#: A difference between a value and its decoded copy, as (path, original, decoded). The path locates
+#: the nested value that differs. None if nothing differs.
 _Difference = tuple[str, object, object] | None
 
 
 class Constant:
-    """The factory of a restored defaultdict. It replaces a function that returned a constant."""
+    """Replaces a defaultdict's factory, such as `lambda: 0`, after decoding. A function cannot be
+    stored. If `is_constant` finds that its result never varies, `exact.py` stores that result
+    instead. This class turns the result back into a factory."""
 
     def __init__(self, value: object) -> None:
         self.value = value
 
     def __call__(self) -> object:
-        """Return a new copy of the constant."""
+        """Return a copy of the stored value, so that keys do not share one mutable default."""
         return copy.deepcopy(self.value)
 
 
@@ -67,29 +70,34 @@ _MISSING = _Missing()
 def check_identical(
     before: object, after: object, *, keeps_sharing: bool = False, has_only_fields: bool = False
 ) -> None:
-    """Raise ValueError with the path to the first part that differs in type or behaviour."""
+    """Raise ValueError if `before` and `after` differ in type or behaviour at any depth. The error
+    gives the path to the first difference."""
     _check(_Identity(keeps_sharing, has_only_fields).difference(before, after))
 
 
 def check_same_behaviour(before: object, after: object) -> None:
-    """Like `check_identical`, but a fixed-offset time zone may change its class."""
+    """Like `check_identical`, but time zones with the same fixed UTC offset count as identical even
+    if their classes differ."""
     _check(_Behaviour(False, False).difference(before, after))
 
 
 def is_identical(before: object, after: object, *, keeps_sharing: bool = True) -> bool:
-    """Return whether no part differs in type or behaviour."""
+    """Return whether `before` and `after`, and all values nested in them, have the same types and
+    behaviour."""
     return _Identity(keeps_sharing, False).difference(before, after) is None
 
 
 def check_equal(before: object, after: object) -> None:
-    """Raise ValueError unless the fields have equal values of the same types, or 1.0 for 1."""
+    """Raise ValueError unless the fields of `before` and `after` have equal values of the same
+    types. An int may become an equal float."""
     _check(_Equality().difference(before, after))
 
 
 def _check(found: _Difference) -> None:
     if found:
         path, old, new = found
-        # Both reprs can be equal, for example for a secret that hides its value.
+        # Two different values can have the same repr, for example secrets that hide their contents.
+        # Do not print that repr twice.
         other = "another value" if _show(old) == _show(new) else _show(new)
         raise ValueError(f"{_show(old)} comes back as {other} - at `${path}`")
 
@@ -105,13 +113,13 @@ def _below(step: str, found: _Difference) -> _Difference:
 
 
 class _Equality:
-    """Compares fields by their types and `==`."""
+    """Compares two values part by part, checking the type and `==` equality of each part."""
 
     _keeps_sharing = False
 
     def __init__(self) -> None:
-        # The pairs already compared, by `id`. Both objects are kept, so that their ids are not
-        # reused.
+        # The pairs of objects already compared, keyed by their `id()`s. The dict holds both
+        # objects, so that Python does not reuse their ids.
         self._pairs: dict[tuple[int, int], tuple[object, object]] = {}
 
     def difference(self, before: Any, after: Any) -> _Difference:
@@ -146,8 +154,9 @@ class _Equality:
     def _of_records(self, before: Any, after: Any, fields: dict[str, Any]) -> _Difference:
         kind = before.__class__
         for name in fields.keys() - kind.model_fields.keys() if is_model(kind) else ():
-            # A pydantic model lists computed `cached_property` values among its fields, so compute
-            # them in `after` too.
+            # A pydantic model stores a computed `cached_property` among its fields. If `before` has
+            # such a value, compute it in `after` as well, so that both objects have the same
+            # fields.
             if isinstance(getattr(kind, name, None), cached_property):
                 getattr(after, name)
         others = _attributes(after) or {}
@@ -161,7 +170,8 @@ class _Equality:
     def _of_sets(self, before: Any, after: Any) -> _Difference:
         if before != after:
             return "", before, after
-        # Set items that are equal can still differ in type, like 1 and 1.0.
+        # Equal sets can hold items of different types, like 1 and 1.0. So compare each item of
+        # `before` with the equal item of `after`.
         equal = {item: item for item in after}
         for item in before:
             if found := self.difference(item, equal[item]):
@@ -173,11 +183,12 @@ class _Equality:
 
     def _is_same_leaf(self, before: Any, after: Any) -> bool:
         if isinstance(before, datetime | time) and before.tzinfo and after.tzinfo:
-            # A named time zone has no fixed UTC offset. If it is decoded as a fixed offset, date
-            # arithmetic gives different results.
+            # Equal times can still have different kinds of time zone. If a named zone is decoded as
+            # a fixed UTC offset, date arithmetic gives different results. To detect that, also
+            # compare `utcoffset(None)`, which returns None for a named zone.
             offsets = (before.tzinfo.utcoffset(None), after.tzinfo.utcoffset(None))
             return bool(before == after) and offsets[0] == offsets[1]
-        # NaN differs from itself.
+        # Also compare the reprs, because NaN is not equal to itself.
         return bool(before == after) or repr(before) == repr(after)
 
     def _is_same_object(self, before: Any, after: Any) -> bool:
@@ -193,7 +204,8 @@ class _Equality:
 
 
 class _Identity(_Equality):
-    """Compares everything that a program can observe, except the iteration order of a set."""
+    """Compares two values in every way that an application can observe, except the iteration order
+    of sets."""
 
     def __init__(self, keeps_sharing: bool, has_only_fields: bool) -> None:
         super().__init__()
@@ -258,7 +270,9 @@ class _Identity(_Equality):
             return True
         if (is_same := self._same_state(before, after)) is not None:
             return is_same
-        # With `has_only_fields`, both objects were just decoded, so their hidden state is equal.
+        # These objects do not expose their state, so only `==` can compare them. Skip that test for
+        # `check_repeatable`, the only caller that sets `has_only_fields`. It decodes the same data
+        # twice, and looks only for fields with varying defaults.
         return self._has_only_fields or (before == after) is True
 
 
@@ -270,7 +284,8 @@ def _state(value: Any) -> object:
     if kind is FunctionType:
         cells = [cell.cell_contents for cell in value.__closure__ or ()]
         return id(value.__code__), cells, value.__defaults__, value.__kwdefaults__, value.__dict__
-    # This is what `copy.copy` would copy. The items of a container come as iterators.
+    # `__reduce_ex__` returns the state that `copy.copy` would copy. It gives the items of a
+    # container as iterators.
     copied = value.__reduce_ex__(4)
     if isinstance(copied, str):
         return copied
@@ -278,13 +293,16 @@ def _state(value: Any) -> object:
 
 
 class _Behaviour(_Identity):
-    """The more lenient comparison for custom codecs, where a difference fails a snapshot."""
+    """The comparison that checks an application's own codec. A difference found here makes the
+    snapshot fail, so harmless differences must not count. Unlike `_Identity`, this class accepts
+    another time zone class with the same fixed offset. It also computes cached properties that the
+    decoded object lacks before comparing."""
 
     def difference(self, before: Any, after: Any) -> _Difference:
         if isinstance(before, tzinfo) and isinstance(after, tzinfo):
             offset = before.utcoffset(None)
-            # Zone names are compared separately, in `_is_same_leaf` for the datetimes that use
-            # them.
+            # Two time zones with the same fixed offset count as equal. Their names need no check
+            # here, because `_is_same_leaf` already checks them for each datetime.
             if offset is not None and offset == after.utcoffset(None):
                 return None
         return super().difference(before, after)
@@ -303,5 +321,7 @@ class _Copy:
 
 def _is_same_factory(before: Any, after: Any) -> bool:
     old, new = before.default_factory, after.default_factory
-    # When writing the exact form, the original factory's result was stored as a Constant.
+    # A defaultdict's factory may be a function that returns a constant. `exact.py` then stores only
+    # the constant, and the decoded defaultdict gets a `Constant` object as its factory. So treat a
+    # `Constant` as equal to the original factory.
     return isinstance(new, Constant) or is_identical(old, new)

@@ -1,4 +1,5 @@
-"""Inspects a default factory's code to see if it is constant: a call could have side effects."""
+"""Decides whether a field's default factory always returns the same value. It inspects the
+factory's code, because calling the factory could have side effects."""
 
 from __future__ import annotations
 
@@ -35,16 +36,19 @@ _FIELD_MAKERS = frozenset({"field", "Field", "dataclasses", "msgspec", "pydantic
 
 
 class _Attribute(str):
-    """The name of an attribute of an object that is known only when the code runs."""
+    """The name of an attribute that a default factory accesses. Which object the attribute belongs
+    to is unknown, because finding out would require running the factory."""
 
 
 def is_constant(factory: object) -> bool:
-    """Return whether a factory is certain to have no effects, and to give equal values."""
+    """Return whether a default factory certainly has no side effects and always returns equal
+    values."""
     return all(map(_is_pure, _reachable(factory, {})))
 
 
 def is_varying(factory: object) -> bool:
-    """Whether a factory uses the clock, randomness or the OS, even if two calls may agree."""
+    """Whether a default factory uses the clock, randomness or the OS. Such a factory counts as
+    varying even if two calls happen to return the same value."""
     for used in _reachable(factory, {}):
         name = used if isinstance(used, _Attribute) else getattr(used, "__name__", None)
         module = name if isinstance(used, ModuleType) else getattr(used, "__module__", None)
@@ -67,7 +71,8 @@ def _is_pure(used: Any) -> bool:
 
 
 def _factories_of(kind: Any) -> list[Any] | None:
-    """Return the factories and hooks that run when a record class is instantiated, else None."""
+    """Return the default factories and hooks that run when the class is instantiated. Return None
+    unless it is a dataclass, named tuple, msgspec Struct or pydantic model."""
     if hasattr(kind, "model_fields"):
         fields = [*kind.model_fields.values(), *kind.__private_attributes__.values()]
         decorators = kind.__pydantic_decorators__
@@ -86,7 +91,7 @@ def _factories_of(kind: Any) -> list[Any] | None:
 
 
 def _reachable(used: Any, seen: dict[int, object]) -> Iterator[object]:
-    """Yield an object, and every object that calling it can reach."""
+    """Yield `used`, and recursively every object that a call of `used` may access."""
     if id(used) in seen:
         return
     seen[id(used)] = used
@@ -110,7 +115,8 @@ def _reachable(used: Any, seen: dict[int, object]) -> Iterator[object]:
 
 
 def _names_of(function: Any) -> Callable[[str], object]:
-    """Return a function that looks up the free and global names of a function."""
+    """Return a lookup function that maps a name to its value among the closure variables and
+    globals of `function`."""
     cells = dict(zip(function.__code__.co_freevars, function.__closure__ or (), strict=True))
 
     def look_up(name: str) -> object:
@@ -147,7 +153,8 @@ def _used_by(code: CodeType, look_up: Callable[[str], object]) -> list[object]:
 
 @per_type
 def computed_defaults(kind: type) -> frozenset[str]:
-    """Return the fields whose defaults may differ between processes, like `node: str = NAME`."""
+    """Return the fields whose default is not a literal, such as `node: str = NAME`. Such a default
+    may differ between processes."""
     names: set[str] = set()
     for base in kind.__mro__:
         if base.__module__.partition(".")[0] in ("builtins", "typing", "msgspec", "pydantic"):

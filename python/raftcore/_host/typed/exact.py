@@ -1,11 +1,15 @@
-"""The exact form of a value: every part with its type, readable without annotations.
+"""Encodes values in the "exact form", which stores the type of every nested object, so that it can
+be decoded without type annotations.
 
-The form is a list of nodes, and the first node is the value. A node is a list: its kind, then its
-items. An item is None, a bool, number, str or bytes, or a list with the index of another node. So
-objects can be shared, and a reader builds only the nodes that it needs.
+An encoded value is a list of nodes, one for each object, and the first node is the value itself. A
+node is a list: its kind, then its items. An item is None, a bool, number, str or bytes, or a
+reference: a list with the index of another node. References allow shared objects, and the decoder
+builds only the nodes that it needs.
 
-A program's serializer may hide a field, such as a secret. That field is stored only as the
-serializer wrote it, so its model is the only case in which reading runs validators.
+A pydantic model's custom serializer may mask or encrypt a field, such as a secret. The raw value
+must not be stored, so this form keeps only the serializer's output. The decoder then needs the
+model's validators to turn that output back into the field. `write` raises if they do not recover
+the original value. All other models are rebuilt without running their validators.
 """
 
 from __future__ import annotations
@@ -32,9 +36,12 @@ from .unvalidated import accepted
 _SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
 _MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
 _FACTORIES: dict[str, Any] = {it.__name__: it for it in PURE_CLASSES}
-# Decoding is recursive, and must stay below Python's default recursion limit.
+# The maximum nesting depth of a value. Decoding is recursive, and must stay below Python's default
+# recursion limit.
 _MAX_DEPTH = 150
-# Hashing visits a shared part once for each path to it. This limits the visits per stored item.
+# Decoding hashes set items and dict keys. Hashing visits a shared object once for each path to it,
+# so even small data can be costly to hash. The total number of visits is therefore limited to this
+# many per item in the encoded data.
 _MAX_VISITS = 256
 
 
@@ -66,7 +73,8 @@ def _pydantic_zone(seconds: int) -> Any:
     return TzInfo(seconds)
 
 
-# Leaf classes by name, each with functions that split a value into items and rebuild it.
+# Library classes such as `date` and `UUID`, by name. Each has a function that splits a value into
+# items, and one that rebuilds the value from them.
 _LEAVES: dict[str, tuple[Callable[[Any], tuple[Any, ...]], Callable[..., Any]]] = {
     "complex": (lambda it: (it.real, it.imag), complex),
     "bytearray": (lambda it: (bytes(it),), bytearray),
@@ -85,15 +93,16 @@ _LEAF_MODULES = ("builtins", "decimal", "uuid", "datetime", "zoneinfo", "pydanti
 
 
 class NoExactForm(TypeError):
-    """A part of a value cannot be stored."""
+    """Raised when a value contains an object that this module cannot encode."""
 
 
 def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
-    """Return the exact form of a value, or raise an error with the failing path and a fix."""
+    """Encode `value` as a list that describes each object in it, including the object's type. On
+    failure, the error gives the path to the offending object and suggests a fix."""
     writer = _Writer(value, classes, keeps_sharing)
     writer.item(value)
-    # Decode a snapshot once as a check: the log is compacted afterwards, so the snapshot must be
-    # readable.
+    # Verify that the result can be decoded. A snapshot (`keeps_sharing` is true) is always
+    # verified: the log is compacted afterwards, so an undecodable snapshot would lose the state.
     if writer.needs_check or keeps_sharing:
         again = read(writer.nodes, classes)
         if not writer.needs_check:
@@ -120,7 +129,8 @@ def read(nodes: list[Any], classes: Classes) -> Any:
 
 
 def check_repeatable(first: object, second: object) -> None:
-    """Raise TypeError if two decodings filled in different defaults for the missing fields."""
+    """Raise TypeError if `first` and `second`, two decodings of the same data, differ. That happens
+    if the data omits a field whose default value is not constant."""
     try:
         check_identical(first, second, has_only_fields=True)
     except ValueError as error:
@@ -134,21 +144,24 @@ def check_repeatable(first: object, second: object) -> None:
 class _Writer:
     def __init__(self, whole: object, classes: Classes, keeps_sharing: bool) -> None:
         self.nodes: list[Any] = []
-        #: Whether reading runs code that may produce a different value, so that `write` must verify
-        #: it.
+        #: Whether `write` must decode its result and compare it with the original, because decoding
+        #: runs code that may produce a different value.
         self.needs_check = False
         self.has_unstored = False
         self._depth = 0
         self._whole, self._classes, self._keeps_sharing = whole, classes, keeps_sharing
-        # Node indexes by `id`. The value is kept, so that its id is not reused.
+        # The node index of each encoded object, keyed by `id()`. The dict also holds the object, so
+        # that Python does not reuse its id.
         self._numbers: dict[int, tuple[int, object]] = {}
 
     def item(self, value: Any) -> Any:
         if value.__class__ in _SIMPLE:
             return value
         if (known := self._numbers.get(id(value))) is not None:
-            # Without `keeps_sharing`, an object seen before means a cycle, so `write` must verify
-            # the result by decoding it. With `keeps_sharing`, `write` always does that.
+            # This object already has a place in `nodes`, so refer to that place. Without
+            # `keeps_sharing`, the writer forgets each object once it is written. Meeting an object
+            # again then means that it contains itself. Some such cycles cannot be decoded, so ask
+            # `write` to try decoding the output. With `keeps_sharing`, `write` always tries that.
             self.needs_check |= not self._keeps_sharing
             return [known[0]]
         if self._depth == _MAX_DEPTH:
@@ -216,11 +229,13 @@ class _Writer:
             if name not in hidden:
                 part = getattr(value, name)
                 (defaults if field.is_default(part) else fields)[name] = self.item(part)
-        # Do not store attributes that the validators recompute: they may reveal a hidden field.
+        # A validator may derive an attribute from a hidden field, such as a copy of a password.
+        # Storing that attribute would put the secret in the log or snapshot. So find the attributes
+        # that decoding recomputes anyway, and leave them out below.
         remade = record.others(accepted(record.kind, plain)) if hidden else {}
         others: dict[str, Any] = {}
-        # The attributes from `__post_init__` that are stored. None if the reader must call the
-        # hook.
+        # `derived` names the attributes that `__post_init__` sets. The loop below sets it to None
+        # if an attribute cannot be stored. None tells the decoder to call `__post_init__`.
         derived: list[str] | None = sorted(record.assigned_by_hook)
         for name, part in record.others(value).items():
             is_cache = hidden and isinstance(getattr(record.kind, name, None), cached_property)
@@ -265,15 +280,19 @@ class _Reader:
         #: Whether any field was filled in from its default.
         self.has_defaults = False
         self._nodes, self._classes = nodes, classes
-        # Built objects by node index. A mutable object is registered before its items, which may
-        # refer to it.
+        # The objects decoded so far, by node index. A mutable object is added before its items are
+        # decoded, because they may refer to it.
         self._made: dict[int, Any] = {}
-        # How many parts hashing would visit: for each node, and for all items read so far.
+        # Hashing a tuple also hashes everything nested in it, so one key can be expensive. `_sizes`
+        # records that cost for each such object, as a count of nested items, by index in `nodes`.
+        # `_size` is a counter for measuring costs. Decoding an item raises it by the cost of
+        # hashing that item.
         self._sizes: dict[int, int] = {}
         self._size = 0
         self._visits_left = _MAX_VISITS * sum(map(len, nodes))
-        # Records under construction. In a cycle, one is referenced before it has the fields for its
-        # hash.
+        # The indexes in `nodes` of the objects whose fields are still being decoded. Such an object
+        # cannot be hashed yet. If the decoder meets a reference to such an object, the value has a
+        # reference cycle.
         self._unfinished: set[int] = set()
         self._has_cycle = False
         self._postponed: list[Callable[[], object]] = []
@@ -285,7 +304,9 @@ class _Reader:
         return value
 
     def _fill(self, keys: list[Any], step: Callable[[], object]) -> None:
-        """Run a step that hashes `keys`. In a cycle, postpone it until the keys are fully built."""
+        """Run `step`, a function that hashes the objects in `keys`. If the value being decoded has
+        a reference cycle, the keys may still be incomplete. In that case, postpone `step` until
+        they are fully decoded."""
         if self._has_cycle and any(key.__class__ not in _SIMPLE for key in keys):
             self._postponed.append(step)
         else:
@@ -307,7 +328,8 @@ class _Reader:
         return self._made[number]
 
     def _key(self, item: Any) -> Any:
-        """Build an item that will be hashed, and limit the cost of hashing it."""
+        """Decode an item that will be hashed, such as a dict key. Raise TypeError if hashing all
+        keys decoded so far would visit too many objects."""
         start = self._size
         value = self.item(item)
         self._visits_left -= self._size - start

@@ -1,7 +1,10 @@
-"""Reruns `__post_init__` or a validator, to recreate the attributes that it sets.
+"""Runs a decoded object's `__post_init__` or validator again, to recreate the attributes that it
+sets.
 
-The hook's checks passed when the value was stored, but may fail now if they read the clock. Such a
-failure is harmless only if the skipped code sets no attribute.
+These functions, called hooks here, often check the value too. A check can pass when the value is
+stored and fail later, for example if it reads the clock. This module ignores such a failure where
+it can, so that stored values stay readable. But the exception also skips the rest of the hook. If
+that may leave an attribute missing, decoding fails.
 """
 
 from __future__ import annotations
@@ -17,23 +20,29 @@ _SETTERS = ("setattr", "__setattr__", "force_setattr")
 
 
 class Unmade(TypeError):
-    """Raised when a decoded object would lack an attribute that it has on other members."""
+    """Raised when a `__post_init__` or validator fails during decoding, and so leaves one of its
+    attributes unset. The decoded object would be missing an attribute that the same object has on
+    other members."""
 
 
 def run_again(hook: Callable[..., object], value: Any, *rest: Any, stored: Collection[str]) -> None:
-    """Call a hook. Raise Unmade if it fails before setting an attribute that is not stored."""
+    """Call `hook`, a `__post_init__` or validator, on the decoded `value`. `stored` names the
+    attributes that the encoded data already supplied. If the hook raises, inspect its bytecode to
+    see which attributes it had yet to set. Ignore the exception if all of them are in `stored`.
+    Otherwise the object may be incomplete, so raise `Unmade`."""
     try:
         hook(value, *rest)
     except Exception as error:
         if unmade := set(_skipped(value, error.__traceback__)).difference(stored):
             raise Unmade(
-                f"a check of {value.__class__.__qualname__} fails now, before it has made "
-                f"`{min(unmade)}`: {error}. Make the attributes first, and check afterwards"
+                f"validating a decoded {value.__class__.__qualname__} failed before setting "
+                f"`{min(unmade)}`: {error}. Set the attributes first, and validate afterwards"
             ) from error
 
 
 def assigned_by(hook: Any, kind: type) -> frozenset[str]:
-    """Return the attributes that a hook assigns, itself or through other methods of its class."""
+    """Return the attributes that `hook` (such as `__post_init__`) assigns, directly or through
+    other methods of its class."""
     names: set[str] = set()
     methods: list[object] = [getattr(hook, "__wrapped__", hook)]
     # `methods` grows during this iteration.
@@ -52,12 +61,16 @@ def assigned_by(hook: Any, kind: type) -> frozenset[str]:
 
 
 def _skipped(value: Any, trace: TracebackType | None) -> Iterator[str]:
-    """Yield the attributes that the functions in the traceback had not yet set on `value`."""
+    """Yield the attributes that a failed hook had yet to set on `value`. `trace` is the traceback
+    of the failure. The result is an estimate, based on the bytecode that was left to run in each
+    function."""
     while trace := trace and trace.tb_next:
         frame = trace.tb_frame
         if any(it is value for it in frame.f_locals.values()):
             steps = [it for it in dis.get_instructions(frame.f_code) if it.offset > trace.tb_lasti]
-            # Inside a loop, earlier instructions could also have run again.
+            # `_made_by` searches the code that the hook's exception skipped, so find where that
+            # code starts. Normally it starts right after the instruction that raised. Inside a
+            # loop, it starts at the top, because the remaining iterations were skipped too.
             loops = [it.argval for it in steps if "BACKWARD" in it.opname]
             start = min([trace.tb_lasti + 1, *loops])
             yield from _made_by(frame.f_code, start, value, frame.f_globals, set())
@@ -66,7 +79,8 @@ def _skipped(value: Any, trace: TracebackType | None) -> Iterator[str]:
 def _made_by(
     code: CodeType, start: int, value: Any, names: dict[str, Any], seen: set[CodeType]
 ) -> Iterator[str]:
-    """Yield the attributes that `code` may set, also through methods and module functions."""
+    """Yield the names of the attributes that `code` may set, either directly or in the methods and
+    module functions that it calls."""
     others = other_attributes(value, {}).items()
     mutable = {name for name, it in others if it.__class__.__hash__ is None}
     is_setting = False

@@ -1,4 +1,5 @@
-"""Traverses the nested parts of typed values, to find data or sharing that a codec would lose."""
+"""Traverses the objects nested in a value, to find data or shared references that a codec would
+lose."""
 
 from __future__ import annotations
 
@@ -29,7 +30,8 @@ class _Results(dict[Any, Any]):
 
 
 def per_type(function: Callable[[Any], _Result]) -> Callable[[Any], _Result]:
-    """Cache a function's result for each type. `functools.cache` would fail stubtest."""
+    """Cache a function's result for each type. `functools.cache` is not used, because mypy's
+    stubtest would fail on it."""
     return _Results(function).__getitem__
 
 
@@ -77,7 +79,8 @@ def _slots(kind: type) -> list[str]:
 
 
 def parts(value: Any) -> Iterator[tuple[str, Any, Any]]:
-    """Yield each direct child as (format string of the path step, its argument, child)."""
+    """Yield a tuple for each direct child of a value: a format string for the child's path segment
+    (such as `.{}`), the argument for that string, and the child."""
     kind = value.__class__
     if issubclass(kind, dict):
         for key, item in value.items():
@@ -92,17 +95,19 @@ def parts(value: Any) -> Iterator[tuple[str, Any, Any]]:
 
 
 def path_to(part: object, value: object) -> str | None:
-    """Return the path from a value to one of its parts."""
+    """Return the path at which the object `part` is nested in `value`, or None if it is not
+    found."""
     return next((path for path, it, _ in _search(value, "", {}) if it is part), None)
 
 
 def path_to_cycle(value: object) -> str | None:
-    """Return the path to a part that refers to one of its own containers, or None."""
+    """Return the path to a reference cycle in `value`, or None if there is no cycle."""
     return next((path for path, _, is_open in _search(value, "", {}) if is_open), None)
 
 
 def _search(value: Any, path: str, is_open: dict[int, bool]) -> Iterator[tuple[str, Any, bool]]:
-    """Yield each part, its path, and whether it closes a cycle. Descend into each only once."""
+    """Yield each object nested in `value` as (path, object, whether it closes a reference cycle).
+    Each object's children are visited only once."""
     yield path, value, is_open.get(id(value), False)
     if id(value) not in is_open:
         is_open[id(value)] = True
@@ -112,7 +117,8 @@ def _search(value: Any, path: str, is_open: dict[int, bool]) -> Iterator[tuple[s
 
 
 def walk(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield a value and its parts outside of sets, with paths that are equal in all processes."""
+    """Yield a value and every object nested in it, each with its path. Items of sets are skipped,
+    so that the paths are the same in all processes."""
     yield path, value
     if value.__class__ in _SIMPLE or issubclass(value.__class__, set | frozenset):
         return
@@ -121,13 +127,21 @@ def walk(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
 
 
 def copied_part(state: object, *, is_kept_within: bool) -> object | None:
-    """Return a mutable object that occurs inside a typed value and somewhere else, too.
+    """Return a shared mutable object that a snapshot would split into copies, or None. The codec
+    encodes each instance of an application class in `state` separately. For example, if two
+    instances share one list, each gets its own list after a restore. The same happens if an
+    instance shares the list with any other part of `state`.
 
-    With `is_kept_within`, two references from the same typed value do not count.
+    A single instance may also refer to the same list twice. Set `is_kept_within` if the codec
+    restores that as one list. Such a list is then not reported.
     """
-    # By `id`: the outermost typed value that contains each object, or None.
+    # An object's owner is the outermost instance around it, which the codec will encode as one
+    # unit. Objects outside all instances have the owner None. An object found under two owners
+    # would be copied. This dict maps the `id()` of each mutable object seen so far to its owner.
     owners: dict[int, object] = {}
-    # Visit an immutable value only once for each owner, because it can also be part of a cycle.
+    # Keeps the loop from following a reference cycle forever. `owners` does that only for mutable
+    # objects, so this set covers immutable ones. Each item holds the `id()` of an object and of its
+    # owner.
     visited: set[tuple[int, int]] = set()
     pending: list[tuple[Any, object]] = [(state, None)]
     while pending:
@@ -171,7 +185,7 @@ def is_mutable(value: Any) -> bool:
         return not options.frozen
     if kind.__hash__ is None or kind.__hash__ is object.__hash__:
         return True
-    # A class that is not frozen may still define `__hash__`, so check its `frozen` setting.
+    # A `__hash__` method does not prove that a class is immutable, so check its `frozen` setting.
     if (config := getattr(kind, "__struct_config__", None)) is not None:
         return not config.frozen
     return is_model(kind) and not kind.model_config.get("frozen")

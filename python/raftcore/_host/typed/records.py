@@ -28,17 +28,19 @@ class Field:
         self.factory: Callable[..., Any] | None = factory if callable(factory) else None
         self.has_default = self.factory is not None or default is not NO_DEFAULT
         self.is_varying = self.factory is not None and is_varying(factory)
-        #: The field's default value, if that is certain to be constant.
+        #: The field's default value. It is `NO_DEFAULT` if the field has none, or if a default
+        #: factory might return varying values.
         self.constant = default if self.factory is None else NO_DEFAULT
         if self.factory is not None and is_constant(factory):
-            # A pydantic default factory may require the other fields as its argument.
+            # Ignore a failure of this call: a pydantic default factory may require the other fields
+            # as its argument.
             with suppress(Exception):
                 self.constant = factory()
         #: The default after pydantic's type conversion, such as 0.0 for 0.
         self.converted = NO_DEFAULT
 
     def is_default(self, value: Any) -> bool:
-        """Return whether a value is the constant default."""
+        """Return whether `value` is identical to this field's constant default value."""
         default = self.converted if value.__class__ is self.converted.__class__ else self.constant
         if value.__class__ is not default.__class__:
             return False
@@ -61,39 +63,47 @@ class Record:
         self.is_tuple = hasattr(kind, "_field_defaults")
         self.fields = {field.name: field for field in _fields(kind)}
         self.constants = [it for it in self.fields.values() if it.constant is not NO_DEFAULT]
-        #: The fields whose defaults are the same in every process, so that they can be omitted.
+        #: The names of the fields whose defaults are the same in every process. Such a field can be
+        #: omitted from the encoding when it equals its default.
         self.literals = {it.name for it in self.constants}
         self.literals -= computed_defaults(kind) if self.literals else frozenset[str]()
         #: Whether this model has a custom serializer for any of its parts.
         self.has_serializer = self.is_model and _has_serializer(kind.__pydantic_core_schema__)
         self.hook: Any = getattr(kind, "__post_init__", None)
         config = kind.__struct_config__ if self.is_struct else None
-        #: Whether decoding the annotated form would run the program's code, or fail on a new field.
+        #: Whether the codec must also store instances in the "exact form" (see `exact.py`). That
+        #: form records each attribute with its name and type, so decoding can set it directly. The
+        #: usual decoding calls the class instead. That call may run application code, or fail after
+        #: a field is added to the class.
         self.needs_exact_form = self.hook is not None or self.is_tuple
         if config is not None:
             self.needs_exact_form |= config.array_like or config.forbid_unknown_fields
-            # With `omit_defaults`, the annotated form lacks defaults that a later program may
-            # change.
+            # With `omit_defaults`, msgspec does not store a field that equals its default. A later
+            # version of the application may change the default, and would then decode a different
+            # value. So use the format of `exact.py`, which stores such fields.
             self.needs_exact_form |= config.omit_defaults
         if self.is_model:
             self.hook = kind.model_post_init if kind.__pydantic_post_init__ else None
             self.needs_exact_form = _has_code_or_rules(kind.__pydantic_core_schema__)
-            # pydantic does not serialize excluded fields, so those need the exact form. A `Literal`
-            # field selects the class within a union, so it is never omitted as a default.
+            # pydantic leaves excluded fields out of its output, so only the exact form can preserve
+            # them.
             for name, info in kind.model_fields.items():
                 self.needs_exact_form |= bool(info.exclude)
                 field = self.fields[name]
                 field.converted = _converted(info.annotation, field.constant)
+                # A field that equals its default is normally omitted. But the decoder may need a
+                # `Literal` field to choose between the classes of a union, so always keep it.
                 if "Literal" in repr(info.annotation):
                     self.literals.discard(name)
         self.assigned_by_hook = assigned_by(self.hook, kind)
 
     def others(self, value: Any) -> dict[str, Any]:
-        """Return the attributes that are not fields."""
+        """Return the attributes of `value` that its class does not declare as fields."""
         return other_attributes(value, self.fields)
 
     def blank(self) -> Any:
-        """Create an instance without attributes, and without running the program's code."""
+        """Create an instance with no attributes set, without running the application's code such as
+        `__init__`."""
         if self.is_struct:
             return copy.copy(_blank_struct(self.kind))
         value: Any = object.__new__(self.kind)
@@ -106,7 +116,7 @@ class Record:
         return value
 
     def new_tuple(self, stored: dict[str, Any]) -> Any:
-        """Create a named tuple, without running the program's code."""
+        """Create a named tuple from the stored fields, without running the application's code."""
         return self.kind._make(self.completed(stored).values())
 
     def assign(self, value: Any, attributes: dict[str, Any]) -> None:
@@ -124,7 +134,8 @@ class Record:
             assign(value, name, item)
 
     def completed(self, stored: dict[str, Any]) -> dict[str, Any]:
-        """Return all fields in their order. Those that were not stored get their defaults."""
+        """Return the values of all fields, in declaration order. Fields missing from `stored` get
+        their defaults."""
         fields: dict[str, Any] = {}
         for name, field in self.fields.items():
             if name in stored:
@@ -147,7 +158,8 @@ class Record:
 
 
 def varying_default(kind: type, name: str) -> TypeError:
-    """Return the error for a field that each member would fill in differently."""
+    """Return the error for a field that is missing from a stored value and whose default would
+    differ between members."""
     return TypeError(
         f"the stored {kind.__name__} lacks the field `{name}`, whose default varies: give it a "
         "constant default, and pass the value where the object is made"
@@ -186,7 +198,8 @@ def _fields(kind: Any) -> list[Field]:
 
 
 def _converted(annotation: Any, default: Any) -> Any:
-    """Convert a default to its field's type, without running the program's code."""
+    """Convert a field's default value to the field's annotated type, without running the
+    application's code."""
     if default is not NO_DEFAULT and default is not None and default.__class__ is not annotation:
         with suppress(Exception):
             if not _has_code_or_rules(adapter(annotation).core_schema):
@@ -196,7 +209,9 @@ def _converted(annotation: Any, default: Any) -> Any:
 
 
 def _has_code_or_rules(schema: Any) -> bool:
-    """Whether a pydantic schema has custom functions, clock checks, or rules for unknown fields."""
+    """Whether pydantic does more than check and convert the declared fields for this schema. It may
+    call custom functions, such as validators. It may compare a value with the clock, as for
+    `FutureDate`. Or it may keep or forbid unknown fields, instead of ignoring them."""
     if schema.__class__ in (list, tuple):
         return any(map(_has_code_or_rules, schema))
     if schema.__class__ is not dict:
@@ -238,7 +253,8 @@ def _blank_struct(kind: Any) -> Any:
 
 @per_type
 def adapter(annotation: Any) -> Any:
-    """Return pydantic's converter for a type. Only programs with models call this."""
+    """Return pydantic's `TypeAdapter` for a type. This is called only if the application uses
+    pydantic models."""
     import pydantic  # noqa: PLC0415
 
     return pydantic.TypeAdapter[Any](annotation)

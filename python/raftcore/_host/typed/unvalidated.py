@@ -1,7 +1,8 @@
-"""Decodes an annotated form that the program's validators now reject, for example an expired date.
+"""Decodes a stored value that has become invalid. The value passed the application's validators
+when it was stored but fails them today, for example because a date in it has expired.
 
-The validators accepted the value when it was stored, and members have applied it. Types are still
-checked.
+Decoding such a value skips the validators, but still checks the types. Skipping them is justified
+because they accepted the value when it was stored, and members have already applied the value.
 """
 
 from __future__ import annotations
@@ -29,7 +30,8 @@ _WITHOUT_CLOCK = {
 
 
 def accepted(kind: type, plain: Any) -> Any:
-    """Decode an annotated form that passed validation when it was stored, even if it fails now."""
+    """Decode a stored value, bypassing the validators if they reject it. The value was valid when
+    it was stored, so it must stay readable."""
     try:
         return from_plain(kind, plain)
     except Exception:
@@ -40,7 +42,9 @@ def accepted(kind: type, plain: Any) -> Any:
 
 @contextmanager
 def _attempt() -> Generator[None]:
-    """Suppress every exception except Unmade, which is more informative than a validator's."""
+    """Guard a fallback decoding attempt. Its exceptions are suppressed, so that the caller can
+    raise the original error instead. Only `Unmade` (an attribute could not be recreated)
+    propagates, because it is more informative than the original error."""
     try:
         yield
     except Exception as error:
@@ -49,9 +53,13 @@ def _attempt() -> Generator[None]:
 
 
 def _unvalidated(kind: type, plain: Any) -> Any:
-    """Decode without validators, and raise unless the value encodes to `plain` again."""
+    """Rebuild an instance of `kind` from `plain`, its stored form in built-in types. Skip any
+    application validator that now rejects the stored data. Raise ValueError if the instance no
+    longer encodes to the stored values."""
     value = _value(kind, plain, from_plain)
-    # A validator may have been needed to reverse a serializer's transformation.
+    # Check that re-encoding reproduces the stored data. A custom serializer may transform a value
+    # and rely on a validator to undo that transformation. In that case, decoding without the
+    # validator gives a wrong value.
     if _leaves(plain) - _leaves(to_plain(value)):
         raise ValueError("only the validators can decode this value")
     return value
@@ -65,7 +73,8 @@ def _leaves(plain: Any) -> Counter[tuple[str, str]]:
 
 
 def _value(annotation: Any, plain: Any, convert: _Convert) -> Any:
-    """Convert a value normally. If that fails, convert its parts one by one."""
+    """Decode `plain` with `convert`. If that fails, decode its fields or items one by one,
+    bypassing the validators."""
     try:
         return convert(annotation, plain)
     except Exception:

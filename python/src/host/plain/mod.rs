@@ -4,10 +4,11 @@
 //! `bytes` are stored unchanged, so that state machines in other languages can read them. Every
 //! other value is [`MARK`] followed by MessagePack, with extension types for Python-only types.
 //!
-//! The codec of a state machine turns other values into plain ones, which are written as `TYPED`.
+//! A state machine's codec converts instances of application-defined classes to built-in values,
+//! which are written as the extension type `TYPED`.
 //!
-//! Hosts of format version 1 read everything that is written here, except `REFERENCE` and
-//! `TYPED`.
+//! A host that supports only format version 1 of the host's data can read everything that this
+//! module writes, except the MessagePack extension types `REFERENCE` and `TYPED`.
 
 mod format;
 mod read;
@@ -25,17 +26,19 @@ use self::read::{Forms, Reader, Value};
 use self::write::{Sharing, Writer};
 use crate::common::parking::ParkAtExit;
 
-/// The first format version of the host in which every member reads all [`Forms`].
+/// The first host format version in which every member can decode all the encodings listed in
+/// [`Forms`].
 const ALL_FORMS_SINCE: u32 = 2;
 
 thread_local! {
-    /// The format version of the group whose state machine this thread is running. It is
-    /// thread-local, because a program may save a copy of its state machine, or wrap the file.
-    /// Outside a host, the newest format is written.
+    /// The format version of the group whose state machine is running on this thread. Outside a
+    /// host, the default value selects the newest format. This is a thread-local because neither
+    /// the state machine nor the snapshot file can carry the version: an application may save a
+    /// copy of its state machine, or wrap the file in another object.
     static FORMAT_VERSION: Cell<u32> = const { Cell::new(u32::MAX) };
 }
 
-/// Runs a method of a state machine whose group has this format version.
+/// Runs `act`, which calls a state machine, with this thread's `FORMAT_VERSION` set to `version`.
 pub(super) fn with_format_version<T>(version: u32, act: impl FnOnce() -> T) -> T {
     let before = FORMAT_VERSION.replace(version);
     let result = act();
@@ -43,7 +46,8 @@ pub(super) fn with_format_version<T>(version: u32, act: impl FnOnce() -> T) -> T
     result
 }
 
-/// Returns the contents of a `bytes` object that can be stored unchanged.
+/// Returns the contents of `value` if it is a `bytes` object that needs no encoding, because it
+/// does not start with the prefix `MARK`.
 fn raw<'a>(value: &'a Bound<'_, PyAny>) -> Option<&'a [u8]> {
     let bytes = value.cast_exact::<PyBytes>().ok()?.as_bytes();
     (!bytes.starts_with(MARK)).then_some(bytes)
@@ -72,17 +76,19 @@ impl Values {
         self.codec.get().map(|codec| codec.bind(py).clone())
     }
 
-    /// Encodes a result. A container that occurs twice is written twice.
+    /// Encodes the result of a command or read. A list, dict or set that the result refers to twice
+    /// is written twice.
     ///
     /// # Errors
-    /// `TypeError` with the path to a value that is neither plain nor known to the codec,
-    /// `ValueError` for a value that is too deep or too long.
+    /// Raises `TypeError`, with the path to the offending item, for a type that is neither a
+    /// supported built-in type ("plain") nor known to the codec. Raises `ValueError` for a value
+    /// that is nested too deeply or is too long.
     pub(crate) fn encode(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
         self.encode_as(Sharing::Ignore, value)
     }
 
-    /// Like [`encode`](Self::encode), but sorts sets, so that a retry from another process has the
-    /// same bytes.
+    /// Like [`encode`](Self::encode), but sorts the items of sets, so that a command has the same
+    /// bytes when another process retries it.
     pub(crate) fn encode_command(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
         self.encode_as(Sharing::IgnoreAndSortSets, value)
     }
@@ -101,8 +107,9 @@ impl Values {
         self.encode(value).unwrap_or_else(explain)
     }
 
-    /// Encodes the reason of a rejection. A `str` is stored as bare UTF-8, as in other languages,
-    /// so `bytes` that are valid UTF-8 get the prefix `MARK`.
+    /// Encodes the reason why a command was rejected. A `str` is stored as plain UTF-8, as in the
+    /// bindings for other languages. A `bytes` value that is valid UTF-8 is encoded with the prefix
+    /// `MARK`, so that the decoder does not mistake it for a `str`.
     pub(crate) fn encode_rejection(&self, reason: &Bound<'_, PyAny>) -> Vec<u8> {
         let text = reason.cast_exact::<PyString>().ok().and_then(|text| text.to_str().ok());
         match (text, raw(reason)) {
@@ -123,7 +130,7 @@ impl Values {
     /// Reverses [`encode_or_explain`](Self::encode_or_explain).
     ///
     /// # Errors
-    /// `TypeError` if the result could not be encoded.
+    /// Raises `TypeError` if `data` records that the command's result could not be encoded.
     pub(crate) fn decode_result<'py>(&self, py: Python<'py>, data: &[u8]) -> Value<'py> {
         self.decode_answer(py, data, "applied")
     }
@@ -137,7 +144,8 @@ impl Values {
         }
     }
 
-    /// `outcome` is "applied" or "rejected", for the error message.
+    /// Decodes a command's result or rejection reason. `outcome` is "applied" or "rejected", and is
+    /// used only in the error message.
     fn decode_answer<'py>(&self, py: Python<'py>, data: &[u8], outcome: &str) -> Value<'py> {
         if let Some(reason) = data.strip_prefix(UNPLAIN) {
             let reason = String::from_utf8_lossy(reason);
@@ -149,8 +157,8 @@ impl Values {
     /// Decodes a command.
     ///
     /// # Errors
-    /// `DecodeError` for malformed bytes, which every member rejects. Any other error may occur
-    /// only on this member.
+    /// Raises `DecodeError` for malformed bytes. That error is deterministic, so every member
+    /// rejects the command. Any other error may be specific to this member.
     pub(crate) fn decode_command<'py>(
         &self,
         py: Python<'py>,
@@ -165,8 +173,9 @@ fn explain(error: PyErr) -> Vec<u8> {
     [UNPLAIN, error.to_string().as_bytes()].concat()
 }
 
-/// Returns the encodings allowed in commands. They depend on the group's format version, because
-/// all members must reject the same commands, also when they replay the log after an upgrade.
+/// Returns the encodings that commands may use in a group with this format version. The choice
+/// depends on the group's version, not on the member's release, so that all members reject the same
+/// commands. That holds even for a member that replays the log after an upgrade.
 const fn command_forms(format_version: u32) -> Forms {
     if format_version >= ALL_FORMS_SINCE { Forms::MessagePack } else { Forms::Version1 }
 }
@@ -177,8 +186,13 @@ pub(crate) fn _encode<'py>(value: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyB
     Ok(PyBytes::new(value.py(), &Values::default().encode(value)?))
 }
 
-/// Encodes a state. Shared containers stay shared if the format version allows it or there is a
-/// codec. Also returns the first container that had to be duplicated, or None.
+/// Encodes a state machine's state. The state may contain the same container twice, for example one
+/// list under two keys. The second occurrence is normally written as a reference to the first.
+/// Format version 1 has no such references, so there it is written as a copy. The exception is a
+/// state machine with a `codec` for its own classes: it always gets references.
+///
+/// Returns the bytes, and the first container that was copied, if any. The caller uses that
+/// container in a warning, because the copies are separate objects after a restore.
 #[pyfunction]
 #[pyo3(signature = (state, format_version=None, codec=None))]
 pub(crate) fn _encode_state<'py>(
@@ -197,8 +211,9 @@ pub(crate) fn _encode_state<'py>(
     Ok((PyBytes::new(state.py(), &bytes).into_any(), writer.first_copied))
 }
 
-/// Reverses `_encode` or `_encode_state`. With a format version, `data` is decoded as a command of
-/// a group with that version.
+/// Decodes the output of `_encode` or `_encode_state`. With `format_version`, `data` is decoded as
+/// a command in that version of the value encoding. Without it, `data` is decoded as a snapshot's
+/// state.
 #[pyfunction]
 #[pyo3(signature = (data, format_version=None, codec=None))]
 pub(crate) fn _decode<'py>(

@@ -1,4 +1,5 @@
-//! Decodes MessagePack to plain values. The input is untrusted, including all lengths.
+//! Decodes MessagePack to built-in Python values. The input is untrusted, including all length
+//! fields.
 
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyTypeError;
@@ -35,12 +36,14 @@ impl Place {
 /// The encodings that a reader accepts.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Forms {
-    /// Exactly what hosts of format version 1 accept: no extension type of fixed length, no
-    /// timestamp, and no array as a key.
+    /// Accepts only the encodings that old hosts, with format version 1, can read in a command.
+    /// Three MessagePack features are refused: arrays used as map keys, timestamps, and
+    /// fixed-length extension types (fixext).
     Version1,
-    /// All MessagePack that maps to a plain value.
+    /// Accepts any MessagePack encoding, provided that it decodes to a supported Python value.
     MessagePack,
-    /// Like `MessagePack`, plus back-references to shared containers.
+    /// Accepts the same as `MessagePack`, and also references to a container that was read earlier.
+    /// A snapshot uses them if the state holds the same container in two places.
     Snapshot,
 }
 
@@ -48,7 +51,8 @@ pub(super) struct Reader<'py> {
     py: Python<'py>,
     forms: Forms,
     codec: Codec<'py>,
-    /// In a snapshot: the lists, dicts, sets and typed values seen so far, for back-references.
+    /// The lists, dicts, sets and codec-decoded objects read so far, which back-references can
+    /// point to. Used only when reading a snapshot.
     containers: Vec<Bound<'py, PyAny>>,
 }
 
@@ -118,14 +122,16 @@ impl<'py> Reader<'py> {
         Ok(())
     }
 
-    /// Registers a container before its items are read, because they may refer to it.
+    /// Registers a container as a target for back-references. This happens before its items are
+    /// read, because an item may refer to the container itself.
     fn begin(&mut self, container: &Bound<'py, PyAny>) {
         if self.forms == Forms::Snapshot {
             self.containers.push(container.clone());
         }
     }
 
-    /// Reads an array as a list. Other libraries also use arrays as keys, which become tuples.
+    /// Reads a MessagePack array as a list. An array that is used as a key, as other libraries may
+    /// write it, is read as a tuple.
     fn array(&mut self, from: &mut &[u8], place: Place) -> Value<'py> {
         let list = PyList::empty(self.py);
         self.begin(&list);
@@ -174,8 +180,8 @@ impl<'py> Reader<'py> {
             }
             TYPED => self.typed(contents, place).map_err(|cause| {
                 let error = PyTypeError::new_err(format!(
-                    "this program cannot decode a typed value, and needs the classes and the \
-                     codec of the program that wrote it: {cause}"
+                    "this program cannot decode a typed value; it needs the same classes and \
+                     codec as the program that wrote the value: {cause}"
                 ));
                 error.set_cause(py, Some(cause));
                 error
@@ -189,8 +195,9 @@ impl<'py> Reader<'py> {
         }
     }
 
-    /// Reads a typed value. Another program may be able to decode a value that this one cannot, so
-    /// a failure must not be reported as malformed input.
+    /// Decodes an instance of an application-defined class with the codec. If this fails, another
+    /// build of the application may still be able to decode the value. So the caller must not
+    /// report the error as malformed input.
     fn typed(&mut self, mut contents: &[u8], place: Place) -> Value<'py> {
         let no_codec = || PyTypeError::new_err("the state machine has no codec");
         let codec = self.codec.as_ref().ok_or_else(no_codec)?;

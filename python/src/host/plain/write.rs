@@ -15,17 +15,20 @@ use rmp::encode::{self, ValueWriteError};
 
 use super::format::{BIG_INT, Codec, FROZEN_SET, MARK, MAX_DEPTH, REFERENCE, SET, TUPLE, TYPED};
 
-/// How to write a list, dict, set or typed value that occurs more than once. Tuples and frozensets
-/// are immutable, so they can always be copied.
+/// How to write a container (a list, dict, set or codec-encoded object) that occurs more than once
+/// within one value. This does not apply to tuples and frozensets: they are immutable, so they can
+/// always be written as copies.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sharing {
-    /// Write a copy.
+    /// Write a repeated container again in full.
     Ignore,
-    /// Write a copy, and sort the items of each set by their encoded bytes.
+    /// Like `Ignore`, but also sort the items of each set by their encoded bytes.
     IgnoreAndSortSets,
-    /// Write a copy, and record the first copied container.
+    /// Write a repeated container again in full, and remember the first such container in
+    /// `first_copied`. The caller can then warn about the copy.
     Notice,
-    /// Write a back-reference. This also supports a container that contains itself.
+    /// Write a repeated container as a back-reference to its first occurrence. This also supports a
+    /// container that contains itself.
     Keep,
 }
 
@@ -34,9 +37,10 @@ pub(super) struct Writer<'py> {
     codec: Codec<'py>,
     /// After an error: the path to the failing value, innermost step first.
     path: Vec<String>,
-    /// The numbers of the containers seen so far, by object address.
+    /// Maps the address of each container written so far to its number, which back-references use.
     numbers: HashMap<usize, u64>,
-    /// With [`Sharing::Notice`]: the first container that was written twice.
+    /// The first container that occurred twice in the input and was therefore written twice. It is
+    /// recorded only if `sharing` is [`Sharing::Notice`].
     pub(super) first_copied: Option<Bound<'py, PyAny>>,
 }
 
@@ -58,7 +62,8 @@ impl<'py> Writer<'py> {
         }
         let path: String = self.path.iter().rev().map(String::as_str).collect();
         if !error.is_instance_of::<PyTypeError>(py) {
-            // Other classes, such as UnicodeEncodeError, cannot be constructed from a message.
+            // Add the path as a note instead of building a new exception: some classes, such as
+            // UnicodeEncodeError, cannot be constructed from just a message.
             let _ = error.add_note(py, format!("in value{path}"));
             return error;
         }
@@ -67,7 +72,8 @@ impl<'py> Writer<'py> {
         located
     }
 
-    /// Writes an item of a container. `step` names the item in an error's path.
+    /// Writes an item of a container. If that fails, `step` supplies the item's index or key for
+    /// the path in the error message.
     fn item(
         &mut self,
         item: &Bound<'py, PyAny>,
@@ -108,8 +114,9 @@ impl<'py> Writer<'py> {
         Ok(())
     }
 
-    /// Registers a list, dict, set or typed value. Returns its number if it must be written as a
-    /// back-reference.
+    /// Returns the number to write as a back-reference, if `value` was written before and the
+    /// `sharing` mode keeps shared references. Each list, dict, set or codec-encoded object gets
+    /// its number when it is first written.
     fn earlier(&mut self, value: &Bound<'py, PyAny>) -> Option<u64> {
         let can_change = || {
             !value.is_exact_instance_of::<PyTuple>() && !value.is_exact_instance_of::<PyFrozenSet>()
@@ -127,7 +134,7 @@ impl<'py> Writer<'py> {
         None
     }
 
-    /// Writes a container whose items have this depth.
+    /// Writes a container, such as a list or dict. `depth` is the nesting depth of its items.
     fn container(
         &mut self,
         value: &Bound<'py, PyAny>,
@@ -207,8 +214,8 @@ fn written<T>(result: Result<T, ValueWriteError>) -> PyResult<()> {
 fn length(len: usize) -> PyResult<u32> {
     len.try_into().map_err(|_| {
         PyValueError::new_err(format!(
-            "a part of a value has the length {len}, and the limit is 4 GiB minus one: split it, \
-             or write the state with save_to"
+            "a part of the value has length {len}, but the limit is 4 GiB minus one: split \
+             that part, or write the state with save_to"
         ))
     })
 }
@@ -226,8 +233,8 @@ fn integer(value: &Bound<'_, PyInt>, out: &mut Vec<u8>) -> PyResult<()> {
     extension(BIG_INT, bytes.cast::<PyBytes>()?.as_bytes(), out)
 }
 
-/// Writes an extension type. `rmp` would choose the forms of fixed length, which hosts of format
-/// version 1 do not read.
+/// Writes a MessagePack extension value. The header is written by hand, because `rmp` would choose
+/// the `fixext` encodings, which hosts of format version 1 cannot read.
 fn extension(kind: i8, contents: &[u8], out: &mut Vec<u8>) -> PyResult<()> {
     match u8::try_from(contents.len()) {
         Ok(len) => out.extend([Marker::Ext8.to_u8(), len, kind.cast_unsigned()]),
