@@ -20,8 +20,8 @@ const (
 	upstreamPath = "go.etcd.io/raft/v3"
 )
 
-// TestAPIDiffersAsTheGuideSays compares this package's exported symbols with upstream's, and checks
-// that the guide lists exactly the differences.
+// TestAPIDiffersAsTheGuideSays compares this package's exported symbols with those of etcd's raft,
+// and checks that the user guide lists exactly the differences.
 func TestAPIDiffersAsTheGuideSays(t *testing.T) {
 	ours, theirs := load(t)
 	found := differences(ours, theirs)
@@ -36,7 +36,7 @@ func TestAPIDiffersAsTheGuideSays(t *testing.T) {
 	sort.Strings(listed)
 	for _, d := range found {
 		if !slices.Contains(listed, d) {
-			t.Errorf("the guide does not explain: %s", d)
+			t.Errorf("the user guide does not list this API difference: %s", d)
 		}
 	}
 	for _, d := range listed {
@@ -45,11 +45,11 @@ func TestAPIDiffersAsTheGuideSays(t *testing.T) {
 		}
 	}
 	if scope := theirs.Scope().Names(); len(scope) < 50 || theirs.Scope().Lookup("Node") == nil {
-		t.Fatalf("upstream's API was not read: %v", scope)
+		t.Fatalf("failed to load the API of etcd's raft; found only %v", scope)
 	}
 }
 
-// load reads both packages from the compiler's export data.
+// load reads the types of this package and of etcd's raft from the compiler's export data.
 func load(t *testing.T) (ours, theirs *types.Package) {
 	t.Helper()
 	list := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}",
@@ -88,7 +88,8 @@ func differences(ours, theirs *types.Package) []string {
 		}
 	}
 	for name := range mine {
-		// The fields and methods of an added type are not listed separately.
+		// If etcd's raft does not have this type at all, list only the type, not its fields and
+		// methods.
 		owner, _, isPart := strings.Cut(name, ".")
 		if upstream[name] == "" && !(isPart && upstream[owner] == "") {
 			all = append(all, "+ "+name)
@@ -144,7 +145,8 @@ func addType(all map[string]string, name string, t types.Type) {
 	}
 }
 
-// form formats a type. Our types and upstream's types of the same name give the same string.
+// form formats a type as a string. A type of this package and the type of the same name in etcd's
+// raft give the same string.
 func form(t types.Type) string {
 	signature, ok := t.(*types.Signature)
 	if !ok {

@@ -12,12 +12,13 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The benchmarks run the same programs with both libraries: groups in one process, without a
-// network or a disk. An operation is one entry, committed and applied by every member.
+// The benchmarks run the same code with raftcore and with etcd's raft. Each group runs in one
+// process, without a network or a disk. One benchmark operation is one entry, committed and applied
+// by every member.
 //
 //	go test -run '^$' -bench . -benchmem
 
-// rawNode has the methods that the RawNodes of both libraries share.
+// rawNode has the methods that raftcore's RawNode and etcd's RawNode have in common.
 type rawNode interface {
 	Tick()
 	Campaign() error
@@ -179,8 +180,8 @@ func benchmarkRaw(b *testing.B, members int, encode bool) {
 	}
 }
 
-// commit proposes entries in batches and has every member apply them. A batch is one proposal for
-// each entry or, if together is set, one message with all entries.
+// commit proposes entries in batches, and has every member apply them. Each entry is proposed
+// separately, unless together is set: then one message carries the whole batch.
 func (c *testGroup) commit(b *testing.B, batch, size int, together bool) {
 	b.ReportAllocs()
 	b.ResetTimer()
@@ -216,7 +217,7 @@ func (c *testGroup) commit(b *testing.B, batch, size int, together bool) {
 	}
 }
 
-// cpuTime returns the CPU time of all threads of this process. Other processes do not affect it.
+// cpuTime returns the CPU time of all threads of this process. Other processes are not counted.
 func cpuTime(b testing.TB) time.Duration {
 	var usage syscall.Rusage
 	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
@@ -241,10 +242,11 @@ func (c *testGroup) compact(b *testing.B) {
 
 func BenchmarkRawNodeAlone(b *testing.B) { benchmarkRaw(b, 1, false) }
 
-// BenchmarkRawNodes is workload W1 of benches/README.md.
+// BenchmarkRawNodes commits entries in a three-member group (workload W1 of benches/README.md).
 func BenchmarkRawNodes(b *testing.B) { benchmarkRaw(b, 3, false) }
 
-// BenchmarkRawNodesEncoded is workload W2 of benches/README.md.
+// BenchmarkRawNodesEncoded commits entries in a three-member group whose messages are encoded
+// (workload W2 of benches/README.md).
 func BenchmarkRawNodesEncoded(b *testing.B) { benchmarkRaw(b, 3, true) }
 
 // BenchmarkEncoding is the lower bound for BenchmarkRawNodesEncoded. It only allocates the payloads
@@ -280,7 +282,7 @@ func benchmarkEncoding(b *testing.B, batch, size int) {
 	b.ReportMetric(float64(cpuTime(b)-before)/float64(b.N), "cpu-ns/op")
 }
 
-// sink keeps the compiler from optimizing the allocations away.
+// sink keeps the compiler from optimising the allocations away.
 var sink []byte
 
 // recorded returns the messages that a group sends to commit one batch.
@@ -296,7 +298,7 @@ func recorded(b *testing.B, batch, size int) []*pb.Message {
 	return *c.sent
 }
 
-// BenchmarkNode has clients propose to the running Node of a single-member group.
+// BenchmarkNode measures concurrent proposals to the Node of a single-member group.
 func BenchmarkNode(b *testing.B) {
 	for _, clients := range []int{1, 16, 256} {
 		for _, size := range []int{128, 4096} {
@@ -316,7 +318,7 @@ func benchmarkNode(b *testing.B, lib library, clients, size int) {
 	defer cancel()
 	applied := make(chan int, 1024)
 	go serve(ctx, n, storage, applied)
-	// The node does not campaign before its membership is applied.
+	// Retry, because Campaign has no effect until the node has applied its initial membership.
 	for n.Status().RaftState != StateLeader {
 		must(b, n.Campaign(ctx))
 		time.Sleep(time.Millisecond)

@@ -7,27 +7,30 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/internal/capi"
 )
 
-// Config is the configuration of a node. The fields up to TraceLogger are upstream's. The fields
-// after it are new; their zero values give upstream's behaviour.
+// Config is the configuration of a node. The fields up to TraceLogger are the same as in etcd's
+// raft. The later fields are raftcore's additions; their zero values give etcd's behaviour.
 type Config struct {
-	// ID is this node's id. It must not be None or the id of a storage thread, and never be reused.
+	// ID is this node's id. It must not be None, LocalAppendThread or LocalApplyThread, and it must
+	// never be reused.
 	ID uint64
-	// ElectionTick is the election timeout in ticks. The actual timeout is random, from n to 2n-1
-	// ticks. Ten times HeartbeatTick is a good value.
+	// ElectionTick is the election timeout in ticks. The actual timeout is random, from
+	// ElectionTick to 2*ElectionTick-1 ticks. Ten times HeartbeatTick is a good value.
 	ElectionTick int
 	// HeartbeatTick is the number of ticks between a leader's heartbeats.
 	HeartbeatTick int
 	// Storage is where the node reads its log.
 	Storage Storage
-	// Applied is the last index that the application has applied, when it restarts.
+	// Applied is the index of the last entry that the application has applied. Set it when
+	// restarting a node.
 	Applied uint64
-	// AsyncStorageWrites replaces Advance by messages to two storage threads of the application.
+	// AsyncStorageWrites makes the node send its storage work as messages to the application's
+	// append and apply threads. Their responses take the place of Advance.
 	AsyncStorageWrites bool
 	// MaxSizePerMsg is the maximum size in bytes of the entries in an append message. Zero: one
 	// entry per message.
 	MaxSizePerMsg uint64
-	// MaxCommittedSizePerReady is the maximum size in bytes of the committed entries in a Ready.
-	// Zero: as MaxSizePerMsg.
+	// MaxCommittedSizePerReady is the maximum size in bytes of the committed entries in a Ready. If
+	// zero, MaxSizePerMsg is used.
 	MaxCommittedSizePerReady uint64
 	// MaxUncommittedEntriesSize is the maximum size in bytes of a leader's uncommitted entries.
 	// Proposals above it are dropped. Zero: no limit.
@@ -42,11 +45,13 @@ type Config struct {
 	PreVote bool
 	// ReadOnlyOption says how reads are confirmed. ReadOnlyLeaseBased needs CheckQuorum.
 	ReadOnlyOption ReadOnlyOption
-	// Logger receives the node's log. Nil: the logger of SetLogger.
+	// Logger receives the node's log messages. If nil, the logger set with SetLogger is used.
 	Logger Logger
-	// DisableProposalForwarding makes a follower drop proposals.
+	// DisableProposalForwarding makes a follower drop proposals instead of forwarding them to the
+	// leader.
 	DisableProposalForwarding bool
-	// DisableConfChangeValidation makes a leader append any membership change.
+	// DisableConfChangeValidation makes a leader append proposed membership changes without
+	// validating them.
 	DisableConfChangeValidation bool
 	// StepDownOnRemoval makes a leader step down when it is removed or demoted.
 	StepDownOnRemoval bool
@@ -56,28 +61,31 @@ type Config struct {
 	// Seed is the seed of the random election timeouts. Zero: a random seed. With the same seed a
 	// simulation repeats the same run.
 	Seed uint64
-	// MembershipIndex is the index as of which the stored membership is valid: the last entry whose
-	// membership change it contains, or whose change the application rejected. Store it together
-	// with the membership. The node replays later changes up to Applied from the log. Nil: the
-	// index of the MemoryStorage's snapshot, or the index that a DurableStorage has stored. If
-	// there is no such index, the node starts only if the membership is the result of the changes
-	// up to Applied or up to a later committed entry.
+	// MembershipIndex tells a restarting node which membership changes the stored membership
+	// already covers. Set it to the log index of the last change that the application applied or
+	// rejected. Store this index together with the membership. On start, the node replays the later
+	// changes from the log, up to Applied. If MembershipIndex is nil, the node takes the index from
+	// the storage. A MemoryStorage supplies the index of its snapshot, and a DurableStorage
+	// supplies the index that it has stored. If the storage has no such index, the node checks the
+	// stored membership against the log. The membership must reflect all of the log's changes up to
+	// Applied, or up to a later committed entry. Otherwise the node refuses to start.
 	MembershipIndex *uint64
-	// VotesWaitForSync makes a candidate request votes only after its log is synced. Without it,
-	// as in upstream, a candidate that crashes before that can count votes for entries that it has
-	// lost.
+	// VotesWaitForSync makes a candidate request votes only after its log is synced. Without this
+	// option, as in etcd's raft, a vote request can advertise entries that are not durable yet. If
+	// the candidate then loses these entries in a crash, it can still count the votes that they
+	// earned it.
 	VotesWaitForSync bool
-	// CoalesceAppends makes a leader send one append per member and Ready, with everything that was
-	// proposed and committed since the last append. Without it, as in upstream, each proposal and
-	// each commit causes a message.
+	// CoalesceAppends makes a leader send each member a single append message per Ready, covering
+	// everything proposed and committed since the last one. Without this option, as in etcd's raft,
+	// each proposal and each commit causes a message.
 	CoalesceAppends bool
 	// AnswerStaleRequests makes a node respond with its current term to each request from an
 	// earlier term. Without it, as in upstream, a leader without CheckQuorum and PreVote can wait
 	// forever for a member that is in a later term.
 	AnswerStaleRequests bool
-	// SnapshotTimeoutTick is the number of ticks after which a leader sends a snapshot again if
-	// ReportSnapshot was not called for it. Each repetition doubles it. Choose it longer than a
-	// transfer takes. Zero, as in upstream: the leader waits forever.
+	// SnapshotTimeoutTick is the number of ticks after which a leader resends a snapshot for which
+	// ReportSnapshot was not called. The timeout doubles with each resend. Choose a value longer
+	// than a snapshot transfer takes. If zero, the leader waits forever, as in etcd's raft.
 	SnapshotTimeoutTick int
 	// VerifiedLease makes ReadOnlyLeaseBased reads linearizable as long as the tick intervals of
 	// any two members differ by at most 10%. Without it, as in upstream, such reads can be stale
@@ -87,7 +95,8 @@ type Config struct {
 	MaxPendingReads int
 }
 
-// validate returns upstream's errors and sets upstream's defaults.
+// validate checks the configuration and fills in defaults, with the same errors and defaults as
+// etcd's raft.
 func (c *Config) validate() error {
 	if c == nil {
 		return errors.New("config cannot be nil")

@@ -5,7 +5,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// These functions call upstream's implementations, because they use only upstream's types.
+// The functions in this file delegate to etcd's raft, because their arguments and results are all
+// etcd's own types.
 
 // DescribeHardState describes a hard state in one line.
 func DescribeHardState(hs *pb.HardState) string { return upstream.DescribeHardState(hs) }
@@ -35,7 +36,7 @@ func DescribeSnapshot(snap *pb.Snapshot) string {
 // DescribeReady describes a Ready, with one line for each item in it.
 func DescribeReady(rd Ready, f EntryFormatter) string { return upstream.DescribeReady(rd, f) }
 
-// DescribeMessage describes a message in one line, and one more for each entry.
+// DescribeMessage describes a message in one line, followed by one line for each of its entries.
 func DescribeMessage(m *pb.Message, f EntryFormatter) string {
 	return upstream.DescribeMessage(m, f)
 }
@@ -43,7 +44,7 @@ func DescribeMessage(m *pb.Message, f EntryFormatter) string {
 // DescribeEntry describes an entry in one line.
 func DescribeEntry(e *pb.Entry, f EntryFormatter) string { return upstream.DescribeEntry(e, f) }
 
-// DescribeEntries describes entries, a line each.
+// DescribeEntries describes entries, one per line.
 func DescribeEntries(ents []*pb.Entry, f EntryFormatter) string {
 	return upstream.DescribeEntries(ents, f)
 }
@@ -62,7 +63,8 @@ func MustSync(st, prevst *pb.HardState, entsnum int) bool {
 	return upstream.MustSync(st, prevst, entsnum)
 }
 
-// IsLocalMsg reports whether members never send messages of this type to each other.
+// IsLocalMsg reports whether messages of this type are local to a node, and never sent over the
+// network.
 func IsLocalMsg(msgt pb.MessageType) bool { return msgt >= 0 && upstream.IsLocalMsg(msgt) }
 
 // IsResponseMsg reports whether messages of this type are responses.

@@ -8,33 +8,36 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// DurableStorage is a [Storage] on disk, in a [Folder]. It is implemented in the library, so that a
-// node reads it without calling Go.
+// DurableStorage is a [Storage] on disk, in a [Folder]. It is implemented in libraftcore, so that a
+// node reads it without calling back into Go.
 //
-// It has the methods of a [MemoryStorage]. Append, SetHardState and ApplySnapshot sync before they
-// return, except for a hard state in which only the commit index changed. Persist stores a whole
-// Ready with one write and one sync.
+// DurableStorage has all the methods of a [MemoryStorage]. Append, SetHardState and ApplySnapshot
+// sync before they return, except for a hard state in which only the commit index changed. Persist
+// stores a whole Ready with one write and one sync.
 //
-// One node at a time can use a group. Close the node first (Stop, or [RawNode.Close]), then the
-// storage. The methods may be called from any goroutine.
+// Only one node at a time can use a group's storage. Close the node first (Stop, or
+// [RawNode.Close]), then the storage. The storage's methods may be called from any goroutine.
 type DurableStorage struct {
-	// The mutex exists for compatibility with MemoryStorage. Only the application uses it.
+	// MemoryStorage embeds a mutex, so DurableStorage embeds one for compatibility. The application
+	// may lock it, but this package never does.
 	sync.Mutex
 
 	storage *capi.Storage
-	// The node that uses the storage. Readies are stored from the node's own data, without a copy.
+	// The node that uses this storage. To persist a Ready, the storage asks the node to write the
+	// data that the node already holds, which avoids a copy.
 	node atomic.Pointer[capi.Node]
 }
 
 var _ Storage = (*DurableStorage)(nil)
 
-// OpenStorage opens the storage of a program with one group: group 1 of the folder at path. The
-// folder is created if it does not exist. Nil options are the defaults. The errors are those of
-// [OpenFolder].
+// OpenStorage opens the storage of an application that has a single group. The storage is group 1
+// of the data folder at path, which is created if it does not exist. Nil options select the
+// defaults. The errors are those of [OpenFolder].
 //
-// After a restart, restore the application from Snapshot, set [Config].Applied to the snapshot's
-// index, and create the node, which returns the entries that follow. If the application's own state
-// is durable, Applied is the index of its last applied entry: see WriteMembership.
+// After a restart, restore the application's state from the storage's Snapshot, set
+// [Config].Applied to the snapshot's index, and create the node. The node then returns the entries
+// after that index. If the application's own state is durable, set Applied to the index of its last
+// applied entry instead: see WriteMembership.
 func OpenStorage(path string, options *FolderOptions) (*DurableStorage, error) {
 	return durable(capi.OpenStorage(path, options.toLibrary()))
 }
@@ -50,7 +53,8 @@ func durable(storage *capi.Storage, err error) (*DurableStorage, error) {
 // and nodes is closed. Without Close, the garbage collector closes the storage.
 func (ds *DurableStorage) Close() error { return translateStored(ds.storage.Close()) }
 
-// Folder returns the folder of the storage, for its Status and Sync. The caller closes it.
+// Folder returns a handle to the storage's data folder, on which to call Status and Sync. The
+// caller must close the handle.
 func (ds *DurableStorage) Folder() (*Folder, error) {
 	folder, err := ds.storage.Folder()
 	if err != nil {
@@ -63,8 +67,8 @@ func (ds *DurableStorage) Folder() (*Folder, error) {
 // storage. If MustSync is set, they are durable when it returns. The node is not blocked meanwhile.
 // Call it before you send the Ready's messages.
 //
-// With [Config].AsyncStorageWrites the append thread calls it with the Ready, and then sends the
-// responses.
+// With [Config].AsyncStorageWrites, the append thread calls Persist with the Ready, and then sends
+// the responses of the append message.
 //
 // After ErrDiskFull nothing is lost: free some space and call Persist again. After
 // ErrStorageStopped the Ready is not durable: send none of its messages, close the node and the
@@ -81,7 +85,8 @@ func (ds *DurableStorage) Persist(rd Ready) error {
 	return persisted(found, err)
 }
 
-// Record is a key-value pair of the application. Records stay in memory, so keep them small.
+// Record is a key-value pair that the application stores alongside a group's log. Records are also
+// kept in memory, so keep them small.
 type Record struct {
 	// Key identifies the record.
 	Key uint64
@@ -120,10 +125,10 @@ func (ds *DurableStorage) Record(key uint64) ([]byte, error) {
 	return value, translateStored(err)
 }
 
-// WriteMembership writes the membership as of the entry at index. A restarted node begins with that
-// membership. It is for an application whose own state is durable and that sets [Config].Applied:
-// call it when a membership change is applied or rejected. The write is durable after the next
-// sync.
+// WriteMembership stores the membership as of the entry at index. A restarted node begins with that
+// membership. Use this method if the application's own state is durable and the application sets
+// [Config].Applied. Call it whenever a membership change is applied or rejected. The write is
+// durable after the next sync.
 func (ds *DurableStorage) WriteMembership(index uint64, members *pb.ConfState) error {
 	return translateStored(ds.storage.WriteMembership(index, members))
 }
@@ -158,7 +163,8 @@ func (ds *DurableStorage) user() (*capi.Node, error) {
 	return nil, ErrStaleReady
 }
 
-// persistPart stores a part of an outstanding Ready. It returns false if w is not such a part.
+// persistPart stores one part (snapshot, entries or hard state) of the Ready that w belongs to. It
+// returns false if the node has no such outstanding Ready.
 func (ds *DurableStorage) persistPart(w capi.Work, part uint32) (bool, error) {
 	node := ds.node.Load()
 	if node == nil {
@@ -177,7 +183,7 @@ func (ds *DurableStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return hard, conf, translateStored(err)
 }
 
-// Entries implements [Storage]. A range that ends beyond the log is ErrUnavailable.
+// Entries implements [Storage]. It returns ErrUnavailable if the range ends beyond the log.
 func (ds *DurableStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	entries, err := ds.storage.Entries(lo, hi, maxSize)
 	return entries, translateStored(err)
@@ -201,8 +207,8 @@ func (ds *DurableStorage) FirstIndex() (uint64, error) {
 	return index, translateStored(err)
 }
 
-// Snapshot implements [Storage]. The data of a streamed snapshot is a reference: see
-// [IsSnapshotReference].
+// Snapshot implements [Storage]. For a snapshot that was written as a stream, Data holds only a
+// reference to the snapshot's contents: see [IsSnapshotReference].
 func (ds *DurableStorage) Snapshot() (*pb.Snapshot, error) {
 	snap, err := ds.storage.Snapshot()
 	return snap, translateStored(err)
@@ -219,8 +225,8 @@ func (ds *DurableStorage) SetHardState(st *pb.HardState) error {
 	return translateStored(ds.storage.SetHardState(st))
 }
 
-// Append appends consecutive entries. They replace the log from their first index on. It returns an
-// error if there would be a gap.
+// Append appends consecutive entries, replacing any existing entries from the first new index
+// onwards. It returns an error if that would leave a gap in the log.
 func (ds *DurableStorage) Append(entries []*pb.Entry) error {
 	if len(entries) == 0 {
 		return nil
@@ -232,8 +238,8 @@ func (ds *DurableStorage) Append(entries []*pb.Entry) error {
 	return translateStored(ds.storage.Append(entries))
 }
 
-// ApplySnapshot replaces the log by a snapshot. A snapshot without an index sets the membership of
-// an empty storage.
+// ApplySnapshot replaces the log with a snapshot. A snapshot with index zero only sets the
+// membership of an empty storage.
 func (ds *DurableStorage) ApplySnapshot(snap *pb.Snapshot) error {
 	if !IsEmptySnap(snap) {
 		w := capi.Work{Snapshot: snap}
@@ -256,18 +262,19 @@ func (ds *DurableStorage) ApplySnapshot(snap *pb.Snapshot) error {
 }
 
 // CreateSnapshot creates a snapshot of the application's state as of index i. If cs is nil, it uses
-// the stored membership plus the later changes in the log. An index beyond the log is
-// ErrUnavailable. The snapshot is durable after the next sync. For a state that does not fit into
-// memory, see WriteSnapshot.
+// the stored membership plus the later changes in the log. It returns ErrUnavailable if i is beyond
+// the log. The snapshot is durable after the next sync. For a state that does not fit into memory,
+// see WriteSnapshot.
 func (ds *DurableStorage) CreateSnapshot(i uint64, cs *pb.ConfState, data []byte) (*pb.Snapshot,
 	error) {
 	snap, err := ds.storage.CreateSnapshot(i, cs, data)
 	return snap, translateStored(err)
 }
 
-// Compact removes the entries up to compactIndex at the next sync. An index beyond the log is
-// ErrUnavailable. It fails unless the stored snapshot or the membership of WriteMembership covers
-// compactIndex, because a restart would need the removed entries.
+// Compact removes the entries up to compactIndex at the next sync. It returns ErrUnavailable if
+// compactIndex is beyond the log. The stored snapshot, or the membership stored by WriteMembership,
+// must be at compactIndex or later. Otherwise Compact fails, because a restart would need the
+// removed entries.
 func (ds *DurableStorage) Compact(compactIndex uint64) error {
 	return translateStored(ds.storage.Compact(compactIndex))
 }

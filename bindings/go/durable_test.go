@@ -104,7 +104,8 @@ func TestDurableStorageHasEveryMethodOfAMemoryStorage(t *testing.T) {
 		method := theirs.Method(i)
 		same, found := ours.MethodByName(method.Name)
 		if !found || same.Type.NumIn() != method.Type.NumIn() {
-			t.Errorf("%s is missing or different", method.Name)
+			t.Errorf("DurableStorage has no method %s, or its parameters differ from "+
+				"MemoryStorage's", method.Name)
 		}
 	}
 }
@@ -113,7 +114,7 @@ func TestPersistedReadiesSurviveARestart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a", "b")
 	l := newLoner(t, openStorage(t, path))
 	if l.storage.storage.Kept() {
-		t.Error("payloads are only in Go")
+		t.Error("a durable storage must not keep entry payloads in Go memory only")
 	}
 	l.propose(t, "one", "two")
 	before := l.BasicStatus()
@@ -128,7 +129,7 @@ func TestPersistedReadiesSurviveARestart(t *testing.T) {
 }
 
 // A program written for MemoryStorage stores the parts of a Ready with separate calls.
-func TestPartsOfAReadyAreDurableOneByOne(t *testing.T) {
+func TestSeparatelyStoredPartsOfAReadyAreDurable(t *testing.T) {
 	path := t.TempDir()
 	l := newLoner(t, openStorage(t, path))
 	for i := range 3 {
@@ -149,7 +150,7 @@ func TestPartsOfAReadyAreDurableOneByOne(t *testing.T) {
 }
 
 // A crash between Append and SetHardState leaves entries of a later term than the hard state.
-func TestRestartAfterOnlyEntriesWereStored(t *testing.T) {
+func TestNodeRestartsWithEntriesButNoHardState(t *testing.T) {
 	path := t.TempDir()
 	storage := openStorage(t, path)
 	must(t, storage.ApplySnapshot(membership(1)))
@@ -161,7 +162,7 @@ func TestRestartAfterOnlyEntriesWereStored(t *testing.T) {
 }
 
 // A crash between ApplySnapshot and SetHardState leaves a snapshot beyond the commit index.
-func TestRestartAfterOnlyTheSnapshotWasStored(t *testing.T) {
+func TestNodeRestartsWithASnapshotButNoHardState(t *testing.T) {
 	path := t.TempDir()
 	storage := openStorage(t, path)
 	snap := membership(1)
@@ -190,7 +191,7 @@ func TestPersistSyncsOnce(t *testing.T) {
 	rd := l.Ready()
 	must(t, l.storage.Persist(rd))
 	l.Advance(rd)
-	rd = l.Ready() // Only the commit index.
+	rd = l.Ready() // This Ready changes only the commit index.
 	must(t, l.storage.Persist(rd))
 	l.Advance(rd)
 	after, err := folder.Status()
@@ -218,7 +219,7 @@ func TestPersistRejectsAStaleReady(t *testing.T) {
 	must(t, storage.Persist(Ready{}))
 }
 
-func TestCompactionAndReadsOfAllKinds(t *testing.T) {
+func TestTheLogCanBeCompactedOnlyAfterASnapshot(t *testing.T) {
 	path := t.TempDir()
 	l := newLoner(t, openStorage(t, path))
 	for i := range 20 {
@@ -253,7 +254,7 @@ func TestCompactionAndReadsOfAllKinds(t *testing.T) {
 		t.Errorf("a compacted entry: %v", err)
 	}
 	if _, err := s.Entries(last, last+2, NoLimit); !errors.Is(err, ErrUnavailable) {
-		t.Errorf("an entry beyond the log: %v", err)
+		t.Errorf("reading an entry beyond the log: got %v, want ErrUnavailable", err)
 	}
 	l.propose(t, "after")
 	l.close(t)
@@ -275,7 +276,7 @@ func TestCompactionAndReadsOfAllKinds(t *testing.T) {
 	wantApplied(t, l, "after")
 }
 
-func TestRecordsAreStoredWithAReady(t *testing.T) {
+func TestRecordsWrittenWithAReadySurviveAReopen(t *testing.T) {
 	path := t.TempDir()
 	l := newLoner(t, openStorage(t, path))
 	must(t, l.Propose([]byte("one")))
@@ -308,7 +309,7 @@ func TestRecordsAreStoredWithAReady(t *testing.T) {
 	}
 }
 
-func TestOneNodeAtATimeUsesAStorage(t *testing.T) {
+func TestOnlyOneNodeAtATimeCanUseAStorage(t *testing.T) {
 	l := newLoner(t, openStorage(t, t.TempDir()))
 	if _, err := NewRawNode(testConfig(1, l.storage)); !errors.Is(err, ErrStorageInUse) {
 		t.Errorf("a second node: %v", err)
@@ -330,18 +331,18 @@ func TestNodeKeepsRunningAfterItsStorageHandleIsClosed(t *testing.T) {
 		t.Errorf("a closed storage: %v", err)
 	}
 	if _, err := NewRawNode(testConfig(1, l.storage)); !errors.Is(err, ErrStorageClosed) {
-		t.Errorf("a node on a closed storage: %v", err)
+		t.Errorf("creating a node on a closed storage: got %v, want ErrStorageClosed", err)
 	}
 	l.propose(t, "one")
 	if _, err := OpenStorage(path, nil); !errors.Is(err, ErrLocked) {
-		t.Errorf("the folder is closed although a node uses it: %v", err)
+		t.Errorf("opening a folder that a node still uses: got %v, want ErrLocked", err)
 	}
 	l.Close()
 	wantApplied(t, newLoner(t, openStorage(t, path)), "one")
 }
 
-// The application's goroutine persists while the Node's goroutine keeps running.
-func TestNodeOnADurableStorage(t *testing.T) {
+// The application's goroutine persists each Ready while the Node's goroutine keeps running.
+func TestNodeOnADurableStorageKeepsItsEntriesAcrossARestart(t *testing.T) {
 	path := t.TempDir()
 	for run := range 2 {
 		storage := openStorage(t, path)
@@ -378,8 +379,9 @@ func TestNodeOnADurableStorage(t *testing.T) {
 	}
 }
 
-// The append thread passes the whole Ready to Persist, or the parts that are in its message.
-func TestAsyncStorageWritesOnADurableStorage(t *testing.T) {
+// The append thread may either pass the whole Ready to Persist, or store the contents of its append
+// message separately. The test covers both ways.
+func TestAsyncStorageWritesOnADurableStorageSurviveARestart(t *testing.T) {
 	for name, store := range map[string]func(*DurableStorage, Ready, *pb.Message) error{
 		"whole": func(s *DurableStorage, rd Ready, _ *pb.Message) error { return s.Persist(rd) },
 		"parts": func(s *DurableStorage, _ Ready, m *pb.Message) error {
@@ -407,7 +409,8 @@ func TestAsyncStorageWritesOnADurableStorage(t *testing.T) {
 			}
 			l.settleAsync(t, store)
 			if len(l.applied) != 20 || node.node.Unstored() > 1 {
-				t.Errorf("applied %q, %d Readies are kept", l.applied, node.node.Unstored())
+				t.Errorf("applied %q with %d unstored Readies; "+
+					"want 20 entries and at most 1 Ready", l.applied, node.node.Unstored())
 			}
 			l.close(t)
 			again := newLoner(t, openStorage(t, path))
@@ -441,7 +444,7 @@ func (l *soleMember) settleAsync(t *testing.T,
 	}
 }
 
-func TestClosedStoragesFreeTheirFolder(t *testing.T) {
+func TestClosingAllStoragesReleasesTheirDataFolder(t *testing.T) {
 	path := t.TempDir()
 	must(t, openStorage(t, path).Close())
 	must(t, openStorage(t, path).Close())

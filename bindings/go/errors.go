@@ -20,7 +20,7 @@ var (
 	ErrSnapshotTemporarilyUnavailable = upstream.ErrSnapshotTemporarilyUnavailable
 )
 
-// Errors that upstream does not have: in these cases it panics or ignores the problem.
+// Errors that etcd's raft does not have. In these cases, etcd's raft panics or ignores the problem.
 var (
 	// ErrNilMessage is returned for a message that is nil.
 	ErrNilMessage = errors.New("raft: the message is nil")
@@ -43,7 +43,7 @@ const (
 	DropTransferring
 	// DropTooMuchUncommitted: [Config].MaxUncommittedEntriesSize is reached.
 	DropTooMuchUncommitted
-	// DropNotAMember: this node leads, but was removed.
+	// DropNotAMember: this node is the leader, but was removed from the group.
 	DropNotAMember
 	// DropForwardingDisabled: this node does not lead, and [Config].DisableProposalForwarding is
 	// set.
@@ -71,22 +71,23 @@ func (e *DroppedError) Error() string {
 // Unwrap returns ErrProposalDropped.
 func (e *DroppedError) Unwrap() error { return ErrProposalDropped }
 
-// RefusedError is the error of a message that no correct member could have sent. The node ignored
-// it. Upstream panics at some of these messages, and damages its log at others.
+// RefusedError is returned for a message that no correct member could have sent. The node ignores
+// such a message. In etcd's raft, some of these messages cause a panic, and others damage the log.
 type RefusedError struct {
-	// Code is the library's RAFTCORE_REFUSAL_ number.
+	// Code is one of the C library's RAFTCORE_REFUSAL_ constants.
 	Code int32
-	// Text is a message for a log.
+	// Text is a human-readable description of the error.
 	Text string
 }
 
 func (e *RefusedError) Error() string { return "raft: " + e.Text }
 
-// CodeError is any other failure of a call into the library.
+// CodeError is a failure of a call into the C library for which this package has no more specific
+// error type.
 type CodeError struct {
-	// Code is the library's RAFTCORE_ERR_ number.
+	// Code is one of the C library's RAFTCORE_ERR_ constants.
 	Code int32
-	// Text is a message for a log.
+	// Text is a human-readable description of the error.
 	Text string
 	// The sentinel error that this error wraps, or nil.
 	is error

@@ -15,7 +15,7 @@ import (
 
 var quiet = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 
-// server is the application's state around a node.
+// server holds a Raft node and the application state that belongs to it.
 type server struct {
 	node    raft.Node
 	storage *raft.DurableStorage
@@ -30,7 +30,7 @@ func (s *server) run(ctx context.Context) {
 			s.node.Tick()
 		case rd := <-s.node.Ready():
 			if err := s.storage.Persist(rd); err != nil {
-				log.Fatal(err) // No message of this Ready may be sent.
+				log.Fatal(err) // The Ready is not durable, so none of its messages may be sent.
 			}
 			s.send(rd.Messages)
 			for _, entry := range rd.CommittedEntries {
@@ -83,7 +83,7 @@ func Example() {
 	s := &server{node, storage, time.NewTicker(time.Millisecond), make(chan string)}
 	go s.run(ctx)
 
-	// Waits until there is a leader.
+	// Propose blocks until there is a leader.
 	if err := node.Propose(ctx, []byte("hello")); err != nil {
 		log.Fatal(err)
 	}
@@ -154,7 +154,7 @@ func ExampleFolder() {
 	// Output: 3 groups, 1 sync
 }
 
-// ownLog is a log of the application's own, for example a table of its database.
+// ownLog is a Raft log that the application stores itself, for example in a table of its database.
 type ownLog struct {
 	memory *raft.MemoryStorage
 	write  func(raft.Ready) error
@@ -163,7 +163,7 @@ type ownLog struct {
 // save writes a Ready to the application's own log first, and then to the MemoryStorage that the
 // node reads.
 func (l *ownLog) save(rd raft.Ready) error {
-	if err := l.write(rd); err != nil { // In one transaction, synced if rd.MustSync.
+	if err := l.write(rd); err != nil { // Write in one transaction, and sync if rd.MustSync is set.
 		return err
 	}
 	if !raft.IsEmptySnap(rd.Snapshot) {

@@ -5,19 +5,20 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// FolderOptions configures a folder. A size of zero selects the default.
+// FolderOptions configures a data [Folder]. A size of zero selects the default.
 type FolderOptions struct {
 	// SegmentBytes is the size of a log file. Old entries are deleted a whole file at a time.
 	// Default: 16 MiB.
 	SegmentBytes uint64
 	// ReserveBytes is the disk space reserved for writes that were accepted before the disk filled
-	// up. It must cover all that the groups can have proposed and not yet written. Default: 16 MiB.
+	// up. It must be large enough for all entries, across all groups, that can be proposed but not
+	// yet written. Default: 16 MiB.
 	ReserveBytes uint64
 	// MemoryBytes is how much memory recent entries may take. Older ones are read from the disk.
 	// Default: 64 MiB.
 	MemoryBytes uint64
-	// Logger receives a line about each unfinished write that was cut off after a crash, and about
-	// a disk that fills up. Nil: the logger of SetLogger.
+	// Logger receives a message when an incomplete write is truncated after a crash, and when the
+	// disk fills up. If nil, the logger set with SetLogger is used.
 	Logger Logger
 }
 
@@ -40,10 +41,10 @@ func (o *FolderOptions) toLibrary() capi.FolderOptions {
 // One Sync makes the Readies of many groups durable:
 //
 //  1. call [DurableStorage.Write] for the Ready of each group;
-//  2. call Sync;
+//  2. call [Folder.Sync] once, which makes all the written Readies durable;
 //  3. send the messages of the Readies, and handle the rest of each Ready as usual.
 //
-// The methods may be called from any goroutine.
+// The methods of a Folder may be called from any goroutine.
 type Folder struct{ folder *capi.Folder }
 
 // FolderStatus has a folder's current state, and its counters since it was opened.
@@ -59,17 +60,17 @@ type FolderStatus struct {
 	Segments uint64
 	// BytesInMemory is the size of the recent entries in memory.
 	BytesInMemory uint64
-	// IsSpaceShort is true when the disk is full except for the reserve. Accept no new proposals;
-	// take a snapshot and compact the log, or free space elsewhere. Each sync checks the free space
-	// again.
+	// IsSpaceShort is true when the disk is full except for the space reserved by ReserveBytes. The
+	// application should then accept no new proposals, and either take a snapshot and compact the
+	// log, or free space elsewhere. Each sync checks the free space again.
 	IsSpaceShort bool
 }
 
 // OpenFolder opens the folder at path, and creates it and its parents if they do not exist. Nil
 // options select the defaults.
 //
-// The errors to expect are ErrLocked, ErrForeignFolder, ErrNewerFormat, ErrMissingFile, ErrDamaged,
-// ErrReadOnly and ErrDiskFull. Any other error comes from the operating system.
+// OpenFolder may return ErrLocked, ErrForeignFolder, ErrNewerFormat, ErrMissingFile, ErrDamaged,
+// ErrReadOnly or ErrDiskFull. Any other error comes from the operating system.
 func OpenFolder(path string, options *FolderOptions) (*Folder, error) {
 	folder, err := capi.OpenFolder(path, options.toLibrary())
 	if err != nil {
@@ -83,8 +84,9 @@ func OpenFolder(path string, options *FolderOptions) (*Folder, error) {
 // closes the handle.
 func (f *Folder) Close() error { return translateStored(f.folder.Close()) }
 
-// CreateGroup creates a group and returns its storage. members is nil for a new member of a group,
-// and for a group that is started with [StartNode]. The group is durable after the next sync.
+// CreateGroup creates a group and returns its storage. Pass nil for members if this node joins an
+// existing group, or if the group is started with [StartNode]. The group is durable after the next
+// sync.
 func (f *Folder) CreateGroup(group uint64, members *pb.ConfState) (*DurableStorage, error) {
 	return durable(f.folder.CreateGroup(group, members))
 }
@@ -94,7 +96,8 @@ func (f *Folder) OpenGroup(group uint64) (*DurableStorage, error) {
 	return durable(f.folder.OpenGroup(group))
 }
 
-// DeleteGroup deletes a group that no node uses. The deletion is durable after the next sync.
+// DeleteGroup deletes a group, which must not be in use by a node. The deletion is durable after
+// the next sync.
 func (f *Folder) DeleteGroup(group uint64) error {
 	return translateStored(f.folder.DeleteGroup(group))
 }
@@ -108,8 +111,8 @@ func (f *Folder) Groups() ([]uint64, error) {
 // Sync makes all earlier writes durable, in one write for all groups. Several goroutines may call
 // it: callers that arrive during a running sync share the next one.
 //
-// After ErrDiskFull nothing is lost: free some space and call it again. After ErrStorageStopped the
-// folder must be closed and opened again.
+// If Sync returns ErrDiskFull, nothing is lost: free some space and call Sync again. After
+// ErrStorageStopped the folder must be closed and opened again.
 func (f *Folder) Sync() error { return translateStored(f.folder.Sync()) }
 
 // Status returns the state of the folder. It does not use the disk.

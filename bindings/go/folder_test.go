@@ -52,7 +52,7 @@ func TestFolderCreatesListsAndDeletesGroups(t *testing.T) {
 	node, err := NewRawNode(testConfig(7, storage))
 	must(t, err)
 	if err := folder.DeleteGroup(7); !errors.Is(err, ErrStorageInUse) {
-		t.Errorf("deleted a group with a node: %v", err)
+		t.Errorf("deleting a group that a node uses: got %v, want ErrStorageInUse", err)
 	}
 	node.Close()
 	must(t, folder.DeleteGroup(7))
@@ -99,7 +99,7 @@ func TestOneSyncMakesTheReadiesOfManyGroupsDurable(t *testing.T) {
 		value, err := storage.Record(1)
 		must(t, err)
 		if string(value) != fmt.Sprint(id) {
-			t.Errorf("the record of %d is %q", id, value)
+			t.Errorf("after reopening, group %d has the wrong record value %q", id, value)
 		}
 	}
 }
@@ -148,7 +148,7 @@ func TestEachKindOfInvalidFolderHasADistinctError(t *testing.T) {
 		})
 	}
 	if _, err := OpenFolder("a\x00b", nil); err == nil {
-		t.Error("opened a path with a zero byte")
+		t.Error("OpenFolder accepted a path that contains a zero byte")
 	}
 }
 
@@ -165,7 +165,7 @@ func (l *lines) Warning(v ...any) {
 	l.all = append(l.all, fmt.Sprint(v...))
 }
 
-func TestAnUnfinishedWriteIsReported(t *testing.T) {
+func TestAWriteInterruptedByACrashIsReportedOnOpen(t *testing.T) {
 	path := t.TempDir()
 	l := newLoner(t, openStorage(t, path))
 	l.propose(t, "one")
@@ -176,7 +176,7 @@ func TestAnUnfinishedWriteIsReported(t *testing.T) {
 	l.close(t)
 	after, err := os.ReadFile(log)
 	must(t, err)
-	// Destroy the first sector of the last multi-sector write, as a power loss could.
+	// Keep only the first sector of the last write and zero the rest, as a power loss could.
 	sector := 0
 	for i := 0; i < len(after); i += 512 {
 		if string(after[i:i+512]) != string(before[i:i+512]) {

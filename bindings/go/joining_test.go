@@ -10,7 +10,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// join starts the next member with this storage, and returns what it logs.
+// join starts a node with the next free id on this storage, and returns the buffer that receives
+// its log output.
 func (g *group) join(storage *MemoryStorage) *bytes.Buffer {
 	id, logged := uint64(len(g.members)+1), new(bytes.Buffer)
 	c := testConfig(id, storage)
@@ -45,17 +46,17 @@ func (g *group) wantLeaderAfterTransfer(to, want uint64) {
 	}
 }
 
-func TestJoinerWithUnknownFoundersLogsTheFixAndDoesNotLead(t *testing.T) {
+func TestNewMemberCannotLeadWithoutKnowingTheInitialMembers(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	logged := g.join(NewMemoryStorage())
 	g.add(4)
 	g.wantLeaderAfterTransfer(4, 1)
-	if !strings.Contains(logged.String(), "restart it with the founders' list") {
+	if !strings.Contains(logged.String(), "restart this node with the founders' list") {
 		t.Fatalf("it has logged: %s", logged)
 	}
 }
 
-func TestJoinerLeadsIfTheProgramNamesTheFounders(t *testing.T) {
+func TestNewMemberCanLeadOnceItIsToldTheInitialMembers(t *testing.T) {
 	ways := map[string]func(*group){
 		"in its storage": func(g *group) {
 			storage := NewMemoryStorage()
@@ -70,7 +71,7 @@ func TestJoinerLeadsIfTheProgramNamesTheFounders(t *testing.T) {
 			}
 			g.add(4)
 		},
-		"by adding them again": func(g *group) {
+		"by adding the initial members to the group again": func(g *group) {
 			g.join(NewMemoryStorage())
 			g.add(1, 2, 3, 4)
 		},
@@ -88,7 +89,7 @@ func TestJoinerLeadsIfTheProgramNamesTheFounders(t *testing.T) {
 	}
 }
 
-func TestProposedChangeKeepsItsBytes(t *testing.T) {
+func TestProposedConfChangeReachesTheLogWithTheSameEncoding(t *testing.T) {
 	_, want, err := pb.MarshalConfChange(addVoter(3))
 	must(t, err)
 	for _, proposer := range []uint64{1, 2} {
@@ -99,12 +100,13 @@ func TestProposedChangeKeepsItsBytes(t *testing.T) {
 		entries, err := g.members[3].storage.Entries(2, 3, 1<<20)
 		must(t, err)
 		if !bytes.Equal(entries[0].Data, want) {
-			t.Fatalf("proposed at %d: the entry has %x, not %x", proposer, entries[0].Data, want)
+			t.Fatalf("proposed on node %d: the entry's data is %x, want %x",
+				proposer, entries[0].Data, want)
 		}
 	}
 }
 
-func TestSnapshotOfAJoinerWithUnknownFoundersHasNoVoters(t *testing.T) {
+func TestSnapshotOfAJoiningNodeHasNoVotersWhileItDoesNotKnowTheInitialMembers(t *testing.T) {
 	storage := openStorage(t, t.TempDir())
 	node, err := NewRawNode(testConfig(4, storage))
 	must(t, err)
@@ -125,6 +127,6 @@ func TestSnapshotOfAJoinerWithUnknownFoundersHasNoVoters(t *testing.T) {
 	snapshot, err := storage.CreateSnapshot(2, nil, nil)
 	must(t, err)
 	if voters := snapshot.GetMetadata().GetConfState().GetVoters(); len(voters) > 0 {
-		t.Fatalf("the snapshot has the voters %v", voters)
+		t.Fatalf("the snapshot has the voters %v, want none", voters)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Payloads are not copied through the library: every Ready and the storage return the same slice
-// that was proposed.
+// Payloads are not copied through the library: every member's storage returns the same slice that
+// was proposed. Very large payloads may be copied, so only their contents are compared.
 func TestPayloadsAreNotCopied(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	must(t, g.members[1].Campaign())
@@ -29,10 +29,12 @@ func TestPayloadsAreNotCopied(t *testing.T) {
 			must(t, err)
 			for i, e := range entries {
 				if want := [][]byte{data, data, nil, data}[i]; !bytes.Equal(e.Data, want) {
-					t.Fatalf("%d bytes, node %d, entry %d differs", size, id, i)
+					t.Fatalf("payload size %d, node %d: entry %d differs from the proposed data",
+						size, id, i)
 				}
 				if size < 1<<20 && len(e.Data) > 0 && &e.Data[0] != &data[0] {
-					t.Fatalf("%d bytes, node %d, entry %d is a copy", size, id, i)
+					t.Fatalf("payload size %d, node %d: entry %d has a copy of the proposed "+
+						"slice, want the slice itself", size, id, i)
 				}
 			}
 		}
@@ -93,7 +95,7 @@ func texts(t *testing.T, storage *MemoryStorage) []string {
 	return all
 }
 
-func TestOverwrittenEntriesHaveTheNewPayloads(t *testing.T) {
+func TestStorageHoldsTheNewPayloadsAfterALeaderOverwritesEntries(t *testing.T) {
 	g := newGroup(t, 2, nil)
 	node, storage := g.members[1], g.members[1].storage
 	persist := func(want ...string) {
@@ -107,24 +109,27 @@ func TestOverwrittenEntriesHaveTheNewPayloads(t *testing.T) {
 		must(t, node.Err())
 	}
 	must(t, node.Step(appended(1, 0, 0, "a", "b", "c")))
-	must(t, node.Step(appended(1, 1, 1, "b", "c", "d"))) // overlaps the log
-	must(t, node.Step(appended(1, 1, 9, "lost")))        // leaves a gap
+	must(t, node.Step(appended(1, 1, 1, "b", "c", "d"))) // the log already has "b" and "c"
+	must(t, node.Step(appended(1, 1, 9, "lost")))        // would leave a gap in the log
 	persist("a", "b", "c", "d")
-	must(t, node.Step(appended(2, 1, 2, "C"))) // from a new leader
+	must(t, node.Step(appended(2, 1, 2, "C"))) // a new leader overwrites "c" and "d"
 	persist("a", "b", "C")
-	must(t, node.Step(appended(1, 1, 2, "old"))) // from the old leader
+	must(t, node.Step(appended(1, 1, 2, "old"))) // a stale append from the leader of term 1
 	must(t, node.Step(appended(2, 2, 3, "D", "E")))
 	must(t, node.Step(appended(3, 2, 4, "F")))
 	persist("a", "b", "C", "D", "F")
 	change := appended(4, 1, 2, "", "H")
-	change.Entries[0].Type = pb.EntryConfChangeV2.Enum() // this type is passed to C encoded
+	// Only messages with normal entries can leave their payloads in Go memory. Make one entry a
+	// membership change, so that the whole message is copied to C instead.
+	change.Entries[0].Type = pb.EntryConfChangeV2.Enum()
 	must(t, node.Step(change))
 	must(t, node.Step(appended(4, 4, 4, "I")))
 	persist("a", "b", "", "H", "I")
 }
 
-// An application may store a copy of the list, or copies of the entries.
-func TestEntriesMayBeStoredAsCopies(t *testing.T) {
+// An application may store a copy of the Ready's Entries slice, or copies of the entries
+// themselves.
+func TestAppendAcceptsACopyOfTheReadyEntries(t *testing.T) {
 	g := newGroup(t, 1, nil)
 	node := g.members[1]
 	must(t, node.Campaign())
@@ -145,8 +150,9 @@ func TestEntriesMayBeStoredAsCopies(t *testing.T) {
 	}
 }
 
-// The storage keeps the last hard state that was set: the Ready's own, a copy, or a different one.
-func TestHardStatesMayBeStoredAsCopies(t *testing.T) {
+// The storage keeps the hard state that was last passed to SetHardState. The test passes the
+// Ready's own HardState, a copy of it, and a different hard state, in various orders.
+func TestStorageKeepsTheHardStateFromTheLastSetHardStateCall(t *testing.T) {
 	for _, order := range [][]string{
 		{"copy"}, {"copy", "other"}, {"other", "copy"}, {"own", "other", "own"},
 		{"copy", "other", "copy"},
@@ -186,7 +192,8 @@ func TestConcurrentCompactionIsSafe(t *testing.T) {
 		}
 		compacting.Go(func() {
 			for _, m := range g.members {
-				// Either call may fail because another goroutine got further first.
+				// CreateSnapshot and Compact may fail, because another goroutine may already have
+				// compacted further.
 				applied := m.BasicStatus().Applied
 				conf := membership(1, 2, 3).Metadata.ConfState
 				_, _ = m.storage.CreateSnapshot(applied, conf, nil)
@@ -196,7 +203,7 @@ func TestConcurrentCompactionIsSafe(t *testing.T) {
 		g.settle()
 	}
 	compacting.Wait()
-	for range 50 { // dropped messages are sent again
+	for range 50 { // tick until dropped messages are resent
 		leader.Tick()
 		g.settle()
 	}

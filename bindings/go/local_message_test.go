@@ -15,7 +15,7 @@ import (
 
 var silent = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 
-// rawNode has the methods that the RawNodes of both libraries share.
+// rawNode has the methods that raftcore's RawNode and etcd's RawNode have in common.
 type rawNode interface {
 	Campaign() error
 	Propose([]byte) error
@@ -27,7 +27,8 @@ type rawNode interface {
 	Advance(raft.Ready)
 }
 
-// nodeOf creates node 1 of a group, with the library that its storage belongs to.
+// nodeOf creates node 1 of a group. It uses raftcore or etcd's raft, depending on which of the two
+// the storage belongs to.
 func nodeOf(t *testing.T, s memory, voters ...uint64) rawNode {
 	t.Helper()
 	withVoters(t, s, voters...)
@@ -45,7 +46,7 @@ func nodeOf(t *testing.T, s memory, voters ...uint64) rawNode {
 }
 
 // Hyperledger Fabric's tests elect a node with a message in which only the type is set.
-func TestMessageWithoutTermAndSenderIsActedOn(t *testing.T) {
+func TestRawNodeActsOnAMessageWithoutTermAndSender(t *testing.T) {
 	for name, s := range storages() {
 		n := nodeOf(t, s, 1, 2, 3)
 		must(t, n.Step(&pb.Message{Type: pb.MsgTimeoutNow.Enum()}))
@@ -85,7 +86,7 @@ func TestMessageWithoutTermUsesTheCurrentTerm(t *testing.T) {
 	}
 }
 
-func TestNodeActsOnAMessageWithoutTermAndSender(t *testing.T) {
+func TestNodeActsOnAMessageWithNeitherTermNorSender(t *testing.T) {
 	storage := ours.NewMemoryStorage()
 	withVoters(t, storage, 1, 2, 3)
 	n := ours.RestartNode(&ours.Config{ID: 1, ElectionTick: 10, HeartbeatTick: 1,

@@ -33,8 +33,8 @@ func getLogger() Logger {
 	return logger
 }
 
-// logTo returns a function that writes the library's lines to a logger. It never calls Fatal or
-// Panic.
+// logTo returns a function that forwards the C library's log lines to l. The function never calls
+// Fatal or Panic.
 func logTo(l Logger) capi.LogFunc {
 	return func(level int32, text string) {
 		switch level {

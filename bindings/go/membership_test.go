@@ -37,8 +37,9 @@ func storages() map[string]memory {
 	return map[string]memory{"upstream": raft.NewMemoryStorage(), "ours": ours.NewMemoryStorage()}
 }
 
-// etcd sets a MemoryStorage's membership before the first entry when it restarts.
-func TestMembershipGivenBeforeTheFirstEntryIsKept(t *testing.T) {
+// When etcd restarts, it gives the MemoryStorage a membership through a snapshot at index 0, before
+// it appends any entry. The storage must keep that membership.
+func TestStorageKeepsTheMembershipOfASnapshotAtIndexZero(t *testing.T) {
 	for name, s := range storages() {
 		withVoters(t, s, 1)
 		snap, err := s.Snapshot()

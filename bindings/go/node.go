@@ -9,22 +9,24 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Diagnostics has the methods of a [Node] of this package that upstream does not have:
+// Diagnostics has the extra methods that this package's [Node] offers beyond those of etcd's raft.
+// Reach them with a type assertion:
 //
 //	node := raft.StartNode(config, peers)
 //	if err := node.(raft.Diagnostics).Err(); err != nil { … }
 type Diagnostics interface {
-	// Err returns the error that stopped the node: it was created from bad input, or its storage
-	// failed during a step. Upstream panics instead. Err returns nil while the node runs and after
-	// Stop.
+	// Err returns the error that stopped the node: either the node was created from invalid input,
+	// or its storage failed during a step. etcd's raft panics in these cases. Err returns nil while
+	// the node runs and after Stop.
 	Err() error
 	// ProposeConfChangeOutcome is like ProposeConfChange, and returns the outcome.
 	ProposeConfChangeOutcome(ctx context.Context, cc pb.ConfChangeI) (ConfChangeOutcome, error)
 }
 
-// StartNode creates a node that bootstraps a group with these members. On a [DurableStorage] that
-// has a group already it is like RestartNode. A node created from bad input is stopped: its Err
-// (see [Diagnostics]) returns the error.
+// StartNode creates a node that bootstraps a group with the given peers as members. If the storage
+// is a [DurableStorage] that already holds a group, StartNode behaves like RestartNode. If the
+// input is invalid, the returned node is already stopped, and its Err method (see [Diagnostics])
+// returns the error.
 func StartNode(c *Config, peers []Peer) Node {
 	if len(peers) == 0 {
 		return stoppedNode(cannotStart(errors.New("no peers given; use RestartNode instead")))
@@ -43,8 +45,8 @@ func StartNode(c *Config, peers []Peer) Node {
 	return run(rn)
 }
 
-// RestartNode creates a node from the contents of its storage. A node created from bad input is
-// stopped: its Err (see [Diagnostics]) returns the error.
+// RestartNode creates a node from the contents of its storage. If the input is invalid, the
+// returned node is already stopped, and its Err method (see [Diagnostics]) returns the error.
 func RestartNode(c *Config) Node {
 	rn, err := NewRawNode(c)
 	if err != nil {
@@ -80,7 +82,8 @@ type change struct {
 	result chan *pb.ConfState
 }
 
-// node drives a RawNode from one goroutine. Its channels block like upstream's.
+// node drives a RawNode from one goroutine. Its channels block in the same way as those of the Node
+// in etcd's raft.
 type node struct {
 	proposals chan proposal
 	messages  chan *pb.Message
@@ -122,7 +125,7 @@ func run(rn *RawNode) Node {
 	return n
 }
 
-// stoppedNode returns a node that does not run.
+// stoppedNode returns a Node that has already stopped with the error err.
 func stoppedNode(err error) Node {
 	n := newNode(nil)
 	n.err = err
@@ -137,10 +140,12 @@ type loop struct {
 	// The channel of proposals. It is nil while there is no leader, and after this node was
 	// removed.
 	proposals chan proposal
-	// The Ready that the application has not received yet, and its channel, or nil.
+	// ready is the Ready that the application has not received yet. readies is the channel to send
+	// it on, or nil if there is no such Ready.
 	ready   Ready
 	readies chan Ready
-	// Nil unless the application has received a Ready and not called Advance.
+	// The channel for Advance calls. It is set when the application receives a Ready, and is nil
+	// again after the application calls Advance.
 	advances chan struct{}
 }
 
@@ -158,7 +163,8 @@ func (n *node) run() {
 			l.watchLeader(&state)
 		}
 		if l.readies == nil && l.advances == nil && n.raw.HasReady() {
-			// A Ready does not change after it was taken, so process pending input first.
+			// Process pending messages and proposals before taking the Ready, because their effects
+			// cannot be added to it afterwards.
 			if stopped, took := l.poll(); stopped {
 				return
 			} else if took {
@@ -186,7 +192,8 @@ func (n *node) fail(err error) {
 	n.raw.cannotContinue(n.err)
 }
 
-// watchLeader accepts proposals only while there is a leader.
+// watchLeader handles a change of leader. It logs the change, and enables proposals only while
+// there is a leader.
 func (l *loop) watchLeader(state *capi.State) {
 	log := l.raw.logger
 	switch {
@@ -253,7 +260,8 @@ func (l *loop) propose(p proposal) {
 		e := p.message.GetEntries()[0]
 		*p.outcome, err = l.raw.proposeConfChange(e.GetType(), e.GetData())
 	case to == None || to == l.raw.id:
-		// As in upstream, a peer's proposal is forwarded with this node as its sender.
+		// As in etcd's raft, a proposal received from a peer is forwarded to the leader with this
+		// node as its sender.
 		err = l.raw.proposeEntries(p.message.GetEntries())
 	default:
 		err = l.raw.step(p.message)
@@ -310,7 +318,7 @@ func (n *node) Tick() {
 	case n.ticks <- struct{}{}:
 	case <-n.done:
 	default:
-		n.raw.logger.Warningf("raft.node: a tick is missed: the node is too busy")
+		n.raw.logger.Warningf("raft.node: dropped a tick because the node is too busy")
 	}
 }
 
@@ -360,7 +368,9 @@ func confChangeMessage(cc pb.ConfChangeI) (*pb.Message, error) {
 	}, nil
 }
 
-// Step takes a message from a peer or from a storage thread. It ignores local messages.
+// Step passes the node a message from a peer or from a storage thread. Some message types, such as
+// MsgHup, are local: they never travel between nodes. Step ignores a message of a local type unless
+// it comes from a storage thread.
 func (n *node) Step(ctx context.Context, m *pb.Message) error {
 	switch {
 	case m == nil:
@@ -439,7 +449,7 @@ func (n *node) Status() Status {
 	}
 }
 
-// inform steps a local message.
+// inform passes a locally generated message to the node's goroutine, which steps it.
 func (n *node) inform(ctx context.Context, m *pb.Message) {
 	select {
 	case n.messages <- m:

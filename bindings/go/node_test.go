@@ -14,7 +14,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// drive runs the loop of a node's application until the context ends.
+// drive acts as the application: it ticks the node and handles its Readies until the context ends.
 func drive(ctx context.Context, n Node, storage *MemoryStorage, applied chan<- string) {
 	ticker := time.NewTicker(time.Millisecond)
 	defer ticker.Stop()
@@ -125,10 +125,10 @@ func TestNodeAnswersReadIndexRequests(t *testing.T) {
 			}
 		}
 	}
-	t.Fatal("the read is not answered")
+	t.Fatal("the ReadIndex request got no response")
 }
 
-func TestNodeReportsWhyAConfChangeWasReplaced(t *testing.T) {
+func TestNodeReportsWhyItReplacedAConfChangeWithAnEmptyEntry(t *testing.T) {
 	n, _, applied := single(t)
 	must(t, n.Propose(t.Context(), []byte("there is a leader")))
 	<-applied
@@ -187,7 +187,7 @@ func TestCallsOnAStoppedNodeReturnAtOnce(t *testing.T) {
 	}
 }
 
-func TestNodeWithACancelledContext(t *testing.T) {
+func TestProposeWithACancelledContextReturnsCanceled(t *testing.T) {
 	n := RestartNode(testConfig(1, NewMemoryStorage()))
 	defer n.Stop()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -196,7 +196,8 @@ func TestNodeWithACancelledContext(t *testing.T) {
 		if err := n.Propose(ctx, []byte("x")); !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
-		// Both cases of the select are ready, so the call may also succeed.
+		// Campaign may also succeed: its select can choose between the cancelled context and the
+		// node's channel.
 		if err := n.Campaign(ctx); err != nil && !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
@@ -210,7 +211,7 @@ func TestNodeRespondsWhileItsReadiesAreNotConsumed(t *testing.T) {
 		n.Tick()
 	}
 	if n.Status().ID != 1 {
-		t.Fatal("the node does not answer")
+		t.Fatal("Status did not return the node's id")
 	}
 	n.Stop()
 }
@@ -228,11 +229,11 @@ func TestNodeIgnoresInvalidMessages(t *testing.T) {
 		cancel()
 	}
 	if n.Status().ID != 1 {
-		t.Fatal("the node does not answer")
+		t.Fatal("Status did not return the node's id")
 	}
 }
 
-func TestNodeWhoseStorageBreaksStops(t *testing.T) {
+func TestStatusDoesNotHangWhenTheStorageIsBroken(t *testing.T) {
 	w := &wrapped{MemoryStorage: NewMemoryStorage()}
 	broken := make(chan struct{})
 	w.entries = func(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
@@ -281,14 +282,14 @@ func TestNodesLeakNoGoroutinesOrCObjects(t *testing.T) {
 		cancel()
 		<-done
 		n.Stop()
-		// These objects are never closed: the garbage collector must free them.
+		// This RawNode and its storage are never closed, so the garbage collector must free them.
 		raw, err := NewRawNode(testConfig(1, &wrapped{MemoryStorage: NewMemoryStorage()}))
 		must(t, err)
 		must(t, raw.Bootstrap([]Peer{{ID: 1}}))
 		_ = raw.Ready()
 	}
 	if g, l := settle(); g > goroutines || l > living {
-		t.Errorf("%d goroutines and %d objects of the library; before %d and %d", g, l,
-			goroutines, living)
+		t.Errorf("leak: %d goroutines and %d C objects remain, but there were %d and %d before",
+			g, l, goroutines, living)
 	}
 }

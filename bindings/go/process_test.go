@@ -29,7 +29,7 @@ func TestProgram(t *testing.T) {
 	}
 	run := programs[os.Getenv(programVariable)]
 	if run == nil {
-		t.Skip("other tests run it in a process of its own")
+		t.Skip("this is a helper that other tests run as a child process")
 	}
 	run(t, os.Getenv(folderVariable))
 }
@@ -40,7 +40,7 @@ func program(name, path string, before ...string) *exec.Cmd {
 	command := exec.Command(args[0], args[1:]...)
 	command.Env = append(os.Environ(), programVariable+"="+name, folderVariable+"="+path)
 	if len(before) > 0 {
-		// The leak check of a sanitizer fails in a traced process.
+		// Disable AddressSanitizer's leak check, which fails in a process that is being traced.
 		command.Env = append(command.Env, "ASAN_OPTIONS=detect_leaks=0")
 	}
 	return command
@@ -53,13 +53,13 @@ func runProgram(t *testing.T, command *exec.Cmd) {
 	}
 }
 
-// countForever prints each number that is durable and committed.
+// countForever proposes increasing numbers, and prints each one once it is durable and committed.
 func countForever(t *testing.T, path string) {
 	l := newLoner(t, openStorage(t, path))
 	for i := len(l.applied); ; i++ {
 		l.propose(t, fmt.Sprint(i))
 		if _, err := fmt.Println("applied", i); err != nil {
-			return // The parent is gone.
+			return // The parent process has exited.
 		}
 	}
 }
@@ -80,14 +80,16 @@ func TestKilledProcessLosesNothingThatItConfirmed(t *testing.T) {
 			next = number + 1
 		}
 		if _, err := OpenStorage(path, nil); !errors.Is(err, ErrLocked) {
-			t.Errorf("opened what another process has open: %v", err)
+			t.Errorf("opening a storage that another process has open returned %v, want ErrLocked",
+				err)
 		}
 		must(t, child.Process.Kill())
 		_ = child.Wait()
 	}
 	l := newLoner(t, openStorage(t, path))
 	if len(l.applied) < next || next < 90 {
-		t.Errorf("%d entries are left, %d were confirmed", len(l.applied), next)
+		t.Errorf("%d entries survived the kill; the child had confirmed %d, and should confirm "+
+			"at least 90", len(l.applied), next)
 	}
 	for i, text := range l.applied {
 		if text != fmt.Sprint(i) {
@@ -116,7 +118,8 @@ func fillTheDisk(t *testing.T, path string) {
 		rd = l.Ready()
 		if err = storage.Persist(rd); err != nil {
 			if !errors.Is(err, ErrDiskFull) || !wasShort || count < 10 {
-				t.Fatalf("after %d entries: %v, space was short: %v", count, err, wasShort)
+				t.Fatalf("want ErrDiskFull after a low space warning; after %d entries got %v, "+
+					"low space reported: %v", count, err, wasShort)
 			}
 			break
 		}
@@ -124,7 +127,7 @@ func fillTheDisk(t *testing.T, path string) {
 		l.settle(t)
 	}
 	if err := folder.Sync(); !errors.Is(err, ErrDiskFull) {
-		t.Errorf("a sync on a full disk: %v", err)
+		t.Errorf("Sync on a full disk returned %v, want ErrDiskFull", err)
 	}
 	must(t, os.Remove(ballast))
 	must(t, storage.Persist(rd))
@@ -137,16 +140,17 @@ func fillTheDisk(t *testing.T, path string) {
 	storage, err = OpenStorage(filepath.Join(path, "log"), options)
 	must(t, err)
 	if l = newLoner(t, storage); len(l.applied) != want || l.applied[want-1] != "after" {
-		t.Errorf("%d entries, %d before the restart", len(l.applied), want)
+		t.Errorf("the log changed across the restart: %d entries after it, %d before",
+			len(l.applied), want)
 	}
 	l.close(t)
 }
 
 func TestFullDiskLosesNothing(t *testing.T) {
 	if _, err := exec.LookPath("unshare"); err != nil {
-		skipVisibly(t, "it needs unshare, of util-linux")
+		skipVisibly(t, "this test needs the unshare command from util-linux")
 	}
-	// A file system of 400 KB, which only the program can see.
+	// Mount a 400 KB file system that only the child process can see.
 	path := t.TempDir()
 	runProgram(t, program("fill", path, "unshare", "--map-root-user", "--mount", "sh", "-c",
 		`mount -t tmpfs -o size=400k none "$1" && shift && exec "$@"`, "sh", path))
@@ -154,7 +158,8 @@ func TestFullDiskLosesNothing(t *testing.T) {
 
 // surviveAFailedWrite proposes until a write fails, reopens the folder, and continues.
 func surviveAFailedWrite(t *testing.T, path string) {
-	// strace counts the writes of each thread: on a second thread, a second write would fail.
+	// Stay on one thread. strace injects the failure by counting writes per thread, so moving to
+	// another thread would cause a second failure.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	l := newLoner(t, openStorage(t, path))
@@ -171,7 +176,7 @@ func surviveAFailedWrite(t *testing.T, path string) {
 		l.Advance(rd)
 		l.settle(t)
 		if confirmed = len(l.applied); confirmed > 1000 {
-			t.Fatal("no write has failed")
+			t.Fatal("no write failed, although a failure was injected")
 		}
 	}
 	if err := l.storage.SetHardState(&pb.HardState{}); !errors.Is(err, ErrStorageStopped) {
@@ -180,7 +185,7 @@ func surviveAFailedWrite(t *testing.T, path string) {
 	l.close(t)
 	l = newLoner(t, openStorage(t, path))
 	if count := len(l.applied); count != confirmed && count != confirmed+1 {
-		t.Errorf("%d entries are left, %d were confirmed", count, confirmed)
+		t.Errorf("%d entries survived the failed write, %d were confirmed", count, confirmed)
 	}
 }
 
@@ -206,7 +211,7 @@ func tickDuringAWrite(t *testing.T, path string) {
 		case err := <-written:
 			must(t, err)
 			if ticks < 10 {
-				t.Errorf("%d ticks passed while the disk was busy", ticks)
+				t.Errorf("only %d ticks passed while the disk was busy, want at least 10", ticks)
 			}
 			return
 		default:

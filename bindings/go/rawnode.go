@@ -12,30 +12,34 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// RawNode is a member of a group without goroutines. Use it like upstream's:
+// RawNode is a Raft node that starts no goroutines. Use it like the RawNode of etcd's raft:
 //
 //  1. call Tick, Step and Propose as time passes and messages and proposals arrive;
 //  2. while HasReady, take a Ready: save its snapshot, entries and hard state, send its messages,
 //     apply its committed entries;
-//  3. call Advance.
+//  3. call Advance once the Ready is handled.
 //
-// Where upstream panics, a method returns an error. If it has no result it does nothing, and Err
-// returns the error. The methods may be called from any goroutine; a lock serializes them.
+// Where etcd's raft panics, a RawNode method returns an error. A method without an error result
+// does nothing in that case, and Err returns the error. The methods may be called from any
+// goroutine; a lock serializes them.
 type RawNode struct {
 	id     uint64
 	node   *capi.Node
 	logger Logger
 	async  bool
 	limits limits
-	// The node's storage if it has the field's type, and otherwise nil.
+	// memory is set only if the node's storage is a MemoryStorage. durable is set only if it is a
+	// DurableStorage.
 	memory  *MemoryStorage
 	durable *DurableStorage
 
 	mu  sync.Mutex
 	err error
-	// With asynchronous storage writes: the numbers of the responses that the node waits for.
+	// With asynchronous storage writes: the storage thread responses that the node is waiting for,
+	// each with the number by which the library identifies it.
 	awaited map[*pb.Message]uint64
-	// The entries that Bootstrap wrote. Set only when this package replaces upstream's module.
+	// The entries that Bootstrap wrote. Set only when this package is built as a drop-in
+	// replacement for the module go.etcd.io/raft/v3.
 	first atomic.Pointer[firstEntries]
 }
 
@@ -86,14 +90,15 @@ func (rn *RawNode) Close() {
 	}
 }
 
-// Err returns the last error of a method that has no error result, or nil. Upstream panics instead.
+// Err returns the last error of a method that has no error result, or nil. etcd's raft panics on
+// such errors.
 func (rn *RawNode) Err() error {
 	rn.mu.Lock()
 	defer rn.mu.Unlock()
 	return rn.err
 }
 
-// note translates an error and keeps it for Err.
+// note converts a C library error to this package's error type, and records it for [RawNode.Err].
 func (rn *RawNode) note(err error) error {
 	if err == nil {
 		return nil
@@ -123,20 +128,20 @@ func (rn *RawNode) Bootstrap(peers []Peer) error {
 }
 
 // RecoverLostQuorum makes this node the only member of its group, after the quorum was lost
-// permanently. Call it right after NewRawNode, on the stored state. It appends membership changes
-// that make this node a voter and remove all others. They come out of the next Readies; apply them
-// as always. Then the node elects itself.
+// permanently. Call it right after creating the node from its stored state with NewRawNode. It
+// appends membership changes that make this node a voter and remove all other members. The next
+// Readies return these changes; apply them as usual. Then the node elects itself.
 //
-// Acknowledged entries that this node does not have are lost, and the removed members must never
-// run again.
+// After RecoverLostQuorum, any acknowledged entries that are missing from this node's log are lost.
+// The removed members must never run again.
 func (rn *RawNode) RecoverLostQuorum() error { return rn.translate(rn.node.RecoverLostQuorum()) }
 
 // Tick reports that one tick has passed.
 func (rn *RawNode) Tick() { rn.cannotContinue(rn.note(rn.node.Tick())) }
 
-// TickQuiesced reports that one tick has passed, without heartbeats and elections.
+// TickQuiesced is like Tick, but never sends heartbeats or starts an election.
 //
-// Deprecated: upstream will remove it.
+// Deprecated: etcd's raft will remove TickQuiesced.
 func (rn *RawNode) TickQuiesced() { _ = rn.note(rn.node.TickQuiesced()) }
 
 // Campaign starts an election now.
@@ -155,8 +160,8 @@ func (rn *RawNode) ProposeMany(payloads [][]byte) error {
 	return rn.translate(err)
 }
 
-// ProposeConfChange proposes a membership change. As in upstream, it returns no error for a change
-// that is not possible now: see ProposeConfChangeOutcome.
+// ProposeConfChange proposes a membership change. As in etcd's raft, it returns no error if the
+// change is not currently possible. Use ProposeConfChangeOutcome to detect that case.
 func (rn *RawNode) ProposeConfChange(cc pb.ConfChangeI) error {
 	_, err := rn.ProposeConfChangeOutcome(cc)
 	return err
@@ -193,7 +198,8 @@ func (rn *RawNode) ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState {
 	}
 	state, err := rn.node.ApplyConfChange(pb.EntryConfChangeV2, data)
 	if rn.note(err) != nil || state == nil {
-		// A snapshot contains the change already, or the change is invalid.
+		// The change was not applied, because a snapshot already contains it or it is invalid.
+		// Return the current membership.
 		state, _, _ = rn.node.Details()
 	}
 	return state
@@ -218,7 +224,7 @@ func (rn *RawNode) Step(m *pb.Message) error {
 	return rn.take(m)
 }
 
-// await adds responses that the node waits for.
+// await records the storage thread responses that the application has yet to pass to Step.
 func (rn *RawNode) await(responses map[*pb.Message]uint64) {
 	if len(responses) == 0 {
 		return
@@ -231,8 +237,9 @@ func (rn *RawNode) await(responses map[*pb.Message]uint64) {
 	maps.Copy(rn.awaited, responses)
 }
 
-// takeResponse returns the number of a storage thread's response, or zero for any other message.
-// The message may be a copy of the response in the Ready.
+// takeResponse looks up m in rn.awaited, the storage responses that the node is waiting for. m may
+// be the original message from a Ready, or a copy. If m is found, takeResponse removes it and
+// returns the number by which the C library identifies it. Otherwise it returns zero.
 func (rn *RawNode) takeResponse(m *pb.Message) uint64 {
 	if !rn.async {
 		return 0
@@ -257,8 +264,8 @@ func (rn *RawNode) takeResponse(m *pb.Message) uint64 {
 	return number
 }
 
-// isSameResponse compares two responses of storage threads. A copy need not have the same fields
-// present as the original.
+// isSameResponse reports whether two storage thread responses are the same. It compares field
+// values, because a copy may differ from the original in which optional fields are present.
 func isSameResponse(a, b *pb.Message) bool {
 	identify := func(m *pb.Message) [8]uint64 {
 		var last uint64
@@ -271,8 +278,8 @@ func isSameResponse(a, b *pb.Message) bool {
 	return identify(a) == identify(b) && a.GetReject() == b.GetReject()
 }
 
-// StepMany takes messages from peers. It returns an error for each message, or nil if there was
-// none. It does not stop at a message that fails.
+// StepMany steps several messages from peers, and continues after a message that fails. It returns
+// one error slot per message, or a nil slice if no message failed.
 func (rn *RawNode) StepMany(messages []*pb.Message) []error {
 	batch := make([]*pb.Message, 0, len(messages))
 	places := make([]int, 0, len(messages))
@@ -306,7 +313,8 @@ func (rn *RawNode) StepMany(messages []*pb.Message) []error {
 	return results
 }
 
-// take steps a storage thread's response or any other message.
+// take passes a message to the node: a storage thread's response through Respond, and any other
+// message through step.
 func (rn *RawNode) take(m *pb.Message) error {
 	if number := rn.takeResponse(m); number != 0 {
 		return rn.translate(rn.node.Respond(number))
@@ -314,7 +322,8 @@ func (rn *RawNode) take(m *pb.Message) error {
 	return rn.step(m)
 }
 
-// step also accepts the local messages that upstream's Node sends to itself.
+// step passes a message to the library. It also accepts the local messages that the Node of etcd's
+// raft sends to itself.
 func (rn *RawNode) step(m *pb.Message) error {
 	switch m.GetType() {
 	case pb.MsgProp:
@@ -351,8 +360,8 @@ func (rn *RawNode) step(m *pb.Message) error {
 	return rn.translate(rn.node.Step(m))
 }
 
-// isOwn reports whether a message is from this node: the application made it, or a peer has
-// forwarded it back.
+// isOwn reports whether a message originated on this node: either the application created it, or a
+// peer has forwarded it back to this node.
 func (rn *RawNode) isOwn(m *pb.Message) bool {
 	return m.GetFrom() == None || m.GetFrom() == rn.id
 }
@@ -366,8 +375,10 @@ func (rn *RawNode) anotherID() *uint64 {
 	return ref(uint64(1))
 }
 
-// lacksTerm reports whether the application made a message itself: members send these types with a
-// term. Vote requests are not among them, because upstream panics if they have no term.
+// lacksTerm reports whether the current term must be filled in before m is stepped. Peers always
+// set the term in the message types below, but the application may omit it. Vote requests are not
+// listed. etcd's raft panics on a vote request without a term, so there is no working behaviour to
+// match.
 func lacksTerm(m *pb.Message) bool {
 	if m.GetTerm() != 0 {
 		return false
@@ -380,8 +391,8 @@ func lacksTerm(m *pb.Message) bool {
 	return false
 }
 
-// withTerm returns a copy of a message with this node's current term. Upstream treats a message
-// without a term that way, but the library rejects it.
+// withTerm returns a copy of m with this node's current term filled in. etcd's raft treats a
+// message without a term as one of the current term, whereas the C library would reject it.
 func (rn *RawNode) withTerm(m *pb.Message) *pb.Message {
 	state, err := rn.node.State()
 	if err != nil {
@@ -411,8 +422,10 @@ func (rn *RawNode) proposeEntries(entries []*pb.Entry) error {
 	return rn.ProposeMany(payloads)
 }
 
-// proposeMixed proposes several entries that include a membership change. The library accepts such
-// a batch only from a peer, and a follower would forward it with that peer as its sender.
+// proposeMixed proposes several entries that include a membership change. The C library accepts
+// such a batch only as a message from a peer. A leader therefore passes the batch to Step, with a
+// placeholder as the sender. A follower cannot do that, because it would forward the message to the
+// leader with the placeholder sender. It proposes the entries one by one.
 func (rn *RawNode) proposeMixed(entries []*pb.Entry) error {
 	if rn.BasicStatus().RaftState == StateLeader {
 		return rn.translate(rn.node.Step(&pb.Message{
@@ -430,8 +443,8 @@ func (rn *RawNode) proposeMixed(entries []*pb.Entry) error {
 // HasReady reports whether there is a Ready. It makes no C call.
 func (rn *RawNode) HasReady() bool { return rn.node.HasReady() }
 
-// Ready returns the application's next work. It is empty if there is nothing to do, or if Advance
-// was not yet called for the previous Ready.
+// Ready returns the next batch of work for the application. The result is empty if there is nothing
+// to do, or if Advance was not yet called for the previous Ready.
 func (rn *RawNode) Ready() Ready {
 	var rd capi.Ready
 	if _, err := rn.node.Ready(&rd); err != nil {
@@ -518,7 +531,7 @@ func (rn *RawNode) WithProgress(visitor func(id uint64, typ ProgressType, pr tra
 // ReportUnreachable reports that the last message to a member was not delivered.
 func (rn *RawNode) ReportUnreachable(id uint64) { _ = rn.note(rn.node.ReportUnreachable(id)) }
 
-// ReportSnapshot reports whether a snapshot was delivered.
+// ReportSnapshot tells the node whether the snapshot that it sent to member id was delivered.
 func (rn *RawNode) ReportSnapshot(id uint64, status SnapshotStatus) {
 	outcome := int32(capi.SnapshotFinished)
 	if status == SnapshotFailure {
@@ -533,7 +546,8 @@ func (rn *RawNode) TransferLeader(transferee uint64) { _ = rn.node.TransferLeade
 // ForgetLeader makes a follower forget its current leader.
 func (rn *RawNode) ForgetLeader() error { return rn.translate(rn.node.ForgetLeader()) }
 
-// ReadIndex requests an index at which a read is linearizable. A Ready's ReadStates returns it
-// with the same rctx. The request can be lost: repeat it after a while. Never use an rctx twice,
-// not even after a restart: a delayed response has an old index.
+// ReadIndex requests the log index at which a read is linearizable. The result appears in a later
+// Ready's ReadStates, together with rctx. The request can be lost, so retry if no result arrives.
+// Never use an rctx twice, not even after a restart: a delayed response to the earlier request
+// would give a stale index.
 func (rn *RawNode) ReadIndex(rctx []byte) { _ = rn.node.ReadIndex(rctx) }

@@ -139,7 +139,7 @@ func TestHasReadyIsFalseAfterClose(t *testing.T) {
 	node := g.members[1].RawNode
 	must(t, node.Campaign())
 	if !node.HasReady() {
-		t.Fatal("a candidate has a vote to store")
+		t.Fatal("HasReady is false, although a candidate has a vote to store")
 	}
 	asked := make(chan struct{})
 	go func() {
@@ -154,9 +154,9 @@ func TestHasReadyIsFalseAfterClose(t *testing.T) {
 	}
 }
 
-// The messages of one Ready share pointers to equal numbers. To change a field, assign a new
-// pointer, as with upstream.
-func TestMessagesHaveTheirOwnReceivers(t *testing.T) {
+// The messages of one Ready share pointers for fields with equal values. To change a field of one
+// message, assign a new pointer instead of writing through the old one, as with etcd's raft.
+func TestReassigningAFieldOfOneMessageDoesNotAffectTheOthers(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	leader := g.members[1]
 	must(t, leader.Campaign())

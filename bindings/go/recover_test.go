@@ -60,18 +60,18 @@ func TestLastMemberRecoversALostQuorum(t *testing.T) {
 	}
 }
 
-func TestLostQuorumIsRecoveredOnlyAtTheStart(t *testing.T) {
+func TestRecoverLostQuorumFailsOnAnEmptyStorageOrARunningNode(t *testing.T) {
 	node, err := NewRawNode(testConfig(1, NewMemoryStorage()))
 	must(t, err)
 	defer node.Close()
 	if node.RecoverLostQuorum() == nil {
-		t.Error("there is no group")
+		t.Error("RecoverLostQuorum succeeded on an empty storage, want an error")
 	}
 	g := newGroup(t, 1, nil)
 	must(t, g.members[1].Campaign())
 	g.settle()
 	if g.members[1].RecoverLostQuorum() == nil {
-		t.Error("the node runs already")
+		t.Error("RecoverLostQuorum succeeded on a running node, want an error")
 	}
 }
 

@@ -1,8 +1,9 @@
 package raft
 
-// This file has the behaviour that differs when this package replaces upstream's module. Its
-// callers were then written for upstream and cannot be edited: they compare errors with ==, do not
-// call RawNode.Err or Diagnostics, and rely on a panic to stop a member that cannot continue.
+// This file has the behaviour that differs when this package stands in for the module
+// go.etcd.io/raft/v3. The callers are then written for etcd's raft and cannot be edited. They
+// compare errors with ==, never call RawNode.Err or Diagnostics, and rely on a panic to stop a
+// member that cannot continue.
 
 import (
 	"errors"
@@ -15,8 +16,8 @@ import (
 
 const isReplacement = replaces != ""
 
-// cannotStart returns the error of a node that cannot be created. As a replacement for upstream's
-// module, it panics instead.
+// cannotStart handles a failure to create a node. It returns err, or panics if this package stands
+// in for the module go.etcd.io/raft/v3.
 func cannotStart(err error) error {
 	if isReplacement {
 		panic(err)
@@ -24,15 +25,15 @@ func cannotStart(err error) error {
 	return err
 }
 
-// cannotContinue panics on a fatal error when this package replaces upstream's module, so that the
-// program's supervisor notices.
+// cannotContinue handles a fatal error. If this package replaces the module go.etcd.io/raft/v3, it
+// panics, so that the process supervisor notices the failure.
 func (rn *RawNode) cannotContinue(err error) {
 	if isReplacement && err != nil && err != ErrStopped {
 		rn.logger.Panicf("member %x cannot continue: %v", rn.id, err)
 	}
 }
 
-// translate returns the error of this package for an error of the node.
+// translate converts an error from the C library's node to this package's error type.
 func (rn *RawNode) translate(err error) error {
 	err = translate(err)
 	if !isReplacement || err == nil {
@@ -43,8 +44,8 @@ func (rn *RawNode) translate(err error) error {
 		rn.logger.Infof("member %x dropped a proposal: %v", rn.id, e.Reason)
 		return ErrProposalDropped
 	case *RefusedError:
-		// The member has lost entries that it acknowledged, or its committed entries conflict with
-		// its leader's.
+		// These two refusals are fatal: the member has lost entries that it acknowledged, or its
+		// committed entries conflict with the leader's.
 		if e.Code == capi.RefusalCommitBeyondLog || e.Code == capi.RefusalConflict {
 			rn.cannotContinue(err)
 		}
@@ -55,9 +56,11 @@ func (rn *RawNode) translate(err error) error {
 	return err
 }
 
-// membershipIndex returns the index as of which the stored membership is valid, or nil if the
-// library must determine it. Upstream's callers store the membership as of the applied index,
-// without the changes that they have vetoed.
+// membershipIndex returns the log index up to which the stored membership is current. A nil result
+// leaves the library to work it out, by replaying the membership changes in the log. That replay
+// would include changes that the application vetoed. Applications written for etcd's raft store a
+// membership that is already current at the applied index. So when this package replaces etcd's
+// raft, the index defaults to c.Applied.
 func (c *Config) membershipIndex() *uint64 {
 	_, knowsIndex := c.Storage.(*DurableStorage)
 	if isReplacement && c.MembershipIndex == nil && c.Applied != 0 && !knowsIndex {
@@ -66,8 +69,9 @@ func (c *Config) membershipIndex() *uint64 {
 	return c.MembershipIndex
 }
 
-// firstEntries are the entries that upstream's Bootstrap writes. The library writes the same
-// changes without the fields that are zero, and callers of 3.7 see those as nil pointers.
+// firstEntries are the bootstrap entries exactly as etcd's raft writes them. The C library encodes
+// the same membership changes, but omits fields whose value is zero. An application written for
+// etcd's raft 3.7 would decode the omitted fields as nil pointers.
 type firstEntries []*pb.Entry
 
 func newFirstEntries(peers []Peer) (firstEntries, error) {
@@ -76,7 +80,7 @@ func newFirstEntries(peers []Peer) (firstEntries, error) {
 		change := &pb.ConfChange{
 			Type: pb.ConfChangeAddNode.Enum(), NodeId: ref(peer.ID), Context: peer.Context,
 		}
-		if replaces == "3.6" { // 3.6 encodes zero fields too.
+		if replaces == "3.6" { // etcd's raft 3.6 encodes the Id field even when it is zero.
 			change.Id = ref(uint64(0))
 		}
 		data, err := proto.Marshal(change)
@@ -91,8 +95,9 @@ func newFirstEntries(peers []Peer) (firstEntries, error) {
 	return entries, nil
 }
 
-// putInto replaces the library's bootstrap entries in a Ready by these. Once they are stored, the
-// node reads them from the storage.
+// putInto makes the bootstrap entries in rd look exactly as etcd's raft would encode them. It swaps
+// each one for its counterpart in f (see firstEntries for the reason). This is needed only until
+// the application has stored them. After that, the node reads the swapped entries from the storage.
 func (f firstEntries) putInto(rd *Ready) {
 	if len(f) == 0 {
 		return

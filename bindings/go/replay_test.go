@@ -42,7 +42,7 @@ func TestReplayOfRecordedSchedulesMatchesTheSimulator(t *testing.T) {
 }
 
 // schedulesFolder returns the folder with the schedules. It runs the simulator to write them,
-// unless RAFTCORE_SCHEDULES names an existing folder.
+// unless RAFTCORE_SCHEDULES names a folder that already holds them.
 func schedulesFolder(t *testing.T) string {
 	t.Helper()
 	if folder := os.Getenv("RAFTCORE_SCHEDULES"); folder != "" {
@@ -50,7 +50,7 @@ func schedulesFolder(t *testing.T) string {
 	}
 	const root, folder = "../..", "target/schedules"
 	if _, err := os.Stat(filepath.Join(root, "raft-sim/SCHEDULES.md")); err != nil {
-		skipVisibly(t, "the simulator is only in the repository")
+		skipVisibly(t, "the simulator is available only in the raftcore repository")
 	}
 	if _, err := exec.LookPath("cargo"); err != nil {
 		skipVisibly(t, "the simulator needs cargo")
@@ -74,7 +74,8 @@ func skipVisibly(t *testing.T, reason string) {
 	t.SkipNow()
 }
 
-// replay plays a schedule, on Go storages with callbacks or on the library's own storages.
+// replay executes a schedule (the inputs that the simulator recorded). If calledBack is set, the
+// nodes use Go storages through callbacks; otherwise they use the C library's own storages.
 func replay(t *testing.T, text string, calledBack bool) {
 	t.Helper()
 	p := &player{replicas: map[string]*replica{}, hash: fnv.New64a(), calledBack: calledBack}
@@ -85,7 +86,8 @@ func replay(t *testing.T, text string, calledBack bool) {
 		}
 		if words[0] == "hash" {
 			if got := fmt.Sprintf("%016x", p.hash.Sum64()); got != words[1] {
-				t.Errorf("hash %s, not %s; called back: %t", got, words[1], calledBack)
+				t.Errorf("the output hash is %s, want %s; Go storage with callbacks: %t",
+					got, words[1], calledBack)
 			}
 			return
 		}
@@ -93,10 +95,10 @@ func replay(t *testing.T, text string, calledBack bool) {
 			t.Fatalf("line %d: %s: %v", number+1, line[:min(len(line), 200)], err)
 		}
 	}
-	t.Error("the schedule has no hash")
+	t.Error("the recorded schedule has no expected hash")
 }
 
-// replica is a node of a schedule.
+// replica is one node in the replay of a recorded simulation.
 type replica struct {
 	config  capi.Config
 	memory  *MemoryStorage
@@ -170,7 +172,7 @@ func (s *faultyStorage) Snapshot() (*pb.Snapshot, error) {
 	return s.MemoryStorage.Snapshot()
 }
 
-// player executes the lines of a schedule.
+// player replays a recorded simulation, line by line.
 type player struct {
 	replicas   map[string]*replica
 	hash       hash.Hash64
@@ -530,7 +532,8 @@ func (p *player) hashReady(rd *capi.Ready, r *replica) {
 	}
 }
 
-// hashWork hashes the work for the storage threads, and keeps it.
+// hashWork hashes a Ready's messages to the append and apply threads, and queues them in r for
+// later processing.
 func (p *player) hashWork(rd *capi.Ready, r *replica) {
 	var write, apply *pb.Message
 	for _, m := range rd.Messages[rd.Leave:] {
@@ -580,7 +583,8 @@ func encodeSnapshot(s *pb.Snapshot) []byte {
 	return encoded
 }
 
-// dropZeros clears the fields that are zero, as the library does: absent means zero.
+// dropZeros sets a snapshot's zero-valued fields to nil, matching the C library, which omits zero
+// fields.
 func dropZeros(s *pb.Snapshot) {
 	if !s.Metadata.ConfState.GetAutoLeave() {
 		s.Metadata.ConfState.AutoLeave = nil

@@ -27,7 +27,7 @@ func heapOfNodesAtRest(t *testing.T, lib library) uint64 {
 			must(t, err)
 			must(t, storage.Compact(last))
 		}
-		for range 3 * 100 { // three heartbeats
+		for range 3 * 100 { // enough ticks for three heartbeats
 			c.nodes[0].Tick()
 			c.settle(t)
 		}
@@ -52,9 +52,9 @@ func TestIdleNodeUsesNoMoreHeapThanUpstream(t *testing.T) {
 	for _, lib := range libraries() {
 		bytes[lib.name] = heapOfNodesAtRest(t, lib)
 	}
-	t.Logf("bytes of Go's heap for a node at rest: %v", bytes)
+	t.Logf("Go heap bytes per idle node: %v", bytes)
 	if bytes["raftcore"] > bytes["upstream"] {
-		t.Errorf("a node at rest takes %d bytes, upstream's %d", bytes["raftcore"],
-			bytes["upstream"])
+		t.Errorf("an idle node uses %d bytes of heap, more than the %d of etcd's raft",
+			bytes["raftcore"], bytes["upstream"])
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// founder returns the storage of a member whose group grew from one member to three, and the index
-// of the last membership change.
+// founder returns the storage of a group's first member, after the group grew from one member to
+// three. It also returns the index of the last membership change.
 func founder(t *testing.T) (*wrapped, uint64) {
 	t.Helper()
 	storage := NewMemoryStorage()
@@ -25,8 +25,10 @@ func founder(t *testing.T) (*wrapped, uint64) {
 	return &wrapped{MemoryStorage: storage}, 2
 }
 
-// A founder that stored only the initial membership must not restart as a single-member group.
-func TestRestartFindsTheMembershipAfterApplied(t *testing.T) {
+// The group started with one member, and two more were added later. The first member's stored
+// membership still lists only itself, and the additions are only in its log. That member must not
+// restart as a single-member group.
+func TestRestartRecoversAppliedMembershipChangesFromTheLog(t *testing.T) {
 	storage, applied := founder(t)
 	c := testConfig(1, storage)
 	c.Applied, c.MembershipIndex = applied, ref(uint64(0))
@@ -38,7 +40,7 @@ func TestRestartFindsTheMembershipAfterApplied(t *testing.T) {
 	}
 }
 
-func TestRestartWarnsOfChangesFromTheLog(t *testing.T) {
+func TestRestartWarnsWhenItTakesMembershipChangesFromTheLog(t *testing.T) {
 	storage, applied := founder(t)
 	var lines strings.Builder
 	c := testConfig(1, storage)
@@ -52,7 +54,7 @@ func TestRestartWarnsOfChangesFromTheLog(t *testing.T) {
 	}
 }
 
-func TestRestartRefusesAMembershipThatMayBeOld(t *testing.T) {
+func TestRestartFailsIfTheStoredMembershipMayBeOutdated(t *testing.T) {
 	storage, applied := founder(t)
 	c := testConfig(1, storage)
 	c.Applied = applied
@@ -61,7 +63,7 @@ func TestRestartRefusesAMembershipThatMayBeOld(t *testing.T) {
 	}
 }
 
-func TestSnapshotWithoutAMembershipHasTheChangesOfTheLog(t *testing.T) {
+func TestSnapshotCreatedWithoutAConfStateIncludesTheLogsMembershipChanges(t *testing.T) {
 	storage, applied := founder(t)
 	made, err := storage.MemoryStorage.CreateSnapshot(applied, nil, nil)
 	must(t, err)

@@ -9,9 +9,9 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// IsSnapshotReference reports whether the data of a snapshot is a reference to contents that are
-// stored in a folder. The receiver of a message cannot use it: send the contents beside the
-// message, from [DurableStorage.OpenSnapshot].
+// IsSnapshotReference reports whether a snapshot's data is only a reference to contents stored in
+// the local data folder. Another member cannot resolve such a reference. Read the contents with
+// [DurableStorage.OpenSnapshot], and send them alongside the snapshot message.
 func IsSnapshotReference(snap *pb.Snapshot) bool { return capi.IsReference(snap.GetData()) }
 
 // SnapshotWriter writes the contents of a snapshot to the disk. Its methods may be called from any
@@ -20,15 +20,16 @@ type SnapshotWriter struct{ writer *capi.SnapshotWriter }
 
 var _ io.WriteCloser = (*SnapshotWriter)(nil)
 
-// WriteSnapshot begins a snapshot that need not fit into memory. about supplies the metadata; its
-// data is ignored.
+// WriteSnapshot returns a writer for a new snapshot, whose contents need not fit into memory. The
+// snapshot's metadata is taken from about.Metadata, and about.Data is ignored.
 //
-// For the application's own state, about needs only the index, which must be applied. A term of 0
-// selects the entry's term, and a missing ConfState selects the stored membership plus the later
-// changes in the log. Pass the result of Finish to StoreSnapshot.
+// To save the application's own state, only the index in about.Metadata is required, and that index
+// must already be applied. If the term is 0, the term of the entry at that index is used. If
+// ConfState is nil, the membership is computed from the stored membership and the later changes in
+// the log. Pass the result of Finish to StoreSnapshot.
 //
-// For a snapshot that another member sends, about is the message's snapshot. Put the result of
-// Finish into the message before you call Step.
+// To receive a snapshot from another member, pass the snapshot from that member's message to
+// WriteSnapshot. Replace the message's snapshot with the result of Finish before you call Step.
 func (ds *DurableStorage) WriteSnapshot(about *pb.Snapshot) (*SnapshotWriter, error) {
 	writer, err := ds.storage.WriteSnapshot(about)
 	if err != nil {
@@ -45,8 +46,9 @@ func (w *SnapshotWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Finish makes the contents durable and returns a snapshot whose data refers to them. A restart
-// removes them, unless the snapshot was stored, by StoreSnapshot or with a Ready.
+// Finish makes the written contents durable and returns a snapshot whose data refers to them. A
+// restart deletes the contents unless that snapshot was stored first, by StoreSnapshot or as part
+// of a Ready.
 func (w *SnapshotWriter) Finish() (*pb.Snapshot, error) {
 	snap, err := w.writer.Finish()
 	return snap, translateStored(err)
@@ -55,15 +57,15 @@ func (w *SnapshotWriter) Finish() (*pb.Snapshot, error) {
 // Close frees the writer. It removes what was written, unless Finish has returned a snapshot.
 func (w *SnapshotWriter) Close() error { return translateStored(w.writer.Close()) }
 
-// StoreSnapshot makes a snapshot of the application's own state the latest snapshot, which is sent
-// to members that are far behind. It is durable after the next sync. The log is unchanged until you
-// call Compact.
+// StoreSnapshot stores snap, a snapshot of the application's own state, as the latest snapshot. The
+// latest snapshot is sent to members that are far behind. It is durable after the next sync. The
+// log is unchanged until you call Compact.
 func (ds *DurableStorage) StoreSnapshot(snap *pb.Snapshot) error {
 	return translateStored(ds.storage.StoreSnapshot(snap))
 }
 
-// SnapshotReader reads the contents of a stored snapshot. Its methods may not be called at the same
-// time.
+// SnapshotReader reads the contents of a stored snapshot. Its methods must not be called
+// concurrently.
 type SnapshotReader struct {
 	reader *capi.SnapshotReader
 	offset int64
@@ -71,9 +73,9 @@ type SnapshotReader struct {
 
 var _ io.ReadSeekCloser = (*SnapshotReader)(nil)
 
-// OpenSnapshot opens the contents of a snapshot whose data is a reference. They can be read to the
-// end, even if a newer snapshot replaces them meanwhile. It returns ErrUnknownSnapshot if they were
-// already replaced: then call ReportSnapshot with SnapshotFailure.
+// OpenSnapshot opens the on-disk contents that a snapshot's data refers to. Once open, the contents
+// can be read to the end, even if a newer snapshot replaces them. If they were already replaced,
+// OpenSnapshot returns ErrUnknownSnapshot; call ReportSnapshot with SnapshotFailure in that case.
 func (ds *DurableStorage) OpenSnapshot(snap *pb.Snapshot) (*SnapshotReader, error) {
 	reader, err := ds.storage.OpenSnapshot(snap)
 	if err != nil {
@@ -110,7 +112,7 @@ func (r *SnapshotReader) Seek(offset int64, whence int) (int64, error) {
 	case io.SeekEnd:
 		offset += end
 	default:
-		return 0, errors.New("raft: an unknown whence")
+		return 0, errors.New("raft: seek with an invalid whence")
 	}
 	if offset < 0 {
 		return 0, errors.New("raft: seek to a negative offset")

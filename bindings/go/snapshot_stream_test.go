@@ -20,7 +20,7 @@ func stream(t *testing.T, s *DurableStorage, about *pb.Snapshot, contents io.Rea
 	snap, err := writer.Finish()
 	must(t, err)
 	if !IsSnapshotReference(snap) {
-		t.Error("the snapshot has its contents in memory")
+		t.Error("the snapshot's data holds the contents, want a reference to the snapshot file")
 	}
 	return snap
 }
@@ -35,7 +35,8 @@ func contentsOf(t *testing.T, s *DurableStorage, snap *pb.Snapshot) []byte {
 	return contents
 }
 
-// The application's own state becomes the latest snapshot, and a member that is behind gets it.
+// The leader streams its application state into a snapshot. A lagging member must receive that
+// snapshot.
 func TestSnapshotIsStreamedToAMemberThatIsBehind(t *testing.T) {
 	state := bytes.Repeat([]byte("state "), 100_000)
 	leader := newLoner(t, openStorage(t, t.TempDir()))
@@ -85,7 +86,8 @@ func TestSnapshotIsStreamedToAMemberThatIsBehind(t *testing.T) {
 		t.Fatal("the snapshot did not arrive whole")
 	}
 	if s := node.BasicStatus(); s.GetCommit() < applied {
-		t.Errorf("the member is at %d, the snapshot at %d", s.GetCommit(), applied)
+		t.Errorf("the member's commit index is %d, want at least the snapshot's index %d",
+			s.GetCommit(), applied)
 	}
 	node.Close()
 	must(t, follower.Close())
@@ -97,7 +99,7 @@ func TestSnapshotIsStreamedToAMemberThatIsBehind(t *testing.T) {
 	}
 }
 
-func TestSeekInASnapshot(t *testing.T) {
+func TestSeekInASnapshotMovesToTheRequestedOffset(t *testing.T) {
 	l := newLoner(t, openStorage(t, t.TempDir()))
 	about := &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: ref(l.BasicStatus().Applied)}}
 	snap := stream(t, l.storage, about, bytes.NewReader([]byte("0123456789")))
@@ -123,15 +125,15 @@ func TestSeekInASnapshot(t *testing.T) {
 		}
 	}
 	if _, err := reader.Seek(-1, io.SeekStart); err == nil {
-		t.Error("went before the beginning")
+		t.Error("Seek to a negative offset succeeded, want an error")
 	}
 	must(t, reader.Close())
 	if _, err := reader.Read(make([]byte, 1)); !errors.Is(err, ErrStorageClosed) {
-		t.Errorf("read from a closed reader: %v", err)
+		t.Errorf("Read on a closed reader returned %v, want ErrStorageClosed", err)
 	}
 }
 
-func TestReplacedSnapshotIsUnknown(t *testing.T) {
+func TestReplacedSnapshotCannotBeOpenedOrStoredAgain(t *testing.T) {
 	l := newLoner(t, openStorage(t, t.TempDir()))
 	var old *pb.Snapshot
 	for _, text := range []string{"old", "new"} {
@@ -148,10 +150,10 @@ func TestReplacedSnapshotIsUnknown(t *testing.T) {
 		t.Errorf("a replaced snapshot: %v", err)
 	}
 	if err := l.storage.StoreSnapshot(old); err == nil {
-		t.Error("stored a snapshot that is gone")
+		t.Error("StoreSnapshot accepted a snapshot that a newer one has replaced")
 	}
 	if IsSnapshotReference(&pb.Snapshot{Data: []byte("state")}) {
-		t.Error("plain data is a reference")
+		t.Error("IsSnapshotReference is true for ordinary snapshot data")
 	}
 }
 
@@ -163,7 +165,8 @@ func TestSnapshotBufferMayBePartOfAStructWithPointers(t *testing.T) {
 	leader := newLoner(t, openStorage(t, t.TempDir()))
 	leader.propose(t, "one")
 	about := &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: ref(leader.BasicStatus().Applied)}}
-	// A bytes.Reader passes its own slice to Write.
+	// A bytes.Reader passes its own slice to Write without copying it. So the C library gets a
+	// pointer into holder, a struct that also contains a Go pointer.
 	snap := stream(t, leader.storage, about, bytes.NewReader(holder.buffer[:]))
 	must(t, leader.storage.StoreSnapshot(snap))
 	reader, err := leader.storage.OpenSnapshot(snap)

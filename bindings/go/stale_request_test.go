@@ -26,7 +26,7 @@ func staleRequests(t *testing.T, n rawNode) []string {
 	return sent
 }
 
-func TestStaleRequestsGetResponsesWithAnswerStaleRequests(t *testing.T) {
+func TestAnswerStaleRequestsOptionMakesANodeRespondToRequestsOfOldTerms(t *testing.T) {
 	prepare := func(s memory) memory {
 		withVoters(t, s, 1, 2, 3)
 		must(t, s.SetHardState(&pb.HardState{Term: ref(uint64(5))}))
@@ -46,7 +46,7 @@ func TestStaleRequestsGetResponsesWithAnswerStaleRequests(t *testing.T) {
 		said[name] = staleRequests(t, n)
 	}
 	if len(said["upstream"]) != 0 || len(said["default"]) != 0 {
-		t.Errorf("answers without the option: %v", said)
+		t.Errorf("stale requests got responses although AnswerStaleRequests is off: %v", said)
 	}
 	want := "[1->2 MsgAppResp Term:5 Log:0/0 1->2 MsgVoteResp Term:5 Log:0/0 Rejected (Hint: 0)]"
 	if got := fmt.Sprint(said["answers"]); got != want {

@@ -9,16 +9,18 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// ReplaceReason is the reason why an empty entry replaced a membership change.
+// ReplaceReason is the reason why the leader appended an empty entry in place of a proposed
+// membership change.
 type ReplaceReason int32
 
-// The reasons why a membership change is replaced.
+// The reasons why a leader replaces a proposed membership change with an empty entry.
 const (
-	// ReplaceNone: the change was not replaced.
+	// ReplaceNone: the membership change was not replaced with an empty entry.
 	ReplaceNone ReplaceReason = iota
-	// ReplacePending: the log may contain a change that is not applied yet.
+	// ReplacePending: the log may contain an earlier membership change that is not applied yet.
 	ReplacePending
-	// ReplaceAlreadyJoint: the joint membership must be left first.
+	// ReplaceAlreadyJoint: the group is in a joint configuration, and must leave it before another
+	// change.
 	ReplaceAlreadyJoint
 	// ReplaceNotJoint: there is no joint membership to leave.
 	ReplaceNotJoint
@@ -47,12 +49,13 @@ type ConfChangeOutcome struct {
 	Index, Term uint64
 	// Forwarded is true if the change was sent to the leader. Its result is then unknown.
 	Forwarded bool
-	// Replaced is true if an empty entry replaced the change. Reason says why.
+	// Replaced is true if the leader appended an empty entry in place of the proposed change.
+	// Reason gives the cause.
 	Replaced bool
 	Reason   ReplaceReason
 }
 
-// trackerConfig returns a membership in the form of upstream's Status.
+// trackerConfig converts a ConfState to the tracker.Config that the Status of etcd's raft uses.
 func trackerConfig(cs *pb.ConfState) tracker.Config {
 	config := tracker.Config{
 		Voters:    quorum.JointConfig{set(cs.GetVoters()), nil},
@@ -79,7 +82,8 @@ func set(ids []uint64) map[uint64]struct{} {
 	return members
 }
 
-// initialProgress returns the progress of each member before this node has led, by ascending id.
+// initialProgress returns a default replication progress for each member, sorted by id. It is used
+// when the node has no progress of its own to report, because it is not the leader.
 func (rn *RawNode) initialProgress(cs *pb.ConfState) []capi.Progress {
 	state, err := rn.node.State()
 	if err != nil {
@@ -101,8 +105,8 @@ func (rn *RawNode) initialProgress(cs *pb.ConfState) []capi.Progress {
 	return all
 }
 
-// progress returns a member's progress in upstream's form. The numbers of messages and bytes in
-// flight are exact, but the indexes of those messages are placeholders.
+// progress converts a member's progress to the tracker.Progress of etcd's raft. The counts of
+// in-flight messages and bytes are exact, but the indexes of those messages are placeholders.
 func (rn *RawNode) progress(p *capi.Progress, inflights bool) tracker.Progress {
 	progress := tracker.Progress{
 		Match: p.Match, Next: p.Next, PendingSnapshot: p.PendingSnapshot,

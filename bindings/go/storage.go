@@ -14,21 +14,24 @@ import (
 // MemoryStorage is a [Storage] in memory. It is implemented in the library, so that a node reads it
 // without calling Go. The zero value is an empty storage.
 //
-// Its methods may be called from any goroutine. The embedded mutex exists because upstream has it.
-// Only the application uses it: neither the methods nor a node lock it.
+// The methods of a MemoryStorage may be called from any goroutine. The embedded mutex exists only
+// for compatibility with etcd's raft. It is for the application's own use: neither the storage's
+// methods nor a node lock it.
 type MemoryStorage struct {
 	sync.Mutex
 
 	once   sync.Once
 	memory *capi.Storage
 	failed error
-	// The node of this storage while it has an outstanding Ready. The library has the contents of
-	// that Ready already, so the node can store them without copying.
+	// The node that uses this storage, set only while that node has an outstanding Ready. The C
+	// library already holds the contents of that Ready. Storing them through the node therefore
+	// avoids copying them from Go back to C.
 	node atomic.Pointer[capi.Node]
 
 	// Held while the snapshot is read or changed.
 	snapshotMu sync.Mutex
-	// The membership of the snapshot as it was given, or nil. The library sorts the ids.
+	// The snapshot's membership exactly as the application passed it, or nil. It is kept here
+	// because the C library sorts the member ids.
 	members *pb.ConfState
 }
 
@@ -41,7 +44,7 @@ func NewMemoryStorage() *MemoryStorage {
 	return ms
 }
 
-// library returns the library's storage. The first call creates it.
+// library returns the underlying storage in the C library, and creates it on the first call.
 func (ms *MemoryStorage) library() (*capi.Storage, error) {
 	if ms == nil {
 		return nil, errors.New("raft: a nil MemoryStorage")
@@ -50,7 +53,8 @@ func (ms *MemoryStorage) library() (*capi.Storage, error) {
 	return ms.memory, translate(ms.failed)
 }
 
-// settled flushes the node's postponed writes, and returns the library's storage.
+// settled returns the underlying C storage, after flushing any writes to it that the node has
+// postponed.
 func (ms *MemoryStorage) settled() (*capi.Storage, error) {
 	s, err := ms.library()
 	if err != nil {
@@ -60,7 +64,7 @@ func (ms *MemoryStorage) settled() (*capi.Storage, error) {
 		err = node.Flush()
 	}
 	if err == capi.ErrClosed {
-		err = nil // It flushed when it was closed.
+		err = nil // Not an error: closing the node has already flushed its writes.
 	}
 	return s, translate(err)
 }
@@ -83,8 +87,9 @@ func (ms *MemoryStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return hard, ms.asGiven(conf), nil
 }
 
-// asGiven returns a copy of the snapshot's membership in the application's order, or else the
-// library's sorted one.
+// asGiven restores the application's order of the ids in the snapshot's membership. The C library
+// sorts the ids, and sorted is its version of the membership. If the application's version was
+// saved, asGiven returns a copy of it. Otherwise it returns sorted.
 func (ms *MemoryStorage) asGiven(sorted *pb.ConfState) *pb.ConfState {
 	if ms.members == nil {
 		return sorted
@@ -104,8 +109,8 @@ func (ms *MemoryStorage) SetHardState(st *pb.HardState) error {
 	return translate(s.SetHardState(st))
 }
 
-// Entries implements [Storage]. It returns ErrUnavailable for a range that ends beyond the log, and
-// for any range that is not compacted if the log is empty.
+// Entries implements [Storage]. It returns ErrUnavailable if the range ends beyond the log. If the
+// log is empty, it returns ErrUnavailable for every range except a compacted one.
 func (ms *MemoryStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	s, err := ms.settled()
 	if err != nil {
@@ -177,8 +182,8 @@ func (ms *MemoryStorage) Snapshot() (*pb.Snapshot, error) {
 	return snap, nil
 }
 
-// ApplySnapshot replaces the log by a snapshot. A snapshot without an index sets the membership of
-// an empty storage.
+// ApplySnapshot replaces the log with a snapshot. If the snapshot's index is zero and the storage
+// is empty, the call sets the storage's membership.
 func (ms *MemoryStorage) ApplySnapshot(snap *pb.Snapshot) error {
 	if _, err := ms.library(); err != nil {
 		return err
@@ -213,10 +218,12 @@ func (ms *MemoryStorage) applySnapshot(snap *pb.Snapshot) error {
 	return translate(s.SetConfState(cs))
 }
 
-// CreateSnapshot creates a snapshot of the application's state as of index i. If cs is nil, it uses
-// the membership of the last snapshot plus the later changes in the log, and the node logs a
-// warning about those changes. An application that vetoes changes must pass cs. An index beyond the
-// log is ErrUnavailable.
+// CreateSnapshot creates a snapshot of the application's state as of index i. cs is the membership
+// at that index. If cs is nil, the storage starts from the last snapshot's membership. It then
+// applies the membership changes in the log between that snapshot and i. The storage cannot tell
+// whether the application vetoed any of them. So if there are any, the node that uses this storage
+// logs a warning. An application that vetoes membership changes must pass cs. If i is beyond the
+// log, the error is ErrUnavailable.
 func (ms *MemoryStorage) CreateSnapshot(i uint64, cs *pb.ConfState, data []byte) (*pb.Snapshot,
 	error) {
 	s, err := ms.settled()
@@ -225,7 +232,9 @@ func (ms *MemoryStorage) CreateSnapshot(i uint64, cs *pb.ConfState, data []byte)
 	}
 	ms.snapshotMu.Lock()
 	defer ms.snapshotMu.Unlock()
-	if cs == nil && isReplacement { // Upstream takes no changes from the log.
+	// Given no membership, etcd's raft reuses the previous one rather than deriving it from the
+	// log. Do the same when this package replaces etcd's raft.
+	if cs == nil && isReplacement {
 		cs = ms.members
 	}
 	snap, err := s.CreateSnapshot(i, cs, data)
@@ -243,7 +252,8 @@ func (ms *MemoryStorage) CreateSnapshot(i uint64, cs *pb.ConfState, data []byte)
 	return snap, nil
 }
 
-// Compact removes the entries up to compactIndex. An index beyond the log is ErrUnavailable.
+// Compact removes the entries up to compactIndex. If compactIndex is beyond the log, the error is
+// ErrUnavailable.
 func (ms *MemoryStorage) Compact(compactIndex uint64) error {
 	s, err := ms.settled()
 	if err != nil {
@@ -252,8 +262,8 @@ func (ms *MemoryStorage) Compact(compactIndex uint64) error {
 	return translate(s.Compact(compactIndex))
 }
 
-// Append appends consecutive entries. They replace the log from their first index on. It returns an
-// error if there would be a gap.
+// Append appends consecutive entries, replacing any existing entries at or after the first new
+// index. It returns an error if that would leave a gap in the log.
 func (ms *MemoryStorage) Append(entries []*pb.Entry) error {
 	if len(entries) == 0 {
 		return nil
@@ -268,7 +278,8 @@ func (ms *MemoryStorage) Append(entries []*pb.Entry) error {
 	return translate(s.Append(entries))
 }
 
-// handing returns the node if it has an outstanding Ready, or nil.
+// handing returns the node that uses this storage if that node has an outstanding Ready, and nil
+// otherwise.
 func (ms *MemoryStorage) handing() *capi.Node {
 	if ms == nil {
 		return nil
@@ -276,8 +287,9 @@ func (ms *MemoryStorage) handing() *capi.Node {
 	return ms.node.Load()
 }
 
-// open returns the library's storage for a MemoryStorage or a DurableStorage. For any other type,
-// even one that embeds these, it creates a storage that calls the type's methods.
+// open returns the C storage for a Go storage. A MemoryStorage or a DurableStorage already has one.
+// For any other type, open creates a C storage that calls back into the type's methods. This
+// includes a type that embeds a MemoryStorage or a DurableStorage.
 func open(storage Storage) (*capi.Storage, error) {
 	switch s := storage.(type) {
 	case *MemoryStorage:

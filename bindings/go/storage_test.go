@@ -25,7 +25,7 @@ func snapshotAt(index, term uint64, voters ...uint64) *pb.Snapshot {
 	}
 }
 
-// memory has the methods that the MemoryStorages of both libraries share.
+// memory has the methods that raftcore's MemoryStorage and etcd's MemoryStorage have in common.
 type memory interface {
 	Storage
 	SetHardState(*pb.HardState) error
@@ -35,8 +35,9 @@ type memory interface {
 	Append([]*pb.Entry) error
 }
 
-// This test makes the same calls on both libraries' storages and compares the results.
-func TestMemoryStorageBehavesLikeUpstreams(t *testing.T) {
+// This test makes the same calls on raftcore's MemoryStorage and on etcd's, and compares the
+// results.
+func TestMemoryStorageGivesTheSameResultsAsEtcdRaft(t *testing.T) {
 	ours, theirs := memory(NewMemoryStorage()), memory(upstream.NewMemoryStorage())
 	same := func(name string, act func(m memory) (string, error)) {
 		t.Helper()
@@ -59,7 +60,7 @@ func TestMemoryStorageBehavesLikeUpstreams(t *testing.T) {
 				same(fmt.Sprintf("entries from %d", lo), func(m memory) (string, error) {
 					last, _ := m.LastIndex()
 					if lo > last {
-						return "", nil // Upstream panics.
+						return "", nil // etcd's raft panics on this range.
 					}
 					entries, err := m.Entries(lo, last+1, size)
 					return DescribeEntries(entries, nil), err
@@ -169,8 +170,8 @@ func (w *wrapped) Term(i uint64) (uint64, error) {
 	return w.MemoryStorage.Term(i)
 }
 
-// restarted creates a node on a wrapped storage with five committed entries, which the node has to
-// read for its first Ready.
+// restarted fills the storage w with five committed entries, and creates a node on it. The node
+// must read those entries from w to build its first Ready.
 func restarted(t *testing.T, w *wrapped) *RawNode {
 	t.Helper()
 	w.MemoryStorage = NewMemoryStorage()
@@ -185,7 +186,7 @@ func restarted(t *testing.T, w *wrapped) *RawNode {
 	return node
 }
 
-func TestEmbeddedStorageIsCalledBack(t *testing.T) {
+func TestNodeCallsTheMethodsOfAStorageThatEmbedsMemoryStorage(t *testing.T) {
 	w := &wrapped{}
 	rd := restarted(t, w).Ready()
 	if w.calls == 0 || len(rd.CommittedEntries) != 5 || string(rd.CommittedEntries[3].Data) != "3" {
@@ -193,7 +194,7 @@ func TestEmbeddedStorageIsCalledBack(t *testing.T) {
 	}
 }
 
-func TestStorageThatFailsIsContained(t *testing.T) {
+func TestFaultyStorageDoesNotCrashTheNode(t *testing.T) {
 	own := errors.New("the disk is on fire")
 	for name, entries := range map[string]func(lo, hi, maxSize uint64) ([]*pb.Entry, error){
 		"error":   func(_, _, _ uint64) ([]*pb.Entry, error) { return nil, own },
@@ -234,7 +235,7 @@ func TestStorageErrorFailsTheStart(t *testing.T) {
 	must(t, w.Append([]*pb.Entry{entry(1, 1, "")}))
 	w.term = func(uint64) (uint64, error) { panic("no disk") }
 	if node, err := NewRawNode(testConfig(1, w)); err == nil {
-		t.Fatalf("a node was made: %v", node.Status())
+		t.Fatalf("NewRawNode succeeded despite the storage error; status: %v", node.Status())
 	}
 }
 
@@ -271,8 +272,9 @@ func (l *slowLogger) line() {
 	}
 }
 
-// A call from another goroutine is not mistaken for reentry: it waits until the logger returns.
-func TestStorageIsUsedWhileANodeLogs(t *testing.T) {
+// While a node is inside its logger, a storage call from another goroutine must not be rejected as
+// a reentrant call. It waits until the logger returns.
+func TestStorageCallFromAnotherGoroutineWaitsWhileTheNodeIsLogging(t *testing.T) {
 	log := &slowLogger{
 		DefaultLogger: discard, isIn: make(chan struct{}), goOn: make(chan struct{}),
 	}
@@ -287,7 +289,7 @@ func TestStorageIsUsedWhileANodeLogs(t *testing.T) {
 	go func() { stored <- node.storage.Append(rd.Entries) }()
 	select {
 	case err := <-stored:
-		t.Fatalf("it did not wait: %v", err)
+		t.Fatalf("the storage call returned %v without waiting for the logger", err)
 	case <-time.After(20 * time.Millisecond):
 	}
 	close(log.goOn)
@@ -297,7 +299,7 @@ func TestStorageIsUsedWhileANodeLogs(t *testing.T) {
 	must(t, node.Err())
 }
 
-func TestEntriesAreEqualToUpstreamsBytes(t *testing.T) {
+func TestReadyEntriesAreProtoEqualToThoseOfEtcdsRaft(t *testing.T) {
 	g := newGroup(t, 1, nil)
 	must(t, g.members[1].Campaign())
 	g.settle()

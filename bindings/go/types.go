@@ -6,8 +6,9 @@ import (
 	upstream "go.etcd.io/raft/v3"
 )
 
-// Plain data and interfaces are upstream's own types, so that values can be passed to packages
-// written for upstream, such as etcd's.
+// The plain data types and interfaces are aliases of the types in etcd's raft. Their values can
+// therefore be passed to any package that was written for etcd's raft, including the packages of
+// etcd itself.
 type (
 	// Ready is what to persist, send and apply. See [upstream.Ready].
 	Ready = upstream.Ready
@@ -21,13 +22,14 @@ type (
 	Status = upstream.Status
 	// BasicStatus is Status without progress and membership.
 	BasicStatus = upstream.BasicStatus
-	// StateType is a role.
+	// StateType is a node's Raft role, such as follower, candidate or leader.
 	StateType = upstream.StateType
 	// SnapshotStatus reports whether a snapshot was delivered.
 	SnapshotStatus = upstream.SnapshotStatus
-	// ReadOnlyOption says how reads are confirmed.
+	// ReadOnlyOption selects how the leader confirms a linearizable read: by a quorum or by its
+	// lease.
 	ReadOnlyOption = upstream.ReadOnlyOption
-	// ProgressType is the kind of member that a progress belongs to.
+	// ProgressType distinguishes a voter's replication progress from a learner's.
 	ProgressType = upstream.ProgressType
 	// CampaignType is the kind of a campaign.
 	CampaignType = upstream.CampaignType
@@ -41,7 +43,8 @@ type (
 	Logger = upstream.Logger
 	// DefaultLogger writes to a [log.Logger].
 	DefaultLogger = upstream.DefaultLogger
-	// TraceLogger is upstream's, for its TLA+ traces. This package does not write to it.
+	// TraceLogger is the interface through which etcd's raft writes TLA+ traces. This package does
+	// not write to it.
 	TraceLogger = upstream.TraceLogger
 	// TracingEvent is upstream's type for TLA+ trace events. This package does not use it.
 	TracingEvent = upstream.TracingEvent
@@ -57,7 +60,7 @@ const (
 // NoLimit means no limit in those fields of [Config] that count bytes.
 const NoLimit uint64 = math.MaxUint64
 
-// The roles.
+// The Raft roles that a node can have.
 const (
 	StateFollower     = upstream.StateFollower
 	StateCandidate    = upstream.StateCandidate
@@ -77,7 +80,7 @@ const (
 	ReadOnlyLeaseBased = upstream.ReadOnlyLeaseBased
 )
 
-// The kinds of member that a progress belongs to.
+// The values of ProgressType, for a voter and for a learner.
 const (
 	ProgressTypePeer    = upstream.ProgressTypePeer
 	ProgressTypeLearner = upstream.ProgressTypeLearner

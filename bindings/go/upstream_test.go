@@ -1,7 +1,7 @@
 package raft_test
 
-// Individual results that must equal upstream's. tests/peers/replace compares long sequences of
-// calls.
+// These tests check that individual results equal those of etcd's raft. tests/peers/replace
+// compares long sequences of calls.
 
 import (
 	"fmt"
@@ -47,7 +47,7 @@ func (f fixture) lead(t *testing.T) {
 	f.drain(t)
 }
 
-// expectSame makes the calls with upstream and with this package, and compares the results.
+// expectSame runs calls once with etcd's raft and once with this package, and compares the results.
 func expectSame(t *testing.T, members *pb.ConfState, calls func(fixture) any) {
 	t.Helper()
 	quiet := &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
@@ -71,7 +71,7 @@ func expectSame(t *testing.T, members *pb.ConfState, calls func(fixture) any) {
 
 var singleVoter = &pb.ConfState{Voters: []uint64{1}}
 
-func TestMembershipChangeIsLoggedWithItsZeroFields(t *testing.T) {
+func TestProposedConfChangeKeepsFieldsThatAreSetToZero(t *testing.T) {
 	expectSame(t, singleVoter, func(f fixture) any {
 		f.lead(t)
 		must(t, f.ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(),
@@ -98,7 +98,7 @@ func TestEntriesOfAnEmptyLogAreUnavailable(t *testing.T) {
 	})
 }
 
-func TestSnapshotHasTheMembershipAsGiven(t *testing.T) {
+func TestCreateSnapshotKeepsTheOrderOfTheGivenVoters(t *testing.T) {
 	expectSame(t, singleVoter, func(f fixture) any {
 		f.lead(t)
 		given := &pb.ConfState{Voters: []uint64{3, 1, 2}}
@@ -110,7 +110,7 @@ func TestSnapshotHasTheMembershipAsGiven(t *testing.T) {
 	})
 }
 
-func TestAppendOfCompactedEntriesKeepsThePayloads(t *testing.T) {
+func TestAppendingAnAlreadyCompactedEntryLeavesLaterEntriesIntact(t *testing.T) {
 	expectSame(t, singleVoter, func(f fixture) any {
 		f.lead(t)
 		must(t, f.Propose([]byte("kept")))
@@ -122,7 +122,7 @@ func TestAppendOfCompactedEntriesKeepsThePayloads(t *testing.T) {
 	})
 }
 
-func TestProposalFromTheNodeItselfMayMixKinds(t *testing.T) {
+func TestLocalProposalMayMixNormalAndConfChangeEntries(t *testing.T) {
 	expectSame(t, singleVoter, func(f fixture) any {
 		f.lead(t)
 		kind, data, err := pb.MarshalConfChange(&pb.ConfChange{NodeId: ref(uint64(2))})

@@ -9,7 +9,7 @@ import (
 
 // In etcd, a leader sends a Ready's messages before it writes the Ready. Other members send them
 // after the write.
-func TestLeaderSendsBeforeItWrites(t *testing.T) {
+func TestLeaderMaySendEntriesBeforeItPersistsThem(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	must(t, g.members[1].Campaign())
 	g.settle()
@@ -20,7 +20,8 @@ func TestLeaderSendsBeforeItWrites(t *testing.T) {
 		for _, m := range rd.Messages {
 			g.inboxes[m.GetTo()] = append(g.inboxes[m.GetTo()], m)
 		}
-		// The leader receives the followers' acknowledgements before its own write.
+		// Deliver the followers' acknowledgements to the leader before it has written the entries
+		// itself.
 		for _, id := range []uint64{2, 3} {
 			for _, m := range g.inboxes[id] {
 				must(t, g.members[id].Step(m))
@@ -57,8 +58,8 @@ func TestLeaderSendsBeforeItWrites(t *testing.T) {
 	}
 }
 
-// etcd's transport replaces a snapshot message by one whose data comes from another source, and the
-// sender reports the outcome.
+// This test imitates etcd's transport, which replaces the data of a snapshot message with data from
+// another source. The sender then reports whether the snapshot was delivered.
 func TestSnapshotDataMayBeSentOutOfBand(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	leader, late := g.members[1], g.members[3]
@@ -86,7 +87,8 @@ func TestSnapshotDataMayBeSentOutOfBand(t *testing.T) {
 	if state := leader.Status().Progress[3].State.String(); state != "StateProbe" {
 		t.Fatal(state)
 	}
-	// The next snapshot arrives, with data from a separate stream.
+	// Deliver the next snapshot. Set its data by hand, as if the data had been sent separately from
+	// the message.
 	snap := nextSnapshot(t, g)
 	snap.Snapshot.Data = []byte("the whole database")
 	must(t, late.Step(snap))
@@ -125,6 +127,6 @@ func nextSnapshot(t *testing.T, g *group) *pb.Message {
 			}
 		}
 	}
-	t.Fatal("no snapshot is sent")
+	t.Fatal("the leader did not send a snapshot")
 	return nil
 }

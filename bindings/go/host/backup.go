@@ -12,16 +12,16 @@ import (
 // no quorum, and includes the commands that this member has applied. [RestoreBackup] creates a new
 // cluster from it.
 //
-// If w has the method Flush() error, as a [bufio.Writer] does, it is called after each Write.
-// Closing w, and syncing a file, are left to the caller.
+// If w has the method Flush() error, as a [bufio.Writer] does, Backup calls Flush after each Write.
+// The caller is responsible for closing w and, if w is a file, for syncing it.
 //
-// The member stores a snapshot, and a thread of the host copies it while the group keeps running.
-// So w.Write must follow the rules for the methods of a [StateMachine]. Without a deadline,
-// [Options.Timeout] limits only the wait for the quorum. When ctx ends, Backup waits for a running
-// Write: w is never used after Backup has returned.
+// For a backup, this member stores a snapshot, and a thread of the host copies it to w while the
+// group keeps running. So w.Write must follow the same rules as the methods of a [StateMachine]. If
+// ctx has no deadline, [Options.Timeout] limits only the wait for a quorum, not the copying. When
+// ctx ends, Backup waits for a running Write: w is never used after Backup has returned.
 //
-// After an error, discard what was written. An error of w or of ctx is [ErrNotAccepted], and wraps
-// that error. The call can always be repeated.
+// If Backup fails, discard what was written to w. If w or ctx caused the failure, the error is
+// [ErrNotAccepted] and wraps their error. Backup is always safe to retry.
 func (g *Group) Backup(ctx context.Context, w io.Writer) (uint64, error) {
 	sink := capi.NewSink(ctx, w)
 	index, err := wait(ctx, g.host, func() *Pending[uint64] { return g.backup(w, sink) })
@@ -29,8 +29,9 @@ func (g *Group) Backup(ctx context.Context, w io.Writer) (uint64, error) {
 	return index, err
 }
 
-// BackupAsync is [Group.Backup] without waiting. w is in use until [Pending.Done] is closed, also
-// if a [Pending.Wait] has ended before. Unlike other calls, the backup fails once ctx has ended.
+// BackupAsync is [Group.Backup] without waiting. The backup may write to w until [Pending.Done] is
+// closed, even if [Pending.Wait] has returned earlier. If ctx ends while the backup is running, the
+// backup fails; other asynchronous calls are not cancelled this way.
 func (g *Group) BackupAsync(ctx context.Context, w io.Writer) *Pending[uint64] {
 	return g.backup(w, capi.NewSink(ctx, w))
 }
@@ -49,21 +50,23 @@ type Restored struct {
 	Index uint64
 }
 
-// RestoreBackup initializes a folder as the first member of a new cluster, from the output of
-// [Group.Backup]. It reads r to its end on this goroutine, and checks ctx between reads. The group
-// gets a new identity and a much higher term.
+// RestoreBackup initialises a data folder as the first member of a new cluster, from the output of
+// [Group.Backup]. It reads r to its end on the calling goroutine, and checks ctx between reads. The
+// restored group gets a new identity and a much higher term than the original.
 //
-// Call it only on the host with the lowest id in members, while that host is stopped; for more
-// groups, repeat it on the same folder. Then open this host, and open the other hosts on empty
-// folders: they join automatically. A [Durable] state machine starts with an empty database on
-// every host.
+// Call RestoreBackup only on the host with the lowest id in members, while that host is stopped. To
+// restore more groups, call it again with the same data folder. Then open this host, and open the
+// other hosts on empty data folders: they join automatically. A [Durable] state machine starts with
+// an empty database on every host.
 //
-// After a crash in this call, repeat it. That succeeds also if the first call was complete, as
-// long as the group has not run. With several groups, start the host only after the last call.
+// If the process crashes during RestoreBackup, call it again. That is safe even if the first call
+// had completed: the second call succeeds as long as the group has not run in between. When
+// restoring several groups, start the host only after all of them are restored.
 //
-// The error is [ErrMisuse] if the backup is damaged or truncated, if id or members are wrong, or if
-// the folder already has the group or belongs to another host. An error of r or of ctx is
-// [ErrNotAccepted], and wraps that error. These errors leave the folder unchanged.
+// RestoreBackup returns [ErrMisuse] if the backup is damaged or truncated, if id or members are
+// wrong, or if the data folder already has the group or belongs to another host. If r or ctx fails,
+// the error is [ErrNotAccepted] and wraps their error. These errors leave the data folder
+// unchanged.
 func RestoreBackup(ctx context.Context, r io.Reader, folder string, id uint64,
 	members map[uint64]string) (Restored, error) {
 	if r == nil {

@@ -11,15 +11,17 @@ import (
 // Codec encodes the commands and results of a [TypedMachine]. Both methods get a pointer to the
 // value, and are called from several goroutines at once.
 //
-// Equal values must have equal bytes if the program repeats commands, as with ProposeOnce.
+// If the application retries commands, as with ProposeOnce, the codec must encode equal values to
+// equal bytes.
 type Codec interface {
 	Marshal(value any) ([]byte, error)
 	Unmarshal(data []byte, value any) error
 }
 
-// CodecChooser is a [TypedMachine] with its own codec. The default codec is JSON that rejects
-// unknown fields, because a member that ignored a newer program's field would diverge. It omits the
-// zero fields of a command, so a new field stops no older member until it is used.
+// CodecChooser is a [TypedMachine] that supplies its own codec. Other state machines use the
+// default codec, JSON. The default codec rejects unknown fields: a member would diverge if it
+// ignored a field that a newer version of the application added. The default codec also omits a
+// command's zero fields, so older members keep working until a command actually sets a new field.
 type CodecChooser interface {
 	// Codec is called once, before the group is opened.
 	Codec() Codec
@@ -29,8 +31,9 @@ type strictJSON struct{}
 
 func (strictJSON) Marshal(value any) ([]byte, error) { return json.Marshal(value) }
 
-// commandJSON is strictJSON that omits zero fields. Results keep their zero fields, because members
-// compare the bytes of results.
+// commandJSON is the codec for commands. It is like strictJSON, but omits zero fields. Do not use
+// it for results. Members compare their results byte by byte, and members on earlier releases
+// include the zero fields. Equal results would then look different.
 type commandJSON struct{ strictJSON }
 
 func (commandJSON) Marshal(value any) ([]byte, error) {

@@ -11,29 +11,30 @@ import (
 var (
 	// ErrNotAccepted: the call had no effect and will have none. It is safe to retry.
 	ErrNotAccepted = errors.New("not accepted")
-	// ErrOutcomeUnknown: the command may have been applied, or may still be. Repeat it only in a
-	// [Session], or with its request id ([Group.ProposeOnce]).
+	// ErrOutcomeUnknown: the command may have been applied, or may be applied later. Retry it only
+	// in a [Session], or with its request id ([Group.ProposeOnce]).
 	ErrOutcomeUnknown = errors.New("the outcome is unknown")
-	// ErrCannotContinue: this process cannot continue, in this group or in all of them. Restart it
-	// when the cause is removed.
+	// ErrCannotContinue: this process cannot continue. The failure affects either this group or all
+	// groups of the host. Fix the cause, and then restart the process.
 	ErrCannotContinue = errors.New("this process cannot continue")
 	// ErrMisuse: the call was invalid and had no effect.
 	ErrMisuse = errors.New("wrong call")
 )
 
-// ErrRequestIDReused is the cause of an [ErrMisuse] when the id of [Group.ProposeOnce] was used for
-// another command. [errors.Is] finds both.
+// ErrRequestIDReused is the cause of an [ErrMisuse] when the request id passed to
+// [Group.ProposeOnce] was already used for a different command. [errors.Is] matches the returned
+// error with both ErrRequestIDReused and ErrMisuse.
 var ErrRequestIDReused = errors.New("the request id was used for another command")
 
 // Rejection is the error that [StateMachine.Apply] returns to reject a command, before it has
 // changed any state. The caller of Propose gets the same error: find it with [errors.As]. A read
-// also fails with a Rejection when [Querier.Query] or the read function panics, and so does a
-// retried request whose command was skipped ([Group.SkipCommand]).
+// fails with a Rejection when [Querier.Query] or the read function panics. A retried request fails
+// with a Rejection if its command was skipped with [Group.SkipCommand].
 type Rejection string
 
 func (r Rejection) Error() string { return string(r) }
 
-// Error is the error of a call.
+// Error describes why a call on a host or a group failed.
 type Error struct {
 	// Kind is one of ErrNotAccepted, ErrOutcomeUnknown, ErrCannotContinue and ErrMisuse.
 	Kind error
@@ -41,8 +42,8 @@ type Error struct {
 	Text string
 	// Silent lists the hosts that did not respond, if that caused the error.
 	Silent []uint64
-	// Cause is the error of the context, or of the stream of a backup, if that ended the call;
-	// or ErrRequestIDReused.
+	// Cause is the underlying error, if any. It is ErrRequestIDReused, or the error that ended the
+	// call: the context's error, or an error from a backup's writer or reader.
 	Cause error
 }
 
@@ -58,12 +59,13 @@ func (e *Error) Unwrap() []error {
 
 func misuse(text string) error { return &Error{Kind: ErrMisuse, Text: text} }
 
-// ended returns the error for a call whose context is done.
+// ended returns the error for a call whose context was cancelled or has expired.
 func ended(kind, cause error) error {
 	return &Error{Kind: kind, Text: kind.Error() + ": " + cause.Error(), Cause: cause}
 }
 
-// blameDeadline makes the host's error for a timed-out call wrap the context's error.
+// blameDeadline sets context.DeadlineExceeded as the cause of the error that the host returned for
+// a timed-out call.
 func blameDeadline(err error) {
 	failed, ok := err.(*Error)
 	if ok && failed.Cause == nil &&
@@ -108,6 +110,6 @@ func translate(err error) error {
 	case err == capi.ErrClosed:
 		return &Error{Kind: ErrCannotContinue, Text: err.Error()}
 	}
-	// The context had ended before the call began.
+	// Any other error comes from a context that was already done before the call began.
 	return ended(ErrNotAccepted, err)
 }

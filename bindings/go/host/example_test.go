@@ -19,7 +19,8 @@ type acquire struct {
 	For    time.Duration
 }
 
-// lease has one holder at a time. The result of a command is a fencing token.
+// lease is a state machine for a lease that has one holder at a time. The result of a command is a
+// fencing token.
 type lease struct {
 	Holder string
 	Until  time.Time
@@ -56,7 +57,7 @@ func useLease(ctx context.Context, folder string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := group.WaitForNewer(ctx, token); err != nil { // The lease expires.
+	if _, err := group.WaitForNewer(ctx, token); err != nil { // Wait for the lease to expire.
 		return err
 	}
 	holder, err := host.ReadTyped(ctx, group, func(l *lease) (string, error) {

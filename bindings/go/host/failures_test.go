@@ -30,12 +30,12 @@ func (j *journal) has(text string) bool {
 	return strings.Contains(j.text.String(), text)
 }
 
-// fillUntil proposes commands to a host that takes snapshots, until its log output contains all
-// texts.
+// fillUntil opens a host that takes frequent snapshots, and proposes commands until the host's log
+// output contains every string in texts.
 func fillUntil(t *testing.T, path string, machine StateMachine, texts ...string) (*Host, *Group) {
 	t.Helper()
 	log, options := &journal{}, alone()
-	// A snapshot that failed is tried again after Timeout.
+	// Use a short Timeout, because the host waits that long before it retries a failed snapshot.
 	options.SnapshotEntries, options.Timeout = 5, time.Second
 	options.Logger = slog.New(slog.NewTextHandler(log, nil))
 	h, group := open(t, path, options, machine)
@@ -44,15 +44,16 @@ func fillUntil(t *testing.T, path string, machine StateMachine, texts ...string)
 	for _, text := range texts {
 		for !log.has(text) {
 			if _, err := group.Propose(ctx, []byte("12345678")); err != nil {
-				t.Fatalf("no %q in the log: %v", text, err)
+				t.Fatalf("proposal failed while waiting for %q in the log output: %v", text, err)
 			}
 		}
 	}
 	return h, group
 }
 
-// arrays passes slices of its own arrays to the host. The struct also holds a Go pointer, which
-// cgo's pointer checks would reject.
+// arrays is a state machine that returns slices of arrays inside its own struct. The struct also
+// holds a Go pointer, so cgo's pointer checks would reject those slices if they were passed to C as
+// void pointers.
 type arrays struct {
 	pointer *int
 	value   [8]byte
@@ -81,7 +82,7 @@ func TestStateMachineMayReturnSlicesOfItsOwnArrays(t *testing.T) {
 	}
 }
 
-// broken fails in the method that it names, with an error or a panic.
+// broken is a state machine in which one method, selected by name, returns an error or panics.
 type broken struct {
 	list
 	method string
@@ -108,7 +109,7 @@ func (b *broken) Freeze() func(io.Writer) error {
 	return func(io.Writer) error { return b.pass("SaveFrozen") }
 }
 
-// brokenDurable is broken with a durable state.
+// brokenDurable extends the failing state machine (type broken) with the methods of Durable.
 type brokenDurable struct{ broken }
 
 func (b *brokenDurable) Persist([]byte) error       { return b.pass("Persist") }
@@ -175,7 +176,8 @@ func TestCloseReportsAHangingStateMachineMethod(t *testing.T) {
 	}
 	close(mayReturn)
 	<-answered
-	// The host finishes closing by itself.
+	// Once the state machine's method has returned, the host finishes closing in the background,
+	// and its data folder can be opened again.
 	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
 		again, err := Open(path, alone())
 		if err == nil {
@@ -188,7 +190,7 @@ func TestCloseReportsAHangingStateMachineMethod(t *testing.T) {
 	}
 }
 
-func TestCloseFailsPendingCallsAndCallsFromCallbacks(t *testing.T) {
+func TestClosingTheHostEndsPendingCallsEvenWhileACallbackRuns(t *testing.T) {
 	options := alone()
 	options.Members[2] = "127.0.0.1:1"
 	groups, told := make(chan *Group, 1), make(chan struct{})
@@ -197,7 +199,9 @@ func TestCloseFailsPendingCallsAndCallsFromCallbacks(t *testing.T) {
 		first.Do(func() {
 			group := <-groups
 			close(told)
-			// Until Close has begun, these calls fail with ErrMisuse because they would deadlock.
+			// Block the event callback until Close has begun. To detect that moment, poll with
+			// Read: until Close begins, a Read from this callback fails with ErrMisuse, because it
+			// would deadlock.
 			for err := ErrMisuse; errors.Is(err, ErrMisuse); time.Sleep(time.Millisecond) {
 				_, err = group.Read(context.Background(), nil)
 			}
@@ -208,7 +212,8 @@ func TestCloseFailsPendingCallsAndCallsFromCallbacks(t *testing.T) {
 	<-told
 	removed := make(chan error)
 	go func() { removed <- group.RemoveMember(context.Background(), 2) }()
-	// After this sleep the call is most likely waiting. The result is the same if it starts later.
+	// After this sleep, the call is most likely already pending. The test also passes if the call
+	// starts only after Close.
 	time.Sleep(100 * time.Millisecond)
 	if err := h.Close(); err != nil {
 		t.Error(err)
@@ -256,7 +261,7 @@ func logged() (Options, *journal) {
 	return options, log
 }
 
-func TestAReadWithoutAQuerierIsABarrierAndWarnsOfAQuery(t *testing.T) {
+func TestReadWithoutAQuerierReturnsNothingAndWarnsIfAQueryIsGiven(t *testing.T) {
 	options, log := logged()
 	_, group := open(t, t.TempDir(), options, struct{ StateMachine }{&list{}})
 	for _, query := range []string{"", "count"} {
@@ -267,7 +272,7 @@ func TestAReadWithoutAQuerierIsABarrierAndWarnsOfAQuery(t *testing.T) {
 	}
 }
 
-func TestDurationsWithoutAUnitAreLoggedAndANilStateMachineIsRefused(t *testing.T) {
+func TestSuspiciouslySmallTimeoutsAreLogged(t *testing.T) {
 	options, log := logged()
 	options.Timeout, options.ElectionTimeout = -time.Second, 500
 	if _, _, err := Start(t.TempDir(), options, nil); !errors.Is(err, ErrMisuse) {

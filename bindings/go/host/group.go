@@ -9,33 +9,36 @@ import (
 
 // Group is a replicated state machine. Closing its host closes it too.
 //
-// Each call ends when its context is done. The [Error] then tells whether the command may have been
-// applied. After a deadline, a call waits another 10% of its timeout, at most 200 ms, for the host
-// to report the cause. Each call also has an Async form, which copies its arguments and returns a
-// [Pending] at once.
+// Each call on a Group ends when its context is done. The [Error] then reports whether the command
+// may have been applied. If the context ends by its deadline, the call waits a little longer, so
+// that the host can report why it timed out. This extra wait is 10% of the call's timeout, and at
+// most 200 ms. Each call also has an Async form, which copies its arguments and returns a [Pending]
+// at once.
 type Group struct {
 	host     *capi.Host
 	group    *capi.Group
 	locality capi.Locality
-	// noQuerier is nil if the state machine implements Querier.
+	// noQuerier logs a warning when a query is sent to a state machine that does not implement
+	// Querier. It is nil if the state machine implements Querier.
 	noQuerier *queryWarning
 }
 
 // NewGroup is a group for [Host.Groups] to open.
 type NewGroup struct {
-	// ID is above zero.
+	// ID identifies the group. It must be above zero.
 	ID      uint64
 	Machine StateMachine
-	// Members has the group's own first members and their addresses, the same on all its hosts.
-	// Default: [Options.Members].
+	// Members lists this group's initial members and their addresses. It must be the same on all
+	// hosts of the group. Default: [Options.Members].
 	Members map[uint64]string
 }
 
 // Group opens a group with its state machine; id is above zero. It blocks until the state is
 // restored, but does not wait for a leader.
 //
-// Each call needs a new state machine, because the log is applied to it. Reusing a state machine of
-// an open or closed group logs a warning.
+// Pass a new state machine each time a group is opened, because the host applies the group's log to
+// the state machine. The host logs a warning if the state machine was passed to any group before,
+// even to one that is now closed.
 func (h *Host) Group(id uint64, machine StateMachine) (*Group, error) {
 	groups, err := h.Groups(NewGroup{ID: id, Machine: machine})
 	if err != nil {
@@ -44,8 +47,8 @@ func (h *Host) Group(id uint64, machine StateMachine) (*Group, error) {
 	return groups[0], nil
 }
 
-// Groups opens groups, all or none, and returns them in the same order. They share their syncs, so
-// this is much faster than a call of [Host.Group] for each.
+// Groups opens several groups and returns them in the order given. Either all are opened or none.
+// The groups share their disk syncs, so this is much faster than calling [Host.Group] for each.
 func (h *Host) Groups(groups ...NewGroup) ([]*Group, error) {
 	list := make([]capi.NewGroup, len(groups))
 	for i, group := range groups {
@@ -82,11 +85,12 @@ func (g *Group) ProposeAsync(ctx context.Context, command []byte) *Pending[[]byt
 }
 
 // ProposeOnce is [Group.Propose] for a command with a request id of 1 to 128 bytes that the client
-// chose. The command is applied exactly once: a repetition on any member returns the first result,
-// for [Options.RequestWindow]. So the call can be repeated after [ErrOutcomeUnknown].
+// chose. The command is applied exactly once: within [Options.RequestWindow], a retry on any member
+// returns the first result. So it is safe to retry after [ErrOutcomeUnknown].
 //
-// The error is [ErrMisuse] and [ErrRequestIDReused] if the id was used with another command, and
-// [ErrNotAccepted] for a new id while the table of ids is full ([Options.MaxRequestBytes]).
+// If the request id was used with a different command, the error matches both [ErrMisuse] and
+// [ErrRequestIDReused]. A new id fails with [ErrNotAccepted] while the group's table of request ids
+// is full ([Options.MaxRequestBytes]).
 func (g *Group) ProposeOnce(ctx context.Context, id string, command []byte) ([]byte, error) {
 	return wait(ctx, g.host, func() *Pending[[]byte] {
 		return g.ProposeOnceAsync(ctx, id, command)
@@ -109,7 +113,8 @@ func (g *Group) SnapshotAsync(ctx context.Context) *Pending[uint64] {
 }
 
 // WaitUntilSafeToStop waits until the other voters form a live, up-to-date majority, so that
-// stopping this member does not lose the quorum. At its deadline the error is [ErrNotAccepted].
+// stopping this member does not lose the quorum. If the deadline passes first, it returns
+// [ErrNotAccepted].
 func (g *Group) WaitUntilSafeToStop(ctx context.Context) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] {
 		return g.WaitUntilSafeToStopAsync(ctx)
@@ -117,7 +122,8 @@ func (g *Group) WaitUntilSafeToStop(ctx context.Context) error {
 	return err
 }
 
-// WaitUntilSafeToStopAsync is [Group.WaitUntilSafeToStop] without waiting.
+// WaitUntilSafeToStopAsync starts [Group.WaitUntilSafeToStop] and returns at once. The returned
+// [Pending] delivers the outcome.
 func (g *Group) WaitUntilSafeToStopAsync(ctx context.Context) *Pending[struct{}] {
 	return withoutData(g.group.WaitUntilSafeToStop(ctx).ReadOnly())
 }
@@ -136,9 +142,9 @@ func (g *Group) CloseAsync(ctx context.Context) *Pending[struct{}] {
 	return withoutData(g.group.Close(ctx))
 }
 
-// Delete is [Group.Close], and also permanently deletes this host's data of the group. Remove the
-// host from the group first, unless all members delete it. This host never founds a group with this
-// id again: if it opens one, it waits to be added.
+// Delete is like [Group.Close], but also permanently deletes this host's data of the group. Remove
+// the host from the group first, unless all members delete the group. This host will never
+// bootstrap a group with this id again: if it opens the id later, it waits to be added as a member.
 func (g *Group) Delete(ctx context.Context) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.DeleteAsync(ctx) })
 	return err

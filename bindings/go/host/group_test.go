@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestGroupsThatOpenTogetherHaveTheirOwnStates(t *testing.T) {
+func TestGroupsOpenedInOneCallHaveSeparateStates(t *testing.T) {
 	var list []NewTypedGroup[*bank]
 	for id := range uint64(20) {
 		list = append(list, NewTypedGroup[*bank]{ID: id + 1, Machine: newBank()})
@@ -69,7 +69,7 @@ func TestAClosedGroupCanOnlyBeDeleted(t *testing.T) {
 	}
 }
 
-func TestLeadReturnsAfterItsTaskWhenTheContextOrTheHostEnds(t *testing.T) {
+func TestLeadWaitsForItsTaskWhenTheContextEndsOrTheHostCloses(t *testing.T) {
 	for _, wanted := range []error{context.Canceled, ErrCannotContinue} {
 		h, group := open(t, t.TempDir(), alone(), &list{})
 		ctx, cancel := context.WithCancel(t.Context())
@@ -85,12 +85,13 @@ func TestLeadReturnsAfterItsTaskWhenTheContextOrTheHostEnds(t *testing.T) {
 		})
 		cancel()
 		if !errors.Is(err, wanted) || len(terms) != 1 || terms[0] == 0 {
-			t.Errorf("%v, tasks in the terms %v; wanted %v and one task", err, terms, wanted)
+			t.Errorf("Lead returned %v and ran tasks in terms %v; wanted %v and one task",
+				err, terms, wanted)
 		}
 	}
 }
 
-func TestLeadStartsATaskThatHasFailedAgainInALaterTerm(t *testing.T) {
+func TestAFailedLeaderTaskRunsAgainInALaterTerm(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -102,7 +103,8 @@ func TestLeadStartsATaskThatHasFailedAgainInALaterTerm(t *testing.T) {
 		cancel()
 	})
 	if !errors.Is(err, context.Canceled) || len(terms) != 2 || terms[1] <= terms[0] {
-		t.Errorf("%v, tasks in the terms %v; wanted two rising terms", err, terms)
+		t.Errorf("Lead returned %v and ran tasks in terms %v; wanted two increasing terms",
+			err, terms)
 	}
 }
 
@@ -123,7 +125,7 @@ func TestCancelledReadsFreeTheirSlots(t *testing.T) {
 	}
 }
 
-// expiring is a bank with a timer that clears Ada's account immediately.
+// expiring is the bank state machine with a timer that immediately clears the account "ada".
 type expiring struct {
 	*bank
 	// fault selects the method that fails.
@@ -148,7 +150,7 @@ func (e expiring) OnDeadline(At) error {
 	return nil
 }
 
-func TestATypedMachineHasTimers(t *testing.T) {
+func TestTimersFireInATypedStateMachine(t *testing.T) {
 	group := openTyped(t, expiring{bank: newBank()})
 	returns(t, 1.0)(group.Propose(t.Context(), deposit{"ada", 1}))
 	returns(t, uint64(2))(group.WaitForNewer(t.Context(), 1))
@@ -168,7 +170,7 @@ func TestAFailingTimerStopsTheMember(t *testing.T) {
 	}
 }
 
-func TestDeadlineIsRoundedUpAndNeverBecomesUnlimited(t *testing.T) {
+func TestTimerDeadlineRoundsUpToMicrosecondsAndZeroMeansUnset(t *testing.T) {
 	for deadline, wanted := range map[time.Time]uint64{
 		{}: 0, time.Unix(0, 0): 1, time.Unix(-5, 0): 1, time.Unix(1, 0): 1_000_000,
 		time.Unix(1, 1): 1_000_001, time.Unix(1<<60, 0): math.MaxInt64,
@@ -182,8 +184,9 @@ func TestAnAsynchronousCallAllocatesOnce(t *testing.T) {
 	group, release := held(t, machine, machine)
 	defer release()
 	ctx, command := context.Background(), []byte("x")
-	// AllocsPerRun rounds down, which hides the occasional growth of the call table.
+	// AllocsPerRun rounds its average down, so the occasional growth of the table of pending calls
+	// does not count.
 	if count := testing.AllocsPerRun(1000, func() { group.ProposeAsync(ctx, command) }); count > 1 {
-		t.Errorf("%v allocations for each call", count)
+		t.Errorf("%v allocations per call, want at most 1", count)
 	}
 }

@@ -1,16 +1,18 @@
 // Package host turns a state machine into a replicated service.
 //
-// A program supplies a [StateMachine], a folder, its id and the initial members. The host does the
-// rest: the log on disk, the network, elections, snapshots, restarts. Programs that bring their own
-// storage and network use the parent package instead.
+// The application supplies a [StateMachine], a data folder, the host's id and the initial members.
+// The host does the rest: the log on disk, the network, elections, snapshots, restarts.
+// Applications that bring their own storage and network use the parent package instead.
 //
 //	h, group, err := host.Start("data", host.Options{ID: 1, Members: members}, &counter{})
 //	answer, err := group.Propose(ctx, []byte("add 1"))
 //
-// With [OpenTyped] and [ReadTyped], commands, results and reads have the program's own types.
+// With [OpenTyped] and [ReadTyped], commands, results and reads use the application's own Go types
+// instead of bytes.
 //
-// A thread of the host occupies one of Go's processors while it works or waits in C. On a machine
-// with few cores and little other work, setting GOMAXPROCS two above its default raises throughput.
+// Each of the host's threads occupies one of the Go scheduler's processors while it runs or waits
+// in C code. On a machine with few cores and little other work, raising GOMAXPROCS by two above its
+// default increases throughput.
 //
 // The package needs cgo, and a libraftcore that includes the host, as the default build does.
 package host
@@ -32,20 +34,21 @@ import (
 type Options struct {
 	// ID identifies this host. It is above zero, and unique among the hosts of its groups.
 	ID uint64
-	// Members has the initial members and their addresses, the same on all hosts. A host that is
-	// not among them waits until a member adds it.
+	// Members lists the initial members and their addresses. It must be the same on all hosts. A
+	// host that is not listed waits until a member adds it.
 	Members map[uint64]string
 	// Listen is the address to listen on. Default: this host's address in Members.
 	Listen string
-	// Address is the address at which other hosts reach this host. Default: the listen address; if
-	// that is a wildcard, this host's address in Members or the address that it was added with.
+	// Address is the address at which other hosts reach this host. The default is the listen
+	// address. If the listen address is a wildcard, the default is this host's address in Members,
+	// or the address given when the host was added.
 	Address string
 	// Timeout limits calls whose context has no deadline. Default: 10 s.
 	Timeout time.Duration
 	// ElectionTimeout is the minimum time without a leader before an election begins. Default: 1 s.
 	ElectionTimeout time.Duration
-	// SnapshotBytes is the log size that triggers a snapshot. If the last snapshot was larger, its
-	// size is the threshold instead. Default: 64 MiB.
+	// SnapshotBytes is the log size that triggers a snapshot. If the last snapshot was larger than
+	// SnapshotBytes, that snapshot's size is the threshold. Default: 64 MiB.
 	SnapshotBytes uint64
 	// SnapshotEntries is the number of entries that triggers a snapshot, whatever their size.
 	// Default: 1,000,000.
@@ -56,41 +59,44 @@ type Options struct {
 	MaxWaitingBytes uint64
 	// SegmentBytes is the size of a log file. Default: 16 MiB.
 	SegmentBytes uint64
-	// ReserveBytes is the disk space that the log reserves for when the disk is full. Default: 16
-	// MiB.
+	// ReserveBytes is the disk space that the log reserves for when the disk is full.
+	// Default: 16 MiB.
 	ReserveBytes uint64
 	// MemoryBytes is how much memory recent entries may take. Default: 64 MiB.
 	MemoryBytes uint64
-	// TLS encrypts all connections. Without it, this host connects only to hosts on the same
+	// TLS encrypts all connections. Without it, this host communicates only with hosts on the same
 	// machine.
 	TLS *TLS
 	// AllowUnencryptedNetwork lets the host use a network without encryption or authentication.
 	AllowUnencryptedNetwork bool
 	// Logger receives a line about each event. Default: slog.Default().
 	Logger *slog.Logger
-	// OnEvent receives events about leaders, members, snapshots and faults. If it is slow, it gets
-	// only the latest events. It must not call [runtime.Goexit]: see [StateMachine].
+	// OnEvent receives events about leaders, members, snapshots and faults. If the function is
+	// slow, it gets only the latest events. It must not call [runtime.Goexit]: see [StateMachine].
 	OnEvent func(Event)
-	// FirstStart says whether this host founds its groups or joins them.
+	// FirstStart selects whether this host bootstraps new groups or waits to be added to existing
+	// ones.
 	FirstStart FirstStart
 	// Cluster is the name of the cluster, at most 255 bytes. Hosts with different names reject each
 	// other; a host without a name accepts any. The name is not stored.
 	Cluster string
-	// Metadata has up to 1,024 bytes that every member shows in its [Status] for this host, such as
-	// the address of its HTTP server.
+	// Metadata is up to 1,024 bytes of information about this host, such as the address of its HTTP
+	// server. Every member shows it in its [Status].
 	Metadata string
 	// BalanceLeaders spreads the leaders of the groups evenly over the hosts that are up.
 	BalanceLeaders bool
-	// PersistInterval says how often a [Durable] state machine persists what it has applied.
-	// Default: only with snapshots, and when its group is closed.
+	// PersistInterval is how often a [Durable] state machine persists the commands it has applied.
+	// By default it persists only when a snapshot is taken and when its group is closed.
 	PersistInterval time.Duration
-	// RequestWindow is how long a group remembers an id of [Group.ProposeOnce]. Default: 10 min.
+	// RequestWindow is how long a group remembers a request id passed to [Group.ProposeOnce].
+	// Default: 10 min.
 	RequestWindow time.Duration
-	// MaxRequestBytes limits the memory of those ids and their results, for each group. Default:
-	// 64 MiB.
+	// MaxRequestBytes limits the memory that each group uses to remember the request ids and
+	// results of [Group.ProposeOnce]. Default: 64 MiB.
 	MaxRequestBytes uint64
-	// DisableControl keeps the tool raftcore from reaching this host. By default it can, through a
-	// local socket, for users who may write the folder.
+	// DisableControl prevents the raftcore command-line tool from connecting to this host. By
+	// default, users with write access to the data folder can connect with the tool through a local
+	// socket.
 	DisableControl bool
 	// SingleThread runs all state machines and their read functions on one OS thread for as long as
 	// the host is open. They can then share data without a lock, and use a C library that is bound
@@ -99,20 +105,21 @@ type Options struct {
 	SingleThread bool
 }
 
-// FirstStart selects what a host does when it opens a group for the first time with this folder.
-// Later starts ignore it.
+// FirstStart selects what a host does when it opens a group for the first time, that is, when its
+// data folder has never held a member of that group. Later starts ignore the setting.
 type FirstStart int32
 
 const (
-	// FirstStartAuto founds the group if Members names this host, and otherwise waits to be added.
-	// A founder may have lost its disk, so it first waits 2.5 election timeouts for members of an
-	// existing group to connect.
+	// FirstStartAuto bootstraps the group if Members lists this host, and otherwise waits to be
+	// added. An empty data folder may also mean that the host has lost its disk. So before it
+	// bootstraps, the host waits 2.5 election timeouts for members of an existing group to connect.
 	FirstStartAuto FirstStart = iota
-	// FirstStartFound founds the group without that wait. Pass it for the cluster's very first
-	// start only.
+	// FirstStartFound bootstraps (founds) the group immediately. Unlike FirstStartAuto, it does not
+	// wait for members of an existing group to connect. Pass it only for the cluster's very first
+	// start.
 	FirstStartFound
-	// FirstStartJoin never founds a group, and waits to be added. It is the safe choice for every
-	// start after the cluster's first.
+	// FirstStartJoin never bootstraps a group: the host waits to be added. It is the safe choice
+	// for every start after the cluster's first.
 	FirstStartJoin
 )
 
@@ -120,22 +127,22 @@ const (
 type TLS struct {
 	// Authority is the file with the certificates of the authority that all hosts trust.
 	Authority string
-	// Certificate is the file with this host's certificate, issued for the name or IP address in
-	// its address.
+	// Certificate is the file with this host's certificate, which must be issued for the DNS name
+	// or IP address in the host's address.
 	Certificate string
 	// Key is the file with the certificate's private key.
 	Key string
 }
 
-// Host is a process of a replicated service: one folder, one address, any number of groups. Its
-// methods, and those of its groups, may be called from any goroutine.
+// Host is one process of a replicated service. It has one data folder, one address and any number
+// of groups. Its methods, and those of its groups, may be called from any goroutine.
 type Host struct {
 	host      *capi.Host
 	logger    *slog.Logger
 	inspector *inspector
 }
 
-// Open opens a host on a folder, which is created if it does not exist.
+// Open opens a host on the data folder at path, which is created if it does not exist.
 func Open(path string, options Options) (*Host, error) {
 	logger := options.Logger
 	if logger == nil {
@@ -178,8 +185,8 @@ func Open(path string, options Options) (*Host, error) {
 	return &Host{opened, logger, &inspector{logger: logger}}, nil
 }
 
-// warnOfDuration logs a warning for a duration below the library's resolution of a millisecond. It
-// is not an error, because released versions accept such values.
+// warnOfDuration logs a warning for a duration below the library's resolution of a millisecond.
+// Such a duration is not an error, because earlier raftcore releases accept it.
 func warnOfDuration(logger *slog.Logger, name string, value time.Duration) {
 	if value != 0 && value < time.Millisecond {
 		logger.Warn(fmt.Sprintf("Options.%s is %v, which is less than a millisecond and is not "+
@@ -207,12 +214,13 @@ func Start(path string, options Options, machine StateMachine) (*Host, *Group, e
 	return h, group, nil
 }
 
-// Close transfers leadership to other members, for two election timeouts at most, and closes the
-// host. Pending calls fail. After Close has returned nil, no state machine method and no OnEvent
-// runs any more. If such a callback hangs, Close returns an error with [ErrCannotContinue].
+// Close first spends at most two election timeouts on transferring leadership to other members, and
+// then closes the host. Pending calls fail. Once Close has returned nil, no state machine method or
+// OnEvent callback runs. If one of them hangs, Close returns an error with [ErrCannotContinue].
 //
-// A Close that begins during another Close waits for it, and has the same result. A Close that
-// begins afterwards does nothing, and returns an error with [ErrCannotContinue].
+// If Close is called while another Close is running, it waits for that call and returns the same
+// result. If Close is called after the host has closed, it does nothing and returns an error with
+// [ErrCannotContinue].
 func (h *Host) Close() error { return translate(h.host.Close()) }
 
 // Address returns where the host listens, as address:port.
@@ -258,14 +266,14 @@ type MetricValues struct {
 	LogSegments uint64
 	// LogBytesInMemory is how much memory recent entries take.
 	LogBytesInMemory uint64
-	// IsSpaceShort is true when the disk is full except for the reserve, so that writes are
-	// rejected.
+	// IsSpaceShort is true when the disk is full except for the space reserved by
+	// [Options.ReserveBytes]. Writes are then rejected.
 	IsSpaceShort bool
 	// CertificateDays is the number of days until the certificate in use, or an intermediate one,
 	// expires. It is negative after the expiry, and zero without TLS.
 	CertificateDays float64
-	// AuthorityDays is the number of days until the first certificate in the authority's file
-	// expires.
+	// AuthorityDays is the number of days until the earliest expiry of a certificate in the CA
+	// file, [TLS.Authority].
 	AuthorityDays float64
 }
 
@@ -283,10 +291,11 @@ type Event struct {
 	Group uint64
 	// Host is the host that the event concerns, if any.
 	Host uint64
-	// Number is the term of a leader, or the last entry in a snapshot.
+	// Number is the leader's term in an EventLeader, or the index of the snapshot's last entry in
+	// an EventSnapshot.
 	Number uint64
-	// Hosts lists the voters, or the hosts that a group waits for. Learners lists the members that
-	// are catching up.
+	// Depending on Kind, Hosts lists the group's voters or the hosts that the group is waiting for.
+	// Learners lists the members that are catching up.
 	Hosts, Learners []uint64
 	Text            string
 }
@@ -302,13 +311,14 @@ const (
 	EventMembers
 	// EventSnapshot: a snapshot was created, sent or received.
 	EventSnapshot
-	// EventWaitsForFounders: a group waits for hosts before its first start.
+	// EventWaitsForFounders: a new group cannot start yet, because it is waiting for some of its
+	// initial members.
 	EventWaitsForFounders
 	// EventConnection: a host became unreachable, or reachable again.
 	EventConnection
 	// EventWarning: an error occurred that the host can recover from.
 	EventWarning
-	// EventStopped: this process cannot continue in a group.
+	// EventStopped: this process cannot continue to serve a group.
 	EventStopped
 )
 

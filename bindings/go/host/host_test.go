@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// list stores each command as a line, and returns the number of earlier commands.
+// list is a state machine that stores each command as a line, and returns the number of earlier
+// commands.
 type list struct {
 	lines    []string
 	at       At
@@ -161,26 +162,26 @@ func TestCallFailsWhenItsContextIsDone(t *testing.T) {
 		t.Errorf("an ended context: %v", err)
 	}
 	if _, err := group.Propose(running, []byte("inside")); !errors.Is(err, ErrOutcomeUnknown) {
-		t.Errorf("a context that ends: %v", err)
+		t.Errorf("context cancelled during Apply: got %v, want ErrOutcomeUnknown", err)
 	}
 	short, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 	defer cancel()
 	_, err = group.Read(short, nil)
 	if !errors.Is(err, ErrNotAccepted) && !errors.Is(err, ErrOutcomeUnknown) {
-		t.Errorf("a context whose deadline passes: %v", err)
+		t.Errorf("expired deadline: got %v, want ErrNotAccepted or ErrOutcomeUnknown", err)
 	}
 	close(mayReturn)
-	// This call reuses the slot of the abandoned call.
+	// This proposal reuses the result slot of the call that the test abandoned earlier.
 	propose(t, group, "b", "2")
 	read(t, group, "a inside b")
 }
 
-func TestCallThatCompletesImmediatelyReturnsItsResult(t *testing.T) {
+func TestCallThatFailsImmediatelyReturnsItsError(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	for range 3 {
 		_, err := group.Propose(context.Background(), make([]byte, 4<<20+1))
 		if !errors.Is(err, ErrMisuse) || !strings.Contains(err.Error(), "limit") {
-			t.Errorf("a command that is too long: %v", err)
+			t.Errorf("oversized command: got %v, want ErrMisuse that names the limit", err)
 		}
 	}
 }
@@ -250,7 +251,8 @@ func TestASessionAppliesACommandOnce(t *testing.T) {
 	read(t, group, "a")
 }
 
-// frozen implements Freezer.
+// frozen is a list state machine that implements Freezer, and counts the snapshots written from its
+// copies.
 type frozen struct {
 	list
 	saves atomic.Int32
@@ -279,7 +281,8 @@ func TestRestartRestoresTheStateFromASnapshot(t *testing.T) {
 		for i := range 30 {
 			propose(t, group, strings.Repeat("x", 10_000), fmt.Sprint(i))
 		}
-		// Close does not wait for a frozen state that is being written.
+		// Wait until the snapshot is stored, because Close does not wait for a snapshot that is
+		// being written in the background.
 		select {
 		case <-stored:
 		case <-time.After(time.Minute):
@@ -294,7 +297,7 @@ func TestRestartRestoresTheStateFromASnapshot(t *testing.T) {
 		}
 	}
 	if freezer.saves.Load() == 0 {
-		t.Error("the frozen state was not written")
+		t.Error("the function that Freeze returned never wrote a snapshot")
 	}
 }
 
@@ -307,7 +310,7 @@ type durable struct {
 func (d *durable) Persist(mark []byte) error  { d.mark = mark; return nil }
 func (d *durable) Persisted() ([]byte, error) { return d.mark, nil }
 
-func TestADurableStateIsNotAppliedAgain(t *testing.T) {
+func TestRestartDoesNotReapplyCommandsToADurableStateMachine(t *testing.T) {
 	path, machine := t.TempDir(), &durable{}
 	for start := range 2 {
 		h, group := open(t, path, alone(), machine)
@@ -319,13 +322,13 @@ func TestADurableStateIsNotAppliedAgain(t *testing.T) {
 	}
 }
 
-func TestMembershipCallsAndInvalidArguments(t *testing.T) {
+func TestMembershipCallsWorkAndInvalidArgumentsAreRejected(t *testing.T) {
 	path := t.TempDir()
 	if _, err := Open(path, Options{}); !errors.Is(err, ErrMisuse) {
 		t.Errorf("no id: %v", err)
 	}
 	if _, err := Open("a\x00b", alone()); !errors.Is(err, ErrMisuse) {
-		t.Errorf("a path with a zero byte: %v", err)
+		t.Errorf("path with a zero byte: got %v, want ErrMisuse", err)
 	}
 	for _, wrong := range []Options{{FirstStart: 3}, {Cluster: "a\x00b"}} {
 		wrong.ID, wrong.Members = 1, alone().Members
@@ -354,7 +357,7 @@ func TestMembershipCallsAndInvalidArguments(t *testing.T) {
 	short, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
 	if err := group.TransferLeadership(short, 7); err == nil {
-		t.Error("a host that is not a member is the leader")
+		t.Error("transferring leadership to a non-member succeeded")
 	}
 	_ = h.Close()
 	if recovered, err := RecoverLostQuorum(path); err != nil || len(recovered) != 0 {

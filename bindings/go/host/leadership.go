@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// watchTimeout is long so that a group at rest costs nothing.
+	// watchTimeout is the timeout of each WatchLeadership call. It is long so that watching an idle
+	// group costs nothing.
 	watchTimeout = time.Minute
 	// watchInterval is the minimum time between retries of a watch that was not accepted.
 	watchInterval = 10 * time.Millisecond
@@ -18,20 +19,22 @@ const (
 // the leader and its state is up to date, and cancels the task's context when the leadership ends.
 // A task starts at most once per term, and only after the previous task has returned.
 //
-// A task that cannot continue on this member calls [runtime.Goexit]. The member then logs a
-// warning, and transfers leadership or begins a new term, so that the task starts again. A panic
-// ends the process, as in any goroutine.
+// A task that cannot continue on this member should call [runtime.Goexit]. The member then logs a
+// warning, and transfers leadership or begins a new term, so that the task starts again. A panic in
+// a task ends the process, as in any goroutine.
 //
-// A member learns late that it no longer leads, so tasks of two members can overlap. Pass term to
-// other systems as a fencing token: a later leader has a higher one.
+// A deposed leader notices its loss of leadership only after a delay, so the tasks of two members
+// can overlap. Pass term to external systems as a fencing token: a later leader has a higher term.
 //
-// Lead blocks until ctx or the group ends and the task has returned. The error says which ended.
+// Lead blocks until ctx is done or the group has ended, and then waits for the task to return. The
+// returned error shows which of the two happened.
 func (g *Group) Lead(ctx context.Context, task func(ctx context.Context, term uint64)) error {
 	if task == nil {
 		return misuse("the task is nil")
 	}
 	for {
-		// Query again after each task: the leadership can change again while a task is ending.
+		// Query the leadership afresh after each task, because it can change again while the task
+		// is shutting down.
 		term, err := g.nextLeadership(ctx, 0)
 		if err != nil {
 			return err
@@ -57,14 +60,16 @@ func (g *Group) Lead(ctx context.Context, task func(ctx context.Context, term ui
 	}
 }
 
-// nextLeadership retries WatchLeadership until it succeeds, or ctx or the group ends.
+// nextLeadership retries WatchLeadership until it succeeds, ctx is done, or the group ends.
 func (g *Group) nextLeadership(ctx context.Context, knownTerm uint64) (uint64, error) {
 	for {
 		earliest := time.Now().Add(watchInterval)
 		watchCtx, cancel := context.WithTimeout(ctx, watchTimeout)
 		term, err := g.WatchLeadership(watchCtx, knownTerm)
 		cancel()
-		// A closing host fails a pending watch with an unknown outcome, and rejects the next watch.
+		// Retry after ErrNotAccepted and ErrOutcomeUnknown. This cannot loop endlessly on a closed
+		// host: closing fails the pending watch with ErrOutcomeUnknown, but the retry then gets a
+		// different error.
 		if !errors.Is(err, ErrNotAccepted) && !errors.Is(err, ErrOutcomeUnknown) {
 			return term, err
 		}
@@ -75,9 +80,10 @@ func (g *Group) nextLeadership(ctx context.Context, knownTerm uint64) (uint64, e
 	}
 }
 
-// WatchLeadership returns the term in which this member is the leader with an up-to-date state, or
-// 0 if it is not, as soon as that value differs from knownTerm. The error is [ErrNotAccepted] if
-// nothing changed in time. [Group.Lead] is built on it.
+// WatchLeadership waits until this member's leadership term differs from knownTerm, and returns the
+// new leadership term. While this member is the leader and its state is up to date, the leadership
+// term is the current Raft term. At all other times it is 0. The error is [ErrNotAccepted] if
+// nothing changed before the timeout. [Group.Lead] is built on WatchLeadership.
 func (g *Group) WatchLeadership(ctx context.Context, knownTerm uint64) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] {
 		return g.WatchLeadershipAsync(ctx, knownTerm)

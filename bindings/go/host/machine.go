@@ -10,29 +10,31 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// StateMachine is the replicated part of a program. All members apply the same commands in the same
-// order, so Apply must depend on nothing else: no clock, no randomness, no map iteration order.
+// StateMachine is the replicated part of an application. All members apply the same commands in the
+// same order. Apply must depend only on those commands, and not on clocks, randomness or map
+// iteration order.
 //
-// The host calls its methods one at a time. Inside them, calls on the host fail with [ErrMisuse],
+// The host calls a state machine's methods one at a time, but the state machines of different
+// groups can run concurrently. Inside these methods, calls on the host fail with [ErrMisuse],
 // except calls that return a [Pending]. A panic counts as an error, and the error's message is
-// reported. A state machine may also be a [Querier], a [Batcher], a [Freezer], a [Durable], a
-// [Timed], a [Versioned] and a [Digester]. If such an optional method is ignored because of its
-// signature or its receiver, the host logs a warning. The state machines of different groups can
-// run at the same time.
+// reported. A state machine may also implement [Querier], [Batcher], [Freezer], [Durable], [Timed],
+// [Versioned] and [Digester]. The host logs a warning if it ignores such an optional method because
+// of a wrong signature or receiver.
 //
-// The methods run on threads of the host, where [runtime.Goexit] ends the whole process. So a test
-// must not call t.Fatal, t.FailNow or t.Skip in them: use t.Error, or return an error.
+// State machine methods run on the host's threads, where [runtime.Goexit] ends the whole process.
+// So a test must not call t.Fatal, t.FailNow or t.Skip in these methods: use t.Error, or return an
+// error.
 type StateMachine interface {
-	// Apply applies a command. Its result goes to the caller of Propose, on whichever member that
-	// is. A [Rejection] goes to the caller as well; it must be returned before any state is
-	// changed. Any other error stops this member.
+	// Apply applies a command. The result is returned to the caller of Propose, on whichever member
+	// the call was made. A [Rejection] error is returned to that caller too, and Apply must return
+	// it before changing any state. Any other error stops this member.
 	Apply(command []byte, at At) ([]byte, error)
-	// Save writes the whole state, for members that are behind and for a restart. After an error
-	// the host retries later. The writer fails once Save has returned.
+	// Save writes a snapshot of the whole state, which is used for restarts and for members that
+	// are behind. After an error the host retries later. The writer fails once Save has returned.
 	Save(io.Writer) error
-	// Restore replaces the whole state by a state that Save wrote, on this member or another. An
-	// error stops this member. Once Restore has returned, the reader returns its buffered bytes,
-	// and then fails.
+	// Restore replaces the whole state with a snapshot that Save wrote, on this member or another.
+	// An error stops this member. Do not use the reader after Restore has returned: it then yields
+	// only the bytes that it has already buffered, followed by an error.
 	Restore(io.Reader) error
 }
 
@@ -60,10 +62,11 @@ type Batcher interface {
 	// slices. The results are read after it returns, so later commands must not overwrite their
 	// bytes. If it returns an error, all results are discarded and this member stops.
 	//
-	// A returned error does not identify a command if the batch has several. So put the error of
-	// one command into its result: only then can [Group.SkipCommand] skip it. Set each result, even
-	// an empty one, before the next command begins: after a panic, the results so far go to their
-	// callers, and the first command without a result is reported as the failed command.
+	// If one command fails, put the error into that command's result, so that [Group.SkipCommand]
+	// can skip the command. If ApplyMany returns the error instead, the host cannot tell which of
+	// several commands failed. Set each result, even an empty one, before starting the next
+	// command. If ApplyMany panics, the host delivers the results that are already set, and reports
+	// the first command without a result as failed.
 	ApplyMany(commands []Command, results []Result) error
 }
 
@@ -79,33 +82,36 @@ type Result struct {
 	Err    error
 }
 
-// Freezer is a [StateMachine] that can be saved while it keeps applying commands.
+// Freezer is a [StateMachine] that can keep applying commands while its snapshot is being written.
 type Freezer interface {
-	// Freeze returns a point-in-time copy of the state: a function that writes what Save would,
-	// called by another goroutine. It returns nil if there is no cheap copy now. A panic is
-	// reported as a warning, and Save writes the next snapshot.
+	// Freeze captures a point-in-time copy of the state, and returns a function that writes the
+	// copy in the format of Save. The host calls that function on another goroutine. Freeze returns
+	// nil if it cannot make a cheap copy at the moment. After a panic, the host reports a warning
+	// and uses Save for the next snapshot.
 	Freeze() func(io.Writer) error
 }
 
-// Durable is a [StateMachine] with a durable state of its own. An error stops this member.
+// Durable is a [StateMachine] that stores its own state durably. An error from Persist or Persisted
+// stops this member.
 type Durable interface {
-	// Persist makes all applied commands durable, together with mark, in one transaction. Commands
-	// applied since the last Persist must not survive a crash before this call.
+	// Persist makes all applied commands durable, and stores mark in the same transaction. mark is
+	// the host's record of how far the log has been applied. After a crash, the stored state must
+	// not contain the effects of any command that is newer than the stored mark.
 	Persist(mark []byte) error
-	// Persisted returns the mark of the last Persist that succeeded, or nil. Commands after it are
-	// applied again.
+	// Persisted returns the mark that was passed to the last successful Persist, or nil. The host
+	// then applies all commands after that mark again.
 	Persisted() ([]byte, error)
 }
 
 // Timed is a [StateMachine] with timers, such as leases that expire.
 type Timed interface {
-	// NextDeadline returns when OnDeadline is to be called next, or the zero time for never. The
-	// result must depend on the state alone. The host asks after each batch of commands, and after
-	// Restore. A panic stops this member.
+	// NextDeadline returns the time at which the host should next call OnDeadline, or the zero time
+	// for never. The result must depend on the state alone. The host calls NextDeadline after each
+	// batch of commands, and after Restore. A panic stops this member.
 	NextDeadline() time.Time
-	// OnDeadline handles everything that is due at at.Time, so that NextDeadline then returns a
-	// later time or none. All members call it at the same position among the commands. It counts as
-	// a command, and has an index of its own. An error stops this member.
+	// OnDeadline handles all timers that are due at at.Time. Afterwards NextDeadline must return a
+	// later time or the zero time. All members call OnDeadline at the same position in the sequence
+	// of commands. The call counts as a command, and has its own index. An error stops this member.
 	OnDeadline(at At) error
 }
 
@@ -115,25 +121,28 @@ type Versioned interface {
 	// MachineVersion returns the latest version that this program supports. It is called once,
 	// before the group is opened.
 	MachineVersion() uint32
-	// OnVersion sets the version for all later calls. The version is 1 until the first call, and
-	// only rises. The host calls it at the log position where the version rises, before it uses a
-	// stored state with a version above 1, and again after Restore. So convert the state only if it
-	// is not converted yet. An error stops this member.
+	// OnVersion tells the state machine which version's behaviour to use from this point on. The
+	// version is 1 until the first call, and only increases. The host calls OnVersion in three
+	// cases: when it applies an upgrade from the log, before it uses a stored state with a version
+	// above 1, and after Restore. The same version can thus be passed repeatedly, so convert the
+	// state only if it is not converted yet. An error stops this member.
 	OnVersion(version uint32) error
 }
 
-// Digester is a [StateMachine] whose equal states may save different bytes, as when Save ranges
-// over a map. For other state machines, [Group.Verify] hashes what Save writes.
+// Digester is a [StateMachine] that computes its own digest for [Group.Verify]. Implement it if
+// Save can write different bytes for equal states, as when Save ranges over a map. For other state
+// machines, Verify hashes the output of Save.
 type Digester interface {
 	// StateDigest returns bytes that are equal for equal states. After an error this member reports
 	// no digest, and keeps running.
 	StateDigest() ([]byte, error)
 }
 
-// adapter is a StateMachine as the library sees it.
+// adapter adapts a StateMachine to the interface that package capi expects.
 type adapter struct{ StateMachine }
 
-// program returns the value that may have optional methods: the program's own state machine.
+// program returns the state machine that the application supplied, without the wrapper that typed
+// groups put around it. Use the result to check which optional methods the application implements.
 func (a adapter) program() any {
 	if wrapper, ok := a.StateMachine.(interface{ typedMachine() any }); ok {
 		return wrapper.typedMachine()
@@ -149,7 +158,8 @@ func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) error {
 	return nil
 }
 
-// shortAnswerBytes limits the memory that is reserved for each result of a batch.
+// shortAnswerBytes limits the buffer into which applyEach copies the results of a batch: it
+// preallocates at most this many bytes per result.
 const shortAnswerBytes = 32
 
 func applyEach(machine StateMachine, commands []capi.Command, applied []capi.Applied) {
@@ -165,7 +175,8 @@ func applyEach(machine StateMachine, commands []capi.Command, applied []capi.App
 		if applied[i].Status == capi.StatusStorage || i == len(commands)-1 {
 			return
 		}
-		// Copy the result: it goes to C after the batch, and the next command may reuse its memory.
+		// Copy the result, because the state machine may reuse the result's memory for the next
+		// command. The results are passed to C only after the whole batch is applied.
 		if copies == nil && len(applied[i].Data) > 0 {
 			copies = make([]byte, 0, min(len(applied[i].Data), shortAnswerBytes)*(len(commands)-i))
 		}
@@ -175,12 +186,14 @@ func applyEach(machine StateMachine, commands []capi.Command, applied []capi.App
 	}
 }
 
-// panicked does not wrap the value: a panic stops this member even if it is a Rejection.
+// panicked converts a panic value to an error. It does not wrap the value, because a panic must
+// stop this member even if the value is a Rejection.
 func panicked(value any) error { return fmt.Errorf("the state machine panicked: %v", value) }
 
 func applyMany(batcher Batcher, commands []capi.Command, applied []capi.Applied) error {
 	batch, results := make([]Command, len(commands)), make([]Result, len(commands))
-	// Each result starts as a unique empty slice, so that an unset result differs from a nil one.
+	// Initialise each result with a unique empty slice as a marker, to distinguish a result that
+	// ApplyMany never set from one set to nil.
 	marks := make([]byte, len(commands))
 	for i, command := range commands {
 		batch[i], results[i].Answer = Command{command.Data, atOf(command)}, marks[i:i:i+1]
@@ -209,7 +222,9 @@ func callBatcher(batcher Batcher, batch []Command, results []Result) (panicValue
 	return nil, batcher.ApplyMany(batch, results)
 }
 
-// firstUnset returns the index of the first result that still has its mark, or -1.
+// firstUnset returns the index of the first result that ApplyMany has not set, or -1. Each
+// results[i].Answer starts as an empty slice that points at marks[i], so a result that still points
+// there is unset.
 func firstUnset(results []Result, marks []byte) int {
 	for i, result := range results {
 		isEmpty := result.Err == nil && len(result.Answer) == 0 && cap(result.Answer) > 0

@@ -1,7 +1,8 @@
 package host
 
-// This file warns of state machines that compile, but do not work as their author expects. They are
-// not rejected: a method can have such a name by chance, and a reused object may keep no state.
+// This file warns about two mistakes that compile: a wrongly declared optional method, and a state
+// machine object that is reused. Neither is an error, because a method can have the name of an
+// optional method by chance, and a reused object may be stateless.
 
 import (
 	"fmt"
@@ -13,14 +14,16 @@ import (
 	"weak"
 )
 
-// inspector warns of the mistakes in the state machines of a host or a simulation.
+// inspector checks the state machines of one host or simulation for mistakes. It logs a warning if
+// the host will ignore one of their optional methods, or if a state machine object is reused.
 type inspector struct {
 	logger *slog.Logger
-	// seen has the types whose methods were checked.
+	// seen is the set of state machine types whose methods were already checked.
 	seen sync.Map
 }
 
-// inspect checks the state machine of a newly opened group.
+// inspect warns about likely mistakes in the state machine of a newly opened group: methods that
+// the host will ignore, and a state machine that was already given to a group.
 func (i *inspector) inspect(group uint64, machine StateMachine) {
 	program := adapter{machine}.program()
 	if _, wasSeen := i.seen.LoadOrStore(reflect.TypeOf(program), true); !wasSeen {
@@ -35,7 +38,7 @@ func (i *inspector) inspect(group uint64, machine StateMachine) {
 	}
 }
 
-// optional lists the interfaces that a state machine may have.
+// optional lists the optional interfaces that a state machine may implement.
 var optional = []struct {
 	kind    reflect.Type
 	methods []string
@@ -50,8 +53,9 @@ var optional = []struct {
 	{reflect.TypeFor[CodecChooser](), []string{"Codec() host.Codec"}},
 }
 
-// addOptionalNames records which optional methods a type has, by name only. The names are
-// constants, because otherwise the linker keeps every exported method of the whole program.
+// addOptionalNames records which optional methods a type has, by name only. Each MethodByName call
+// takes a constant, because a variable name would make the linker keep every exported method of the
+// whole program.
 func addOptionalNames(names map[string]bool, t reflect.Type) {
 	add := func(method reflect.Method, isThere bool) { names[method.Name] = isThere }
 	add(t.MethodByName("Query"))
@@ -111,8 +115,9 @@ type identity struct {
 // used holds the identity of every state machine that was ever passed to a group in this process.
 var used sync.Map
 
-// claim records a state machine as used, and reports whether it was new. A state machine without an
-// identity or without state always counts as new.
+// claim records a state machine as used, and reports whether this is its first use. State machines
+// are identified by address. For one that has no address or has size zero, claim always returns
+// true.
 func claim(machine reflect.Value) (isNew bool) {
 	switch kind := machine.Kind(); {
 	case kind == reflect.Struct && machine.NumField() == 1 && machine.Type().Field(0).Anonymous:
@@ -125,7 +130,8 @@ func claim(machine reflect.Value) (isNew bool) {
 	}
 	defer func() { isNew = recover() != nil || isNew }()
 	address := (*byte)(machine.UnsafePointer())
-	// This panics for nil and for memory that is not Go's, where weak.Make would end the process.
+	// weak.Make would end the process if the address is nil or is not managed by Go. So test the
+	// address with AddCleanup first, which raises a recoverable panic in these cases.
 	runtime.AddCleanup(address, func(struct{}) {}, struct{}{}).Stop()
 	key := identity{weak.Make(address), machine.Type()}
 	_, wasUsed := used.LoadOrStore(key, true)

@@ -15,8 +15,8 @@ func (stateless) Apply([]byte, At) ([]byte, error) { return nil, nil }
 func (stateless) Save(io.Writer) error             { return nil }
 func (stateless) Restore(io.Reader) error          { return nil }
 
-// mistaken has each optional method with a wrong signature, or without the other method of its
-// interface.
+// mistaken is a state machine that gets every optional interface wrong. Some methods have the wrong
+// signature. Others lack a required partner: for example, it has Persist but not Persisted.
 type mistaken struct{ stateless }
 
 func (mistaken) Query(string) string     { return "" }
@@ -50,7 +50,7 @@ func logOfOpening(t *testing.T, machines ...StateMachine) *journal {
 	return log
 }
 
-func TestIgnoredOptionalMethodIsLoggedWithTheFix(t *testing.T) {
+func TestWarningAboutAnIgnoredOptionalMethodExplainsTheFix(t *testing.T) {
 	t.Parallel()
 	log := logOfOpening(t, mistaken{}, byPointer{}, Untyped(mistakenBank{newBank()}))
 	for _, wanted := range []string{
@@ -70,13 +70,13 @@ func TestIgnoredOptionalMethodIsLoggedWithTheFix(t *testing.T) {
 
 var globalList list
 
-func TestAStateMachineThatIsUsedTwiceIsLogged(t *testing.T) {
+func TestReusingAStateMachineLogsAWarning(t *testing.T) {
 	t.Parallel()
 	plain, typed := &list{}, newBank()
 	first := logOfOpening(t, plain, Untyped(typed), &list{}, &byPointer{}, &byPointer{},
 		stateless{})
 	if first.has("was given to a group") || first.has("is ignored") {
-		t.Error("a new and correct state machine is logged")
+		t.Error("a warning was logged for a new and correct state machine")
 	}
 	logOfOpening(t, &globalList)
 	for _, again := range []StateMachine{plain, Untyped(gobBank{typed}), &globalList} {
@@ -86,14 +86,14 @@ func TestAStateMachineThatIsUsedTwiceIsLogged(t *testing.T) {
 	}
 }
 
-func TestTimeoutsOfManyDaysDoNotWrap(t *testing.T) {
+func TestTimeoutsOfManyDaysDoNotOverflow(t *testing.T) {
 	t.Parallel()
 	options := alone()
 	options.Timeout = (math.MaxUint32 + 2) * time.Millisecond
 	_, group := open(t, t.TempDir(), options, &list{})
 	watch := group.WaitForNewerAsync(t.Context(), 1)
 	propose(t, group, "a", "0")
-	// When this call times out, the host's clock has advanced too.
+	// Wait for a short call to time out, which proves that the host's clock has advanced.
 	short, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	_, _ = group.WaitForNewerAsync(short, 1).Wait(t.Context())
@@ -109,7 +109,8 @@ func TestASessionMayBeAbandonedWhileItOpens(t *testing.T) {
 	for range 10 {
 		pending := group.SessionAsync(t.Context())
 		group.group.AbandonSession(pending.call())
-		// Another call into C before the result arrives would hide a race from the detector.
+		// Wait for the result without calling into C. Any call into C at this point would hide a
+		// data race from Go's race detector.
 		<-pending.Done()
 	}
 	propose(t, group, "b", "1")

@@ -22,7 +22,7 @@ type writerFunc func([]byte) (int, error)
 
 func (w writerFunc) Write(data []byte) (int, error) { return w(data) }
 
-// statusWith waits for a status that satisfies holds.
+// statusWith polls the group's status until holds(status) is true, and returns that status.
 func statusWith(t *testing.T, group *Group, holds func(Status) bool) Status {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
@@ -65,7 +65,7 @@ type halfVersioned struct{ *list }
 
 func (halfVersioned) MachineVersion() uint32 { return 2 }
 
-func TestAVersionWithoutOnVersionIsAWarning(t *testing.T) {
+func TestAWarningIsLoggedIfTheOnVersionMethodIsMissing(t *testing.T) {
 	var isWarned atomic.Bool
 	options := alone()
 	options.Logger = slog.New(slog.NewTextHandler(writerFunc(func(line []byte) (int, error) {
@@ -99,7 +99,7 @@ func TestRestoreCreatesAClusterAndADamagedBackupChangesNothing(t *testing.T) {
 	_, err = restore(ended, bytes.NewReader(backup))
 	fails(t, err, context.Canceled, "canceled")
 	if _, err := os.Stat(folder); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the folder after refusals: %v", err)
+		t.Errorf("the failed restores must not create the data folder, but Stat returned %v", err)
 	}
 
 	slow := iotest.DataErrReader(iotest.OneByteReader(bytes.NewReader(backup)))
@@ -108,7 +108,7 @@ func TestRestoreCreatesAClusterAndADamagedBackupChangesNothing(t *testing.T) {
 	read(t, group, "a b")
 }
 
-func TestAWriterThatFailsEndsOnlyTheBackup(t *testing.T) {
+func TestAFailingBackupWriterFailsTheBackupButNotTheGroup(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	propose(t, group, "a", "0")
 	backup := func(w writerFunc) error {
@@ -142,11 +142,12 @@ func TestACancelledBackupWaitsForTheRunningWriteAndStops(t *testing.T) {
 	fails(t, err, context.Canceled, "canceled")
 	fails(t, err, ErrNotAccepted, "")
 	if err := h.Close(); err != nil || atReturn != 1 || writes.Load() != 1 {
-		t.Errorf("%d writes at the return, and %d at the end; %v", atReturn, writes.Load(), err)
+		t.Errorf("want exactly 1 write; got %d when Backup returned and %d after Close, which "+
+			"returned %v", atReturn, writes.Load(), err)
 	}
 }
 
-// saving is a list whose Save calls a function.
+// saving is the list state machine with a Save that calls a function supplied by the test.
 type saving struct {
 	list
 	onSave func()
@@ -154,14 +155,14 @@ type saving struct {
 
 func (s *saving) Save(w io.Writer) error { s.onSave(); return s.list.Save(w) }
 
-func TestABackupThatIsCancelledDuringSaveNeverWrites(t *testing.T) {
+func TestACancelledBackupSendsNothingToItsWriter(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	returned := make(chan struct{})
 	machine := &saving{onSave: func() { cancel(); <-returned }}
 	h, group := open(t, t.TempDir(), alone(), machine)
 	propose(t, group, "a", "0")
 	_, err := group.Backup(ctx, writerFunc(func(data []byte) (int, error) {
-		t.Error("a write after the call has ended")
+		t.Error("Backup wrote data after it was cancelled")
 		return len(data), nil
 	}))
 	close(returned)
@@ -172,7 +173,8 @@ func TestABackupThatIsCancelledDuringSaveNeverWrites(t *testing.T) {
 	}
 }
 
-// newerBank has a second version and a digest, and panics for the account "panic".
+// newerBank is version 2 of the bank state machine. It has a digest, and panics on a deposit to the
+// account "panic".
 type newerBank struct {
 	*bank
 	version     uint32
@@ -209,12 +211,12 @@ func TestATypedStateMachineHasAVersionAndADigest(t *testing.T) {
 		found, err := group.Verify(ctx)
 		isRight := found.Index == 1 && found.Differing == nil && slices.Equal(found.Silent, silent)
 		if err != nil || !isRight {
-			t.Errorf("%+v, %v; wanted the silent hosts %v", found, err, silent)
+			t.Errorf("Verify returned %+v, %v; want Silent to be %v", found, err, silent)
 		}
 	}
 }
 
-func TestATypedCallerOfASkippedCommandGetsARejection(t *testing.T) {
+func TestTypedGroupRejectsTheRetryOfASkippedCommand(t *testing.T) {
 	ctx, h, bad := t.Context(), openHost(t), deposit{"panic", 1}
 	group, err := OpenTyped(h, 1, &newerBank{bank: newBank()})
 	if err != nil {
@@ -235,7 +237,8 @@ func TestATypedCallerOfASkippedCommandGetsARejection(t *testing.T) {
 	})
 }
 
-// quiet is a Batcher with empty results. It panics after setting the result of "late".
+// quiet is a Batcher that returns no result data. On the command "late", it sets the command's
+// result and then panics.
 type quiet struct{ list }
 
 func (q *quiet) ApplyMany(commands []Command, results []Result) error {
@@ -248,7 +251,7 @@ func (q *quiet) ApplyMany(commands []Command, results []Result) error {
 	return nil
 }
 
-func TestTheFailedCommandOfABatchIsNamed(t *testing.T) {
+func TestStatusIdentifiesTheFailedCommandOfABatch(t *testing.T) {
 	for _, failure := range []string{"fail", "panic"} {
 		single, batcher := &list{}, &quiet{}
 		for machine, l := range map[StateMachine]*list{single: single, batcher: &batcher.list} {
@@ -268,7 +271,7 @@ func TestTheFailedCommandOfABatchIsNamed(t *testing.T) {
 	}
 }
 
-func TestABatchThatFailsAsAWholeNamesNoCommand(t *testing.T) {
+func TestNoSingleCommandIsBlamedWhenAWholeBatchFails(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &quiet{})
 	_, err := group.Propose(t.Context(), []byte("late"))
 	fails(t, err, ErrOutcomeUnknown, "panicked: on purpose")

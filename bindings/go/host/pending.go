@@ -7,11 +7,12 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Pending is a call that has started. It needs no goroutine, and need not be waited for. Any number
-// of goroutines may use it.
+// Pending is an asynchronous call that has been started. It occupies no goroutine, and waiting for
+// it is optional. Any number of goroutines may use it.
 //
-// The deadline of the context that began the call is its time limit; without one, that is
-// [Options.Timeout]. Cancelling that context afterwards does not end the call.
+// A pending call times out at the deadline of the context that started it, or after
+// [Options.Timeout] if that context has no deadline. Cancelling the context after the start does
+// not end the call.
 type Pending[T any] capi.Call
 
 // newPending wraps a call, with the function that converts its result on success.
@@ -20,14 +21,14 @@ func newPending[T any](call *capi.Call, convert func(*capi.Answer) (T, error)) *
 	return (*Pending[T])(call)
 }
 
-// refused returns a call that fails with [ErrMisuse] and has not begun.
+// refused returns a Pending that has already failed with [ErrMisuse], without starting any call.
 func refused[T any](text string) *Pending[T] {
 	return (*Pending[T])(capi.FailedCall(&capi.Error{Status: capi.StatusMisuse, Text: text}))
 }
 
 func (p *Pending[T]) call() *capi.Call { return (*capi.Call)(p) }
 
-// Done returns a channel that is closed when Wait will return at once.
+// Done returns a channel that is closed when the call has completed, so that Wait does not block.
 func (p *Pending[T]) Done() <-chan struct{} { return p.call().Done() }
 
 // Wait returns what the blocking form of the call returns. If ctx ends first, the error wraps ctx's
@@ -61,13 +62,15 @@ func (p *Pending[T]) result(ctx context.Context, isDone bool) (result T, err err
 	return call.Converter().(func(*capi.Answer) (T, error))(call.Answer())
 }
 
-// maxGrace limits how long a call waits for the host's result after its deadline. The host notices
-// the deadline at its next tick. Only that result tells why the call failed, and whether it was
-// accepted.
+// maxGrace is the longest that a call keeps waiting after its context's deadline. The host notices
+// the deadline only at its next tick, so the host's timeout error arrives slightly late. That error
+// is worth waiting for: only it reports why the call failed, and whether the host had accepted the
+// call.
 const maxGrace = 200 * time.Millisecond
 
-// wait is the blocking form of every call. Where blocking is not allowed, it does not start the
-// call. After success, the Pending that start returned must not be used.
+// wait implements the blocking methods: it calls start and waits for the result. If the caller must
+// not block, wait fails without calling start. After a successful call, wait recycles the Pending
+// from start, so no other code may use that Pending afterwards.
 func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T, error) {
 	if err := h.CheckMayWait(); err != nil {
 		var none T
@@ -91,7 +94,8 @@ func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T
 	if isInTime && err == nil {
 		pending.call().Recycle()
 	}
-	// The host ends an overdue call itself, and counts it as a timeout.
+	// Cancel the call only if ctx was cancelled before the deadline. After the deadline the host
+	// ends the call itself, and counts it as a timeout.
 	if !isInTime && !isOverdue {
 		pending.call().Cancel()
 	}
@@ -106,12 +110,12 @@ func withData(call *capi.Call) *Pending[[]byte] {
 	return newPending(call, func(answer *capi.Answer) ([]byte, error) { return answer.Data, nil })
 }
 
-// withNumber is a call that returns an index, a term or a member number.
+// withNumber wraps a call that returns an index, a term or a member number.
 func withNumber(call *capi.Call) *Pending[uint64] {
 	return newPending(call, func(answer *capi.Answer) (uint64, error) { return answer.Number, nil })
 }
 
-// withoutData is a call that returns only an error.
+// withoutData wraps a call that returns only an error.
 func withoutData(call *capi.Call) *Pending[struct{}] {
 	return newPending(call, func(*capi.Answer) (struct{}, error) { return struct{}{}, nil })
 }

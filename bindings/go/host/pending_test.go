@@ -54,10 +54,11 @@ func TestWaitCanBeRepeatedAfterItsContextEnds(t *testing.T) {
 	cancel()
 	_, err := call.Wait(ctx)
 	if !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, context.Canceled) {
-		t.Errorf("a wait that ends: %v", err)
+		t.Errorf("Wait with a cancelled context returned %v, want ErrOutcomeUnknown and "+
+			"context.Canceled", err)
 	}
 	if _, err := group.ProposeAsync(ctx, nil).Wait(t.Context()); !errors.Is(err, ErrNotAccepted) {
-		t.Errorf("a call with an ended context: %v", err)
+		t.Errorf("a call started with a cancelled context returned %v, want ErrNotAccepted", err)
 	}
 	release()
 	for _, ctx := range []context.Context{t.Context(), ctx} {
@@ -67,7 +68,8 @@ func TestWaitCanBeRepeatedAfterItsContextEnds(t *testing.T) {
 	}
 }
 
-// lateContext has a deadline but is never done, so the host's result always comes first.
+// lateContext has a deadline, but its Done channel is not closed when the deadline passes. A call
+// with this context therefore always returns the host's own timeout error.
 type lateContext struct {
 	context.Context
 	deadline time.Time
@@ -84,7 +86,7 @@ func TestTimedOutCallReportsTheCause(t *testing.T) {
 	fails(t, err, context.DeadlineExceeded, "")
 }
 
-func TestACallWaitsBeyondItsDeadlineForTheAnswerOfTheHost(t *testing.T) {
+func TestACallWaitsAGracePeriodPastItsDeadlineForTheHostsAnswer(t *testing.T) {
 	machine := &list{}
 	group, release := held(t, machine, machine)
 	defer release()
@@ -94,11 +96,11 @@ func TestACallWaitsBeyondItsDeadlineForTheAnswerOfTheHost(t *testing.T) {
 	var grace time.Duration
 	_, err := wait(ctx, group.host, func() *Pending[[]byte] {
 		grace = time.Until(deadline) / 10
-		// The host does not know the deadline, so it does not time the call out.
+		// Propose with a context that has no deadline, so that the host does not time the call out.
 		return group.ProposeAsync(t.Context(), []byte("a"))
 	})
 	if waited := time.Since(deadline); waited < grace {
-		t.Errorf("it has waited for %v of %v", waited, grace)
+		t.Errorf("the call waited only %v past its deadline, want at least %v", waited, grace)
 	}
 	fails(t, err, context.DeadlineExceeded, "")
 }
@@ -131,7 +133,8 @@ func TestCloseCompletesPendingCalls(t *testing.T) {
 	}
 }
 
-// batches is a list that records its largest batch, and fails any batch that contains "rollback".
+// batches is a list state machine that records the size of its largest batch, and fails any batch
+// that contains "rollback".
 type batches struct {
 	list
 	largest int
@@ -148,7 +151,8 @@ func (b *batches) ApplyMany(commands []Command, results []Result) error {
 	return nil
 }
 
-// twoFreeAddresses avoids the ports from 32768 on, which the system gives to outgoing connections.
+// twoFreeAddresses returns two unused local addresses. It avoids ports from 32768 upwards, which
+// the system assigns to outgoing connections.
 func twoFreeAddresses(t *testing.T) map[uint64]string {
 	t.Helper()
 	addresses := map[uint64]string{}
@@ -164,8 +168,8 @@ func twoFreeAddresses(t *testing.T) map[uint64]string {
 	return nil
 }
 
-// inOneBatch returns the calls of two commands that are applied in one batch. Both wait for a
-// leader, which the group has only after its second founder starts.
+// inOneBatch proposes two commands so that they are applied in one batch, and returns their calls.
+// Both proposals queue up because the group has no leader until its second initial member starts.
 func inOneBatch(t *testing.T, one, other string) (first, second *Pending[[]byte]) {
 	t.Helper()
 	options, machine := alone(), &batches{}
@@ -181,7 +185,7 @@ func inOneBatch(t *testing.T, one, other string) (first, second *Pending[[]byte]
 	return first, second
 }
 
-func TestABatcherGetsCommandsTogether(t *testing.T) {
+func TestABatcherReceivesSeveralCommandsInOneBatch(t *testing.T) {
 	t.Parallel()
 	rejected, accepted := inOneBatch(t, "reject", "a")
 	_, rejection := rejected.Wait(t.Context())
@@ -200,7 +204,8 @@ func TestFailedBatchDiscardsAllItsResults(t *testing.T) {
 	}
 }
 
-// reusing is a list that returns each command as its result, always in the same buffer.
+// reusing is a list state machine that returns each command as its result, always in the same
+// buffer.
 type reusing struct {
 	list
 	answer []byte
@@ -228,7 +233,7 @@ func TestApplyMayReuseTheMemoryOfItsResult(t *testing.T) {
 }
 
 // The result of a call whose context is done must not go to a later call.
-func TestResultsReachTheRightCallsWhileContextsEnd(t *testing.T) {
+func TestACancelledCallsResultIsNotDeliveredToAnotherCall(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	var done sync.WaitGroup
 	for caller := range 8 {
@@ -251,9 +256,11 @@ func TestResultsReachTheRightCallsWhileContextsEnd(t *testing.T) {
 	done.Wait()
 }
 
-// Callers that get their results together have their next calls queued. Each caller starts one
-// write and waits only for a second write, until the host is closed.
-func TestManyCallersKeepTheirOrderUntilTheHostCloses(t *testing.T) {
+// When many goroutines receive results at the same time, their next calls are queued. The queue
+// must keep each goroutine's calls in order. Each goroutine loops until the host is closed: it
+// starts an asynchronous proposal, then makes a blocking one, and checks that the first has
+// finished.
+func TestEachGoroutinesProposalsFinishInTheOrderItMadeThem(t *testing.T) {
 	h, group := open(t, t.TempDir(), alone(), &reusing{})
 	var warm, done sync.WaitGroup
 	for caller := range 64 {
@@ -272,7 +279,8 @@ func TestManyCallersKeepTheirOrderUntilTheHostCloses(t *testing.T) {
 					return
 				}
 				if string(answer) != command || !first.call().IsDone() {
-					t.Errorf("%s: %q, or it has overtaken the first", command, answer)
+					t.Errorf("command %s returned %q: the result is wrong, or arrived before "+
+						"that of the earlier proposal", command, answer)
 				}
 				if i == 20 {
 					isWarm()

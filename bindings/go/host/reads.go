@@ -8,12 +8,13 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Read sends a query to this host's state machine, a [Querier]. The state machine has by then
-// applied every command that was acknowledged anywhere before this call. A read can always be
-// repeated.
+// Read sends a query to this host's state machine, which should be a [Querier]. Before the query
+// runs, the state machine has applied every command that any member acknowledged before this call.
+// A read can always be repeated.
 //
-// If the state machine is not a Querier, Read only waits for those commands and returns an empty
-// result. The first non-empty query then logs a warning.
+// If the state machine is not a Querier, Read only waits until all acknowledged commands are
+// applied, and returns an empty result. The query is then ignored, and the first Read with a
+// non-empty query logs a warning.
 func (g *Group) Read(ctx context.Context, query []byte) ([]byte, error) {
 	return wait(ctx, g.host, func() *Pending[[]byte] { return g.ReadAsync(ctx, query) })
 }
@@ -24,15 +25,19 @@ func (g *Group) ReadAsync(ctx context.Context, query []byte) *Pending[[]byte] {
 		g.noQuerier.log()
 	}
 	call := g.group.Read(ctx, g.locality, query)
-	// For compatibility, a linearizable Read whose context ends returns ErrOutcomeUnknown.
+	// The read-only mark selects the error for a call that is still pending when its context ends.
+	// A marked call returns ErrNotAccepted, and any other returns ErrOutcomeUnknown. A linearizable
+	// Read changes no state either, but existing callers expect ErrOutcomeUnknown from it. So mark
+	// only local reads.
 	if g.locality.IsLocal {
 		call.ReadOnly()
 	}
 	return withData(call)
 }
 
-// queryWarning logs the first query to a state machine that is not a Querier. Such a query is not
-// an error, because programs use it as a barrier.
+// queryWarning logs a warning the first time that Read passes a query to a state machine that is
+// not a Querier. Such a Read does not fail, because applications also use Read just to wait until
+// earlier commands are applied.
 type queryWarning struct {
 	once   sync.Once
 	logger *slog.Logger
@@ -51,9 +56,9 @@ func (w *queryWarning) log() {
 // The function runs on a thread of the host while no method of the state machine runs, so it may
 // read the state without a lock. It must not change the state. A panic in it becomes a [Rejection].
 //
-// The function may still run after the call has ended at its deadline. So it must return its
-// result, and not assign to variables of its caller. The result must not share memory with the
-// state: copy maps and slices.
+// The read function may still run after ReadFunc has returned at its deadline. So the function must
+// pass its result only by returning it, and must not assign to the caller's variables. The result
+// must not share memory with the state: copy maps and slices.
 func ReadFunc[T any](ctx context.Context, g *Group, read func() (T, error)) (T, error) {
 	return wait(ctx, g.host, func() *Pending[T] { return ReadFuncAsync(ctx, g, read) })
 }
@@ -63,7 +68,8 @@ func ReadFuncAsync[T any](ctx context.Context, g *Group, read func() (T, error))
 	if read == nil {
 		return refused[T]("the read function is nil")
 	}
-	// The caller reads this only after success, when the function has returned.
+	// The variable result needs no lock. It is read only after the call has succeeded, and by then
+	// the read function has finished writing it.
 	var result struct {
 		value T
 		err   error
@@ -74,25 +80,27 @@ func ReadFuncAsync[T any](ctx context.Context, g *Group, read func() (T, error))
 	})
 }
 
-// Local returns a handle of the same group whose reads need no quorum and no message. They see this
-// member's state, which may be stale, as soon as the command minIndex is applied here; 0: at once.
-// All other calls on the handle behave as on the group.
+// Local returns a handle of the same group whose reads need no quorum and send no message. These
+// reads see this member's state, which may be stale. They first wait until this member has applied
+// the command with index minIndex; with 0 they do not wait. [Group.Backup] on the handle is local
+// too. All other calls are unaffected.
 func (g *Group) Local(minIndex uint64) *Group {
 	local := *g
 	local.locality = capi.Locality{IsLocal: true, MinIndex: minIndex}
 	return &local
 }
 
-// Index returns the [At.Index] of the last command that was applied here. It is at least the index
-// of every command whose result this member has returned. A client can pass it to [Group.Local] on
-// another member.
+// Index returns the [At.Index] of the last command that this member has applied. It is at least the
+// index of every command whose result this member has returned. A client can pass it to
+// [Group.Local] on another member.
 func (g *Group) Index() (uint64, error) {
 	index, err := g.group.Index()
 	return index, translate(err)
 }
 
 // Barrier waits until this member has applied every command that any member acknowledged before
-// this call, and returns [Group.Index]. A program that reads its own database calls it first.
+// this call, and returns [Group.Index]. Call Barrier before reading the application's own database
+// directly.
 func (g *Group) Barrier(ctx context.Context) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] { return g.BarrierAsync(ctx) })
 }
@@ -102,14 +110,16 @@ func (g *Group) BarrierAsync(ctx context.Context) *Pending[uint64] {
 	return withNumber(g.group.Barrier(ctx).ReadOnly())
 }
 
-// WaitForNewer waits until this member has applied a command above index, and returns
-// [Group.Index]. The error is [ErrNotAccepted] if nothing newer came in time, or if 65,536 such
-// calls wait in the group already. A cancelled call no longer counts towards that limit.
+// WaitForNewer waits until this member has applied a command with an index above the given one, and
+// returns [Group.Index]. The error is [ErrNotAccepted] if no such command is applied before the
+// timeout, or if 65,536 such calls are already waiting in the group. A cancelled call does not
+// count towards that limit.
 func (g *Group) WaitForNewer(ctx context.Context, index uint64) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] { return g.WaitForNewerAsync(ctx, index) })
 }
 
-// WaitForNewerAsync is [Group.WaitForNewer] without waiting.
+// WaitForNewerAsync starts [Group.WaitForNewer] and returns at once. The returned [Pending]
+// delivers the index.
 func (g *Group) WaitForNewerAsync(ctx context.Context, index uint64) *Pending[uint64] {
 	return withNumber(g.group.WaitForNewer(ctx, index).ReadOnly())
 }

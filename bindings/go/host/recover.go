@@ -2,24 +2,26 @@ package host
 
 import "github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 
-// Recovered is a group that continues with one member.
+// Recovered describes a group that was reduced to a single member to recover from a lost quorum.
 type Recovered struct {
 	Group uint64
-	// Folder is the folder of the group's only remaining member.
+	// Folder is the data folder of the group's only remaining member.
 	Folder string
 	// Last is the index of the last entry that is kept. Later entries are lost.
 	Last uint64
 }
 
-// RecoverLostQuorum recovers groups that have permanently lost their quorum, from the survivors in
-// these folders. The hosts must be stopped, and the lost hosts must never run again.
+// RecoverLostQuorum recovers groups that have permanently lost their quorum, using the data folders
+// of the surviving hosts. The surviving hosts must be stopped, and the lost hosts must never run
+// again.
 //
-// Each group that still has a quorum among the folders is unchanged. In every other group, the
-// intact member with the newest log becomes the only member. Entries that it lacks are lost, even
-// if they were acknowledged. The other folders drop the group, after each was copied into its
-// subfolder set-aside-1, or the next free number. Open the hosts again, add them to the group by
-// [Group.AddMember], and then delete those copies. A group that no survivor can continue is left
-// out, and named on standard error. After an interruption, repeat the call.
+// RecoverLostQuorum does not change a group that still has a quorum among the given data folders.
+// In every other group, the undamaged member with the newest log becomes the only member. Entries
+// missing from its log are lost, even if they were acknowledged. The group is deleted from the
+// other data folders, each of which is first backed up to its subfolder set-aside-1 (or the next
+// free number). Afterwards, open the hosts again, add the dropped members with [Group.AddMember],
+// and then delete the backups. If no surviving host can recover a group, that group is skipped and
+// reported on standard error. If the call is interrupted, repeat it.
 func RecoverLostQuorum(folders ...string) ([]Recovered, error) {
 	list, err := capi.RecoverLostQuorum(folders)
 	var recovered []Recovered
@@ -29,20 +31,22 @@ func RecoverLostQuorum(folders ...string) ([]Recovered, error) {
 	return recovered, translate(err)
 }
 
-// InspectSurvivor returns a report on the folder of a stopped host, for [RecoverSurvivor] on the
-// other survivors. The report is a few lines of ASCII text, and contains no application data.
+// InspectSurvivor returns a report on the data folder of a stopped host that survived a loss of
+// quorum. Pass the report to [RecoverSurvivor] on the other surviving hosts. The report is a few
+// lines of ASCII text, and contains no application data.
 func InspectSurvivor(folder string) (string, error) {
 	report, err := capi.InspectSurvivor(folder)
 	return report, translate(err)
 }
 
-// RecoverSurvivor is [RecoverLostQuorum] for survivors on several machines, and returns the groups
-// that continue in this folder. Stop all survivors, call [InspectSurvivor] on each, and then this
-// on each with all the reports. Each machine comes to the same decision.
+// RecoverSurvivor is like [RecoverLostQuorum] for surviving hosts on separate machines. It returns
+// the groups whose only remaining member is in this data folder. Stop all surviving hosts, call
+// [InspectSurvivor] on each, and then call RecoverSurvivor on each with all the reports. Every
+// machine reaches the same decision.
 //
-// A survivor without a report counts as lost. The error is [ErrMisuse] for a report that is
-// truncated, modified, known to be outdated, or from a different history of a group; nothing is
-// changed then.
+// RecoverSurvivor treats a host as lost if that host's report is not passed in. It changes nothing
+// and returns [ErrMisuse] if a report is truncated, modified or known to be outdated. It does the
+// same if two survivors have different histories of one group.
 func RecoverSurvivor(folder string, reports ...string) ([]Recovered, error) {
 	list, err := capi.RecoverSurvivor(folder, reports)
 	var recovered []Recovered

@@ -1,6 +1,7 @@
 package host
 
-// This file has the calls that involve the state machines of all members.
+// This file has the calls that upgrade and verify the members' state machines, and those that
+// inspect and skip a failed command.
 
 import (
 	"context"
@@ -8,12 +9,12 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Upgrade raises the group's version to this program's [Versioned.MachineVersion], at one position
-// in the log, and returns the version in force. No member can go back to an older program
-// afterwards.
+// Upgrade raises the group's state machine version to this application's
+// [Versioned.MachineVersion], and returns the version in effect. All members switch at the same
+// position in the log. Afterwards no member can be downgraded to an older application version.
 //
-// [ErrNotAccepted] names a member that supports only an older version, or does not answer. The call
-// can always be repeated.
+// Upgrade fails with [ErrNotAccepted] if a member supports only an older version or does not
+// respond. The error names that member. The call can always be repeated.
 func (g *Group) Upgrade(ctx context.Context) (uint32, error) {
 	return wait(ctx, g.host, func() *Pending[uint32] { return g.UpgradeAsync(ctx) })
 }
@@ -25,7 +26,8 @@ func (g *Group) UpgradeAsync(ctx context.Context) *Pending[uint32] {
 	})
 }
 
-// Verification is the result of [Group.Verify]. All states are equal if both lists are empty.
+// Verification is the result of [Group.Verify]. The states of all members are equal if Differing
+// and Silent are both empty.
 type Verification struct {
 	// Index is the index of the last command in the states that were compared.
 	Index uint64
@@ -37,9 +39,11 @@ type Verification struct {
 	Silent []uint64
 }
 
-// Verify compares the members' states at one position in the log: see [Digester]. Commands wait
-// while a member computes its digest. A member counts as silent if it has returned no digest after
-// three quarters of the time until the deadline or, without a deadline, after [Options.Timeout].
+// Verify compares digests of the members' states at one position in the log: see [Digester]. A
+// member applies no commands while it computes its digest. Verify waits for the digests for three
+// quarters of the time until ctx's deadline. If ctx has no deadline, it waits for
+// [Options.Timeout]. A member that has returned no digest by then is listed in
+// [Verification.Silent].
 func (g *Group) Verify(ctx context.Context) (Verification, error) {
 	return wait(ctx, g.host, func() *Pending[Verification] { return g.VerifyAsync(ctx) })
 }
@@ -52,9 +56,9 @@ func (g *Group) VerifyAsync(ctx context.Context) *Pending[Verification] {
 	})
 }
 
-// FailedCommand returns the bytes of the command at which this member has stopped, also in a
-// [TypedGroup]. Its index is [Status.FailedCommand]. They are empty if OnDeadline has failed. The
-// error is [ErrNotAccepted] if there is no such command.
+// FailedCommand returns the command that failed and stopped this member. It returns the encoded
+// bytes, even in a [TypedGroup], and no bytes if the failure was in OnDeadline. The command's index
+// is [Status.FailedCommand]. The error is [ErrNotAccepted] if there is no such command.
 func (g *Group) FailedCommand(ctx context.Context) ([]byte, error) {
 	return wait(ctx, g.host, func() *Pending[[]byte] { return g.FailedCommandAsync(ctx) })
 }
@@ -64,13 +68,14 @@ func (g *Group) FailedCommandAsync(ctx context.Context) *Pending[[]byte] {
 	return withData(g.group.FailedCommand(ctx).ReadOnly())
 }
 
-// SkipCommand skips the command at which this member has stopped, permanently and on all members.
-// The command keeps its index, and its result is a [Rejection] that reports the skip. Afterwards
-// restart the members that have stopped, or close their groups and open them with new state
-// machines. Unreachable members learn of the skip when they reconnect.
+// SkipCommand makes all members permanently skip a failed command: the one at which this member has
+// stopped. The command keeps its index, and its result is a [Rejection] saying that it was skipped.
+// Afterwards restart the stopped members, or close their groups and open them with new state
+// machines. Unreachable members learn of the skipped command when they reconnect.
 //
-// The error is a Rejection if another member has applied the command, and [ErrNotAccepted] if this
-// member has not stopped at it, or a connected member has not answered.
+// SkipCommand fails with a Rejection if another member has applied the command. It fails with
+// [ErrNotAccepted] if this member has not stopped at that command, or if a connected member has not
+// responded.
 func (g *Group) SkipCommand(ctx context.Context, index uint64) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.SkipCommandAsync(ctx, index) })
 	return err

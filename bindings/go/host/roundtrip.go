@@ -44,10 +44,12 @@ func roundTrip(codec Codec, value reflect.Value) (data []byte, decoded reflect.V
 	return data, decoded.Elem(), nil
 }
 
-// maxPathSteps bounds the search in a cyclic value.
+// maxPathSteps limits the recursion depth of pathOfError, so that it terminates on a cyclic value.
 const maxPathSteps = 32
 
-// pathOfError returns the path to the innermost part of value that has the same error by itself.
+// pathOfError locates the cause of err, which came from encoding and decoding value. It encodes and
+// decodes each field or element separately, and descends into the first one that fails with the
+// same error. It returns the path to the innermost failing part.
 func pathOfError(codec Codec, value reflect.Value, err error, steps int) string {
 	if steps == 0 {
 		return ""
@@ -86,8 +88,8 @@ func partsOf(value reflect.Value) iter.Seq2[string, reflect.Value] {
 
 const changes = " changes when it is encoded and decoded"
 
-// differenceOf returns the path to the first difference and a description of it, or "". An empty
-// slice or map equals nil.
+// differenceOf compares a value before and after encoding and decoding. It returns the path and a
+// description of the first difference, or "" if there is none. An empty slice or map equals nil.
 func differenceOf(sent, decoded reflect.Value) string {
 	if sent.Type() != decoded.Type() {
 		return fmt.Sprintf(" has the type %v, and is decoded as %v", sent.Type(), decoded.Type())

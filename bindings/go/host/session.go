@@ -6,16 +6,16 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
 )
 
-// Session applies a command once, however often it is sent. The group forgets a session that was
-// not used for about a million entries; its commands then fail with [ErrMisuse], and are not
-// applied: stop repeating them.
+// Session ensures that each of its commands is applied only once, however often it is sent. The
+// group forgets a session that was unused for about a million log entries. The commands of a
+// forgotten session fail with [ErrMisuse] and are not applied, so stop retrying them.
 type Session struct {
 	host    *capi.Host
 	session *capi.Session
 }
 
-// Session opens a session. The time until ctx's deadline becomes the timeout of each call of the
-// session.
+// Session opens a session. The time that remains until ctx's deadline is used as the timeout of
+// every later call on the session.
 func (g *Group) Session(ctx context.Context) (*Session, error) {
 	var pending *Pending[*Session]
 	session, err := wait(ctx, g.host, func() *Pending[*Session] {
@@ -35,7 +35,8 @@ func (g *Group) SessionAsync(ctx context.Context) *Pending[*Session] {
 	})
 }
 
-// Propose is as [Group.Propose]. It also returns the number of the command, for Repeat.
+// Propose is like [Group.Propose]. It also returns the command's number in the session, which
+// Repeat needs.
 func (s *Session) Propose(ctx context.Context, command []byte) (uint64, []byte, error) {
 	var number uint64
 	data, err := wait(ctx, s.host, func() (pending *Pending[[]byte]) {

@@ -15,16 +15,19 @@ type TB interface {
 	Cleanup(func())
 }
 
-// SimulationOptions says how a [Simulation] of the state machine M is set up.
+// SimulationOptions configures a [Simulation] of the state machine type M.
 type SimulationOptions[M any] struct {
 	// Seed decides the timing, the elections, and the faults of [Simulation.Run].
 	Seed uint64
 	// Members is the number of members, at most 9. Their ids count from one. Default: 3.
 	Members uint32
-	// Digest returns bytes that are equal for equal states, preferably readable text. Default: the
-	// members are compared by what Save writes, which must then not depend on map iteration order.
+	// Digest returns the bytes by which the members' states are compared, preferably readable text.
+	// Equal states must give equal bytes. By default the output of Save is compared, which must
+	// then not depend on map iteration order.
 	Digest func(M) []byte
-	// IgnoreResults leaves the bytes of results and rejections out of the comparison.
+	// IgnoreResults lets members return different bytes for the same command. By default, the
+	// simulation checks that they all return the same result or rejection. With this option, it
+	// still compares their states, and whether they accepted or rejected the command.
 	IgnoreResults bool
 }
 
@@ -42,28 +45,31 @@ func (f *SimulationFailure) Error() string { return f.Text }
 // Simulation tests a state machine on simulated hosts: the real engine with a simulated disk and
 // network, in virtual time. G is the handle of a member's group.
 //
-// After each command and each Restore, it compares the result, the state and the next deadline with
-// those of the member that applied the command first.
+// The simulation checks that members do not diverge. After each command and each Restore, it
+// compares a member's result, state and next timer deadline with those of the first member that
+// applied the same command.
 //
-// Time passes only in its methods, and in calls on its groups. Each call completes before the next
-// one begins, so the same seed with the same calls gives the same run. Use contexts without a
-// deadline for that. [Group.WaitForNewer] and [Group.WatchLeadership] do not advance time: use
-// their forms that return a [Pending].
+// Virtual time advances only during calls on the Simulation or on its groups. Each call completes
+// before the next one begins. So the same seed and the same calls give the same execution, provided
+// that the contexts have no deadline. [Group.WaitForNewer] and [Group.WatchLeadership] do not
+// advance time: use their Async forms, which return a [Pending].
 //
-// Only the test's goroutine may call its methods. An invalid call fails the test at once. When the
-// test ends, [Simulation.Check] runs unless the test has called it, and the simulation is freed.
+// Only the test's goroutine may call the methods of a Simulation. An invalid call fails the test at
+// once. When the test ends, [Simulation.Check] runs unless the test has already called it, and the
+// simulation is freed.
 type Simulation[G any] struct {
 	t      TB
 	native *capi.Simulation
-	// wraps has, for each member, the function that creates a handle for its current state machine.
+	// wraps has a function for each member that converts a *Group to the handle type G, using that
+	// member's current state machine.
 	wraps      map[uint64]func(*Group) G
 	groups     map[uint64]G
 	needsCheck bool
 }
 
-// Simulate starts the members of a [Simulation], and runs until they have a leader. newMachine gets
-// the id of a member at each of its starts, and returns its state machine as a new process would.
-// It must not call t.Fatal.
+// Simulate starts the members of a [Simulation], and runs until they have a leader. Each time a
+// member starts, newMachine is called with the member's id, and returns a state machine as a new
+// process would create it. newMachine must not call t.Fatal.
 func Simulate[M StateMachine](t TB, options SimulationOptions[M],
 	newMachine func(member uint64) M) *Simulation[*Group] {
 	t.Helper()
@@ -161,12 +167,14 @@ func (s *Simulation[G]) Heal() { s.t.Helper(); s.must(s.native.Heal()) }
 // Crash simulates a power loss on a member: its disk loses all unsynced writes.
 func (s *Simulation[G]) Crash(member uint64) { s.t.Helper(); s.must(s.native.Crash(member)) }
 
-// Restart starts a member again with a new state machine. A member that runs is crashed first.
+// Restart starts a member again with a new state machine. If the member is running, Restart crashes
+// it first.
 func (s *Simulation[G]) Restart(member uint64) { s.t.Helper(); s.must(s.native.Restart(member)) }
 
 // Run disconnects, reconnects, crashes, snapshots and restarts members as the seed decides, and
-// ends with [Simulation.Check]. After each step, client gets the group on a member and a random
-// generator, and makes a few calls. These calls may fail because of the faults.
+// ends with [Simulation.Check]. After each step it calls client with one member's group handle and
+// a random generator. client should make a few calls on the group, which may fail because of the
+// faults.
 func (s *Simulation[G]) Run(steps int, client func(group G, random *rand.Rand)) error {
 	s.t.Helper()
 	for range steps {
@@ -179,9 +187,10 @@ func (s *Simulation[G]) Run(steps int, client func(group G, random *rand.Rand)) 
 	return s.Check()
 }
 
-// Check heals all cuts, restarts the members that are down, and lets all catch up. Then each member
-// makes a snapshot and is restarted from it. It returns a [SimulationFailure] for the first
-// difference or stop in the whole simulation.
+// Check reconnects all members, restarts those that are down, and lets all catch up. Then each
+// member takes a snapshot and is restarted from it. If members diverged or a member stopped at any
+// time during the simulation, Check returns a [SimulationFailure] that describes the first such
+// failure.
 func (s *Simulation[G]) Check() error { return s.verdict(s.native.Check()) }
 
 func (s *Simulation[G]) verdict(err error) error {

@@ -16,7 +16,8 @@ import (
 	"time"
 )
 
-// pool has workers that wait for a job. All workers leave 30 seconds after the last one arrived.
+// pool is a test state machine in which workers wait for jobs. If no new worker arrives for 30
+// seconds, all waiting workers are removed.
 type pool struct {
 	mistake string
 	Waiting map[int]bool
@@ -25,7 +26,8 @@ type pool struct {
 
 func newPool(uint64) *pool { return &pool{Waiting: map[int]bool{}} }
 
-// Apply assigns a job to a worker if the command is 0. Any other command adds a waiting worker.
+// Apply treats the command 0 as a job, and assigns it to a waiting worker. Any other command is the
+// id of a worker, which is added to the waiting workers.
 func (p *pool) Apply(worker int, at At) (int, error) {
 	if p.mistake == "clock" {
 		at.Time = at.Time.Add(time.Duration(time.Now().Nanosecond()))
@@ -67,7 +69,8 @@ func (p *pool) Restore(r io.Reader) error {
 	return err
 }
 
-// describePool relies on fmt, which sorts maps.
+// describePool returns a digest of the pool's state. The digest is deterministic because fmt sorts
+// maps.
 func describePool(p *pool) []byte { return fmt.Append(nil, p.Waiting, p.Expiry) }
 
 type poolGroup = *TypedGroup[*pool, int, int]
@@ -113,14 +116,14 @@ func TestSimulationFindsStateMachineBugs(t *testing.T) {
 	}
 }
 
-func TestSimulationWithoutDigestComparesWhatIsSaved(t *testing.T) {
+func TestSimulationWithoutDigestComparesTheOutputOfSave(t *testing.T) {
 	err := runPool(t, SimulateTyped(t, SimulationOptions[*pool]{}, newPool))
 	if err == nil || !strings.Contains(err.Error(), "give the simulation a digest") {
 		t.Fatal(err)
 	}
 }
 
-func TestSimulationRepeatsTheRunOfASeed(t *testing.T) {
+func TestSimulationIsDeterministicForTheSameSeed(t *testing.T) {
 	trace := func(seed uint64) (lines []string) {
 		err := simulatePool(t, seed, "").Run(40, func(group poolGroup, random *rand.Rand) {
 			result, err := group.Propose(t.Context(), random.IntN(4))
@@ -137,7 +140,7 @@ func TestSimulationRepeatsTheRunOfASeed(t *testing.T) {
 	}
 }
 
-func TestSimulationFiresATimerAfterManualFaults(t *testing.T) {
+func TestSimulatedTimerFiresDespiteAPartitionAndACrash(t *testing.T) {
 	simulation := simulatePool(t, 1, "")
 	wantWaiting := func(member uint64, wanted int) {
 		t.Helper()
@@ -206,15 +209,17 @@ func TestSimulationFailsTheTestOnMisuseOrDivergence(t *testing.T) {
 	}
 }
 
-// A backup that outlived the simulation would write its result to freed memory.
-func TestSimulationFinishesABackupBeforeItsNextCall(t *testing.T) {
+// The simulation must finish a running backup before it handles its next call. Otherwise the backup
+// could outlive the simulation, and write its result to freed memory.
+func TestSimulationAdvanceWaitsForARunningBackup(t *testing.T) {
 	simulation := simulatePool(t, 1, "")
 	writing, began := context.WithCancel(t.Context())
 	defer began()
 	var writes atomic.Int32
 	backup := simulation.Group(1).BackupAsync(t.Context(), writerFunc(func(b []byte) (int, error) {
 		began()
-		// This sleep only gives a buggy simulation the time to continue early.
+		// Slow the backup down. If Advance wrongly does not wait for the backup, it then returns
+		// before the writes end, and the test detects that.
 		time.Sleep(10 * time.Millisecond)
 		writes.Add(1)
 		return len(b), nil
@@ -227,7 +232,8 @@ func TestSimulationFinishesABackupBeforeItsNextCall(t *testing.T) {
 	atReturn := writes.Load()
 	returns(t, uint64(0))(backup.Wait(t.Context()))
 	if atReturn != writes.Load() {
-		t.Errorf("%d writes at the return, and %d at the end", atReturn, writes.Load())
+		t.Errorf("the backup kept writing after Advance returned: %d writes then, %d at the end",
+			atReturn, writes.Load())
 	}
 }
 
@@ -239,7 +245,7 @@ func TestSimulationReportsWhyABatchHasFailedAsAWhole(t *testing.T) {
 	}
 }
 
-func TestSimulationNamesAReadThatChangesTheState(t *testing.T) {
+func TestSimulationReportsAReadThatChangesTheState(t *testing.T) {
 	simulation := simulatePool(t, 1, "")
 	_, err := ReadTyped(t.Context(), simulation.Group(2), func(p *pool) (int, error) {
 		p.Waiting[7] = true

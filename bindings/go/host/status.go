@@ -8,27 +8,27 @@ type Member struct {
 	// Number is the member's number in the group. Numbers are never reused.
 	Number  uint64
 	Address string
-	// IsVoter is false while it is catching up, or if it never votes.
+	// IsVoter is false while the member is catching up, or if it is a permanent learner.
 	IsVoter bool
-	// Lag is the number of entries that the member is behind. Only the leader knows it: it is -1 on
-	// other hosts, and for a lost member.
+	// Lag is the number of entries by which the member is behind the leader. It is -1 if this host
+	// is not the leader, or if the member has lost its disk.
 	Lag int64
-	// LastContact is the time since this host last received a message from the member; negative:
-	// never.
+	// LastContact is the time since this host last received a message from the member. It is
+	// negative if no message was ever received, or if the member is this host.
 	LastContact time.Duration
 	// IsLost is true if the member's host has lost its disk. The member does not count towards the
 	// quorum until it is added again.
 	IsLost bool
-	// Metadata is [Options.Metadata] of its host.
+	// Metadata is the [Options.Metadata] of the member's host.
 	Metadata string
 	// NeverVotes is true if the member was added by [Group.AddLearner].
 	NeverVotes bool
 	// Health is the leader's view of the member: "healthy", "slow_disk", "behind", "disk_full",
-	// "not_running", "down" or "lost". It is empty on other hosts.
+	// "not_running", "down" or "lost". It is empty if this host is not the leader.
 	Health string
 }
 
-// Status is the state of a group as this host sees it, a tick old at most.
+// Status is the state of a group as this host sees it. It is at most one tick out of date.
 type Status struct {
 	Group, Host uint64
 	// Number is this host's member number in the group; zero before it is a member.
@@ -38,12 +38,14 @@ type Status struct {
 	// Commit, Applied and Last are the commit index, this member's applied index, and the last
 	// index of its log.
 	Commit, Applied, Last uint64
-	// Commands is the number of commands applied since the group was founded.
+	// Commands is the number of commands applied since the group was created.
 	Commands uint64
 	Members  []Member
-	// WaitsFor lists the founders that have not responded yet, before the group's first start.
+	// WaitsFor lists the initial members that have not responded yet, while the group is waiting to
+	// start for the first time.
 	WaitsFor []uint64
-	// Stopped is the reason why this host has stopped in this group, or empty.
+	// Stopped is the reason why this host's member of the group has stopped. It is empty if the
+	// member has not stopped.
 	Stopped string
 	// IsReady is true if this member has caught up and sees a leader, so it can serve clients.
 	IsReady bool
@@ -52,7 +54,7 @@ type Status struct {
 	// MachineVersion is the version of the state machine that is in force; zero before this host is
 	// a member.
 	MachineVersion uint32
-	// FailedCommand is the index of the command at which this member has stopped, or zero.
+	// FailedCommand is the index of the command that failed and stopped this member, or zero.
 	FailedCommand uint64
 	// SkippedCommands has the indexes of the commands that an operator has skipped.
 	SkippedCommands []uint64

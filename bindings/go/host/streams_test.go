@@ -19,7 +19,8 @@ func (streaming) Apply([]byte, At) ([]byte, error) { return nil, nil }
 func (s streaming) Save(w io.Writer) error         { return s.save(w) }
 func (s streaming) Restore(r io.Reader) error      { return s.restore(r) }
 
-// saved returns the folder of a closed host with the snapshot that save has written.
+// saved runs a host that writes one snapshot with the save function, closes the host, and returns
+// its data folder.
 func saved(t *testing.T, save func(io.Writer) error) string {
 	t.Helper()
 	folder := t.TempDir()
@@ -39,7 +40,7 @@ func wantEnded(t *testing.T, err error) {
 	}
 }
 
-func TestAWriteAfterSaveFails(t *testing.T) {
+func TestTheSnapshotWriterIsUnusableOnceSaveHasReturned(t *testing.T) {
 	t.Parallel()
 	var kept io.Writer
 	saved(t, func(w io.Writer) error { kept = w; return nil })
@@ -49,7 +50,7 @@ func TestAWriteAfterSaveFails(t *testing.T) {
 	}
 }
 
-func TestAGoroutineThatWritesWhileSaveReturnsGetsAnError(t *testing.T) {
+func TestWritingFromAGoroutineFailsOnceSaveHasReturned(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{100, 1 << 17} {
 		ended := make(chan error, 1)
@@ -70,7 +71,7 @@ func TestAGoroutineThatWritesWhileSaveReturnsGetsAnError(t *testing.T) {
 	}
 }
 
-func TestAGoroutineThatReadsWhileRestoreReturnsGetsAnError(t *testing.T) {
+func TestAGoroutineStillReadingTheSnapshotGetsAnErrorOnceRestoreReturns(t *testing.T) {
 	t.Parallel()
 	folder := saved(t, func(w io.Writer) error {
 		_, err := w.Write(make([]byte, 4<<20))
@@ -99,7 +100,7 @@ func TestAProgramThatWrapsTheStreamsInBuffersLosesNothing(t *testing.T) {
 	state := bytes.Repeat([]byte("state"), 30_000)
 	folder := saved(t, func(w io.Writer) error {
 		for _, b := range state {
-			_ = bufio.NewWriter(w).WriteByte(b) // It never flushes.
+			_ = bufio.NewWriter(w).WriteByte(b) // The bufio.Writer is deliberately never flushed.
 		}
 		return nil
 	})

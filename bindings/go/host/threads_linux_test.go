@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestSingleThreadRunsAllMethods(t *testing.T) {
+func TestSingleThreadOptionRunsAllMethodsOnOneThread(t *testing.T) {
 	options, threads := alone(), map[int]int{}
 	options.SingleThread = true
 	note := func() { threads[syscall.Gettid()]++ }
@@ -17,11 +17,12 @@ func TestSingleThreadRunsAllMethods(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := host.Close(); err != nil || len(threads) != 1 {
-		t.Errorf("%v; the calls on each thread: %v", err, threads)
+		t.Errorf("want all calls on one thread; Close returned %v, and the calls per thread are %v",
+			err, threads)
 	}
 }
 
-func TestCallEndsAtItsTimeoutWhileTheSingleThreadHangs(t *testing.T) {
+func TestCallTimesOutEvenIfASingleThreadedHostHangs(t *testing.T) {
 	options, released := alone(), make(chan struct{})
 	options.SingleThread, options.Timeout = true, 200*time.Millisecond
 	_, group := open(t, t.TempDir(), options, &list{inside: func() { <-released }})

@@ -10,33 +10,34 @@ import (
 )
 
 // TypedMachine is a [StateMachine] whose commands have the type C and whose results have the type
-// R. Both are encoded as JSON, unless it is a [CodecChooser]. It may also be a [Freezer], a
-// [Durable], a [Timed], a [Versioned] and a [Digester].
+// R. Commands and results are encoded as JSON, unless the machine implements [CodecChooser]. The
+// machine may also implement [Freezer], [Durable], [Timed], [Versioned] and [Digester].
 //
-// A committed command that this member cannot decode stops it. Rejecting the command would let old
-// and new programs diverge.
+// A member stops if it cannot decode a committed command. Rejecting the command instead would let
+// members with old and new application versions diverge.
 type TypedMachine[C, R any] interface {
 	// Apply is like [StateMachine.Apply]. It may keep the command. The caller gets a copy of the
 	// result, which has only the data that the codec encodes.
 	Apply(command C, at At) (R, error)
-	// Save is as [StateMachine.Save].
+	// Save is like [StateMachine.Save].
 	Save(io.Writer) error
-	// Restore is as [StateMachine.Restore].
+	// Restore is like [StateMachine.Restore].
 	Restore(io.Reader) error
 }
 
 // TypedGroup is the [Group] of a [TypedMachine] of the type M. [ReadTyped] reads its state.
 //
-// A command that changes when it is encoded and decoded is rejected with [ErrMisuse]. The error
-// names the path to the affected value, such as an unexported field. The embedded Group takes bytes
-// without that check.
+// A TypedGroup checks that each command is unchanged after encoding and decoding, and otherwise
+// rejects it with [ErrMisuse]. The error names the part of the command that changed, such as an
+// unexported field. The embedded Group accepts raw bytes without that check.
 type TypedGroup[M, C, R any] struct {
 	*Group
 	machine M
 	values  *values[C, R]
 }
 
-// NewTypedGroup is a [NewGroup] for [OpenTypedGroups].
+// NewTypedGroup describes a group for [OpenTypedGroups] to open. It is like [NewGroup], but has a
+// typed state machine.
 type NewTypedGroup[M any] struct {
 	ID      uint64
 	Machine M
@@ -72,7 +73,7 @@ func OpenTypedGroups[M TypedMachine[C, R], C, R any](h *Host,
 	return typed, nil
 }
 
-// Propose is [Group.Propose] with the program's types.
+// Propose is like [Group.Propose], with a typed command and result.
 func (g *TypedGroup[M, C, R]) Propose(ctx context.Context, command C) (R, error) {
 	return wait(ctx, g.host, func() *Pending[R] { return g.ProposeAsync(ctx, command) })
 }
@@ -84,7 +85,7 @@ func (g *TypedGroup[M, C, R]) ProposeAsync(ctx context.Context, command C) *Pend
 	})
 }
 
-// ProposeOnce is [Group.ProposeOnce] with the program's types.
+// ProposeOnce is like [Group.ProposeOnce], with a typed command and result.
 func (g *TypedGroup[M, C, R]) ProposeOnce(ctx context.Context, id string, command C) (R, error) {
 	return wait(ctx, g.host, func() *Pending[R] { return g.ProposeOnceAsync(ctx, id, command) })
 }
@@ -94,8 +95,10 @@ func (g *TypedGroup[M, C, R]) ProposeOnceAsync(ctx context.Context, id string,
 	command C) *Pending[R] {
 	return g.values.send(command, func(data []byte) *capi.Call {
 		if _, isJSON := g.values.commands.(commandJSON); isJSON {
-			// A member that runs an earlier release may have sent the same command with its zero
-			// fields included.
+			// This release omits zero-valued fields from a command's JSON, but earlier releases
+			// include them. A member on an earlier release may already have proposed this command
+			// with the same request id. Pass both encodings, or the retry would look like a
+			// different command that reuses the id.
 			earlier, err := g.values.codec.Marshal(&command)
 			if err == nil && !bytes.Equal(earlier, data) {
 				return g.group.ProposeOnceInEitherForm(ctx, id, data, earlier)
@@ -105,12 +108,12 @@ func (g *TypedGroup[M, C, R]) ProposeOnceAsync(ctx context.Context, id string,
 	})
 }
 
-// Local is [Group.Local], for [ReadTyped].
+// Local is like [Group.Local], and returns a typed handle for use with [ReadTyped].
 func (g *TypedGroup[M, C, R]) Local(minIndex uint64) *TypedGroup[M, C, R] {
 	return &TypedGroup[M, C, R]{g.Group.Local(minIndex), g.machine, g.values}
 }
 
-// ReadTyped is [ReadFunc] with a function of the state machine.
+// ReadTyped is like [ReadFunc], but passes the state machine to the read function.
 func ReadTyped[M, C, R, T any](ctx context.Context, g *TypedGroup[M, C, R],
 	read func(M) (T, error)) (T, error) {
 	return wait(ctx, g.host, func() *Pending[T] { return ReadTypedAsync(ctx, g, read) })
@@ -125,8 +128,8 @@ func ReadTypedAsync[M, C, R, T any](ctx context.Context, g *TypedGroup[M, C, R],
 	return ReadFuncAsync(ctx, g.Group, func() (T, error) { return read(g.machine) })
 }
 
-// Untyped returns the [StateMachine] that decodes commands for a [TypedMachine] and encodes its
-// results, for functions that take only that interface.
+// Untyped wraps a [TypedMachine] in a [StateMachine] that decodes commands and encodes results. Use
+// it for functions that accept only a StateMachine.
 func Untyped[C, R any](machine TypedMachine[C, R]) StateMachine {
 	if machine == nil {
 		return nil
@@ -147,16 +150,19 @@ type untyped[C, R any] struct {
 
 func (u untyped[C, R]) typedMachine() any { return u.TypedMachine }
 
-// unencodable is the prefix that marks a result that the codec cannot encode; the reason follows.
-// The command has changed the state, so it cannot be rejected, and an error would stop every
-// member.
+// unencodable is the prefix of the placeholder that Apply returns if the codec cannot encode a
+// command's result. The codec's error text follows the prefix. Apply has no better option. It
+// cannot reject the command, because the state has already changed, and returning an error would
+// stop every member.
 const unencodable = "\xffraftcore: the result cannot be encoded: "
 
 func (u untyped[C, R]) Apply(data []byte, at At) ([]byte, error) {
 	var command C
 	if err := u.values.codec.Unmarshal(data, &command); err != nil {
-		// The error is not wrapped: it must stop this member even if it is a Rejection. The host
-		// matches the message's first words, and then advises a newer program instead of a skip.
+		// Format err with %v, not %w: a decoding error must stop this member, even if err is a
+		// Rejection. Keep the words "command N cannot be decoded": the host matches them. For this
+		// error, the host advises the operator to run a program that knows the command, rather than
+		// to skip the command.
 		return nil, fmt.Errorf("command %d cannot be decoded as %T: %v; "+
 			"run a program that knows this command", at.Index, command, err)
 	}
@@ -171,14 +177,15 @@ func (u untyped[C, R]) Apply(data []byte, at At) ([]byte, error) {
 	return answer, nil
 }
 
-// values encodes the commands and decodes the results of callers.
+// values encodes typed commands and decodes their results on the caller's side.
 type values[C, R any] struct {
 	codec Codec
-	// commands encodes commands. codec decodes them.
+	// commands encodes commands. By default it differs from codec only by omitting zero fields. So
+	// codec can decode its output, and is used for everything else.
 	commands Codec
 }
 
-// send encodes a command, and begins its call if that succeeds.
+// send encodes a command and, if encoding succeeds, starts the call by passing the bytes to begin.
 func (v *values[C, R]) send(command C, begin func(data []byte) *capi.Call) *Pending[R] {
 	data, err := encodeCommand(v.commands, command)
 	if err != nil {

@@ -12,7 +12,7 @@ type TypedSession[C, R any] struct {
 	values *values[C, R]
 }
 
-// Session is [Group.Session] with the program's types.
+// Session is like [Group.Session], for typed commands and results.
 func (g *TypedGroup[M, C, R]) Session(ctx context.Context) (*TypedSession[C, R], error) {
 	session, err := g.Group.Session(ctx)
 	if err != nil {
@@ -29,7 +29,7 @@ func (g *TypedGroup[M, C, R]) SessionAsync(ctx context.Context) *Pending[*TypedS
 	return newPending(g.group.OpenSession(ctx), convert)
 }
 
-// Propose is [Session.Propose] with the program's types.
+// Propose is like [Session.Propose], with a typed command and result.
 func (s *TypedSession[C, R]) Propose(ctx context.Context, command C) (uint64, R, error) {
 	var number uint64
 	result, err := wait(ctx, s.raw.host, func() (pending *Pending[R]) {
@@ -49,7 +49,7 @@ func (s *TypedSession[C, R]) ProposeAsync(ctx context.Context, command C) (uint6
 	return number, pending
 }
 
-// Repeat is [Session.Repeat] with the program's types.
+// Repeat is like [Session.Repeat], with a typed command and result.
 func (s *TypedSession[C, R]) Repeat(ctx context.Context, number uint64, command C) (R, error) {
 	return wait(ctx, s.raw.host, func() *Pending[R] { return s.RepeatAsync(ctx, number, command) })
 }
@@ -62,5 +62,5 @@ func (s *TypedSession[C, R]) RepeatAsync(ctx context.Context, number uint64,
 	})
 }
 
-// Close frees the session. It is also freed with its host.
+// Close frees the session. Closing the host also frees it.
 func (s *TypedSession[C, R]) Close() { s.raw.Close() }

@@ -20,7 +20,7 @@ type deposit struct {
 	Amount  float64
 }
 
-// bank returns the new balance for each deposit.
+// bank is a test state machine that applies deposits and returns the new balance.
 type bank struct{ Balances map[string]float64 }
 
 func newBank() *bank { return &bank{map[string]float64{}} }
@@ -75,7 +75,7 @@ func fails(t *testing.T, err, kind error, text string) {
 	}
 }
 
-func TestEachCallOfATypedGroupHasTheProgramsTypes(t *testing.T) {
+func TestEveryCallOfATypedGroupUsesTypedCommandsAndResults(t *testing.T) {
 	ctx, group, one := t.Context(), openTyped(t, newBank()), deposit{"ada", 1}
 	returns(t, 1.0)(group.Propose(ctx, one))
 	returns(t, 2.0)(group.ProposeOnce(ctx, "id", one))
@@ -101,7 +101,7 @@ func TestACommandThatCannotBeEncodedIsNotProposed(t *testing.T) {
 	returns(t, uint64(0))(group.Barrier(t.Context()))
 }
 
-func TestACommandOfANewerProgramStopsTheMember(t *testing.T) {
+func TestAnUndecodableCommandFromANewerVersionStopsTheMember(t *testing.T) {
 	group := openTyped(t, newBank())
 	_, err := group.Group.Propose(t.Context(), []byte(`{"Account": "ada", "Currency": "EUR"}`))
 	fails(t, err, ErrOutcomeUnknown, `unknown field "Currency"`)
@@ -170,7 +170,7 @@ func TestEncodingErrorNamesThePathToTheField(t *testing.T) {
 	}
 }
 
-func TestValuesWithSeveralRepresentationsAreAccepted(t *testing.T) {
+func TestValuesThatChangeRepresentationInAJSONRoundTripAreAccepted(t *testing.T) {
 	returns(t, "accepted")(refusalOf(struct {
 		At      time.Time
 		Address net.IP
@@ -192,8 +192,9 @@ func TestTheErrorOrPanicOfAReadFunctionReachesItsCaller(t *testing.T) {
 	returns(t, 0.0)(ReadTyped(t.Context(), group, balanceOfAda))
 }
 
-// The race detector checks that the late function shares nothing with its caller or with Apply.
-func TestAReadFunctionMayOutliveItsCaller(t *testing.T) {
+// The read function keeps running after ReadTyped has returned. The race detector checks that it
+// races with neither the caller nor Apply.
+func TestAReadFunctionMayKeepRunningAfterTheReadIsCancelled(t *testing.T) {
 	group, mayReturn := openTyped(t, newBank()), make(chan struct{})
 	ctx, cancel := context.WithCancel(t.Context())
 	balance, err := ReadTyped(ctx, group, func(b *bank) (float64, error) {

@@ -1,7 +1,8 @@
 package host
 
-// This file removes the fields that are zero from the JSON of a command. They decode to zero
-// anyway, and a member with an older program then accepts a command whose new field is not used.
+// This file removes zero-valued fields from the JSON of a command. That loses nothing, because a
+// missing field decodes to zero. It helps during upgrades: a member that runs an older version of
+// the application can still decode a command with a new field, as long as that field is zero.
 
 import (
 	"bytes"
@@ -14,13 +15,15 @@ import (
 	"sync"
 )
 
-// shape describes how the JSON of a type maps to its fields.
+// shape caches what is needed to remove zero-valued fields from the JSON encoding of one Go type.
 type shape struct {
 	// isOpaque is true if the type has its own methods for encoding or decoding.
 	isOpaque bool
-	// hasFields is true if a value can contain fields to remove.
+	// hasFields is true if a value of this type can contain struct fields, which are removed from
+	// the JSON when zero.
 	hasFields bool
-	// fields maps each quoted field name to the field's index, or to nil if the field must be kept.
+	// fields maps each JSON key, with its quotes, to the struct field's index for FieldByIndex. The
+	// index is nil if the field must stay in the JSON even when it is zero.
 	fields map[string][]int
 }
 
@@ -51,8 +54,8 @@ func shapeOf(t reflect.Type) *shape {
 	return s
 }
 
-// addFields adds the fields of a struct that is embedded at index. pointers lists the embedded
-// pointer types on the path to it.
+// addFields adds the fields of the struct type t to the shape. index is the field index path from
+// the outermost struct to t. pointers lists the embedded pointer types along that path.
 func (s *shape) addFields(t reflect.Type, index []int, pointers []reflect.Type) {
 	for field := range t.Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
@@ -68,7 +71,8 @@ func (s *shape) addFields(t reflect.Type, index []int, pointers []reflect.Type) 
 			if name == "" {
 				name = field.Name
 			}
-			// An embedded pointer is decoded as nil if all of its fields are absent, so keep them.
+			// Never omit a field that is reached through an embedded pointer, even if it is zero.
+			// If all fields behind the pointer were omitted, the pointer would decode as nil.
 			if _, isAmbiguous := s.fields[`"`+name+`"`]; isAmbiguous || pointers != nil {
 				at = nil
 			}
@@ -77,9 +81,9 @@ func (s *shape) addFields(t reflect.Type, index []int, pointers []reflect.Type) 
 	}
 }
 
-// appendWithoutZeros appends the first JSON value in data without its zero fields, and returns the
-// rest of data. The JSON is json.Marshal's encoding of value. If value is invalid, the JSON is
-// copied unchanged.
+// appendWithoutZeros appends the first JSON value in data to out, omitting zero-valued fields. It
+// returns the extended out and the rest of data. The JSON must be json.Marshal's encoding of value.
+// If value is not a valid reflect.Value, the JSON is copied unchanged.
 func appendWithoutZeros(out, data []byte, value reflect.Value) (longer, rest []byte) {
 	var s *shape
 	if value.IsValid() {
@@ -136,7 +140,8 @@ func cutValue(data []byte) (value, rest []byte) {
 	return data, nil
 }
 
-// part returns the element i of a list, or the field or the element of a map with this key.
+// part returns a component of value: element i of a slice or array, or the struct field or map
+// element with the given JSON key.
 func (s *shape) part(value reflect.Value, i int, key []byte) (none reflect.Value) {
 	switch value.Kind() {
 	case reflect.Struct:
@@ -149,7 +154,9 @@ func (s *shape) part(value reflect.Value, i int, key []byte) (none reflect.Value
 			return value.MapIndex(keys.Elem().MapKeys()[0])
 		}
 	default:
-		// Two keys of a map can decode to the same key, so the JSON may belong to a longer list.
+		// The JSON list may be longer than the Go list, so check the bounds. This happens if two
+		// keys of an enclosing JSON object decode to the same Go map key. The Go map then keeps
+		// only one of the two lists.
 		if i < value.Len() {
 			return value.Index(i)
 		}
@@ -157,7 +164,8 @@ func (s *shape) part(value reflect.Value, i int, key []byte) (none reflect.Value
 	return none
 }
 
-// mayBeAbsent reports whether a field with this JSON decodes to the same value as a missing field.
+// mayBeAbsent reports whether field can be omitted from the JSON without changing the decoded
+// value. text is the field's JSON encoding.
 func mayBeAbsent(field reflect.Value, text []byte) bool {
 	switch {
 	case !field.IsZero():

@@ -21,7 +21,7 @@ type newerDeposit struct {
 	Fee      struct{ Cents int }
 }
 
-func TestANewFieldStopsNoOlderMemberWhileItIsZero(t *testing.T) {
+func TestAnOlderMemberAcceptsACommandWhoseNewFieldIsZero(t *testing.T) {
 	t.Parallel()
 	older := openTyped(t, newBank())
 	newer := &TypedGroup[*recorder[newerDeposit], newerDeposit, float64]{Group: older.Group,
@@ -31,7 +31,7 @@ func TestANewFieldStopsNoOlderMemberWhileItIsZero(t *testing.T) {
 	fails(t, err, ErrOutcomeUnknown, `unknown field "limit"`)
 }
 
-func TestARequestThatWasSentWithItsZeroFieldsCanBeRepeated(t *testing.T) {
+func TestDeduplicationIgnoresFieldsWithZeroValues(t *testing.T) {
 	t.Parallel()
 	group := openTyped(t, newBank())
 	answer, err := group.Group.ProposeOnce(t.Context(), "id", []byte(`{"Account":"","Amount":1}`))
@@ -115,7 +115,7 @@ func generate(random *rand.Rand, depth int) everything {
 	return e
 }
 
-func TestACommandWithoutItsZeroFieldsDecodesAsWithThem(t *testing.T) {
+func TestOmittingZeroFieldsDoesNotChangeTheDecodedCommand(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(300) {
 		command := generate(rand.New(rand.NewPCG(seed, 0)), 2)
@@ -126,7 +126,7 @@ func TestACommandWithoutItsZeroFieldsDecodesAsWithThem(t *testing.T) {
 			if err != nil || codec.Unmarshal(data, &decoded[i]) != nil {
 				t.Fatalf("seed %d, %T: %v", seed, codec, err)
 			}
-			// Compare the JSON, because only it distinguishes negative zero from zero.
+			// Compare the values as JSON text, which distinguishes negative zero from zero.
 			again, _ := json.Marshal(&decoded[i])
 			texts[i] = string(again)
 		}
@@ -141,7 +141,7 @@ func TestZeroFieldsAreLeftOutAtEveryDepth(t *testing.T) {
 	returns(t, `{"1":[{"Currency":"EUR"},null]}`)(string(data), err)
 }
 
-func TestCollidingMapKeysAreRejectedWithTheirPath(t *testing.T) {
+func TestErrorForMapKeysThatCollideInJSONNamesTheirPath(t *testing.T) {
 	t.Parallel()
 	_, ofLists := encodeCommand(commandJSON{}, map[string][]deposit{"\xff": {{}}, "\ufffd": {}})
 	_, ofPointers := encodeCommand(commandJSON{}, map[string]*deposit{"\xff": {}, "\ufffd": nil})
@@ -174,6 +174,7 @@ func TestADeepCommandIsScannedOnce(t *testing.T) {
 		return least
 	}
 	if with, without := quickest(strictJSON{}), quickest(commandJSON{}); without > 20*with {
-		t.Errorf("%v with zero fields, %v without", with, without)
+		t.Errorf("omitting zero fields is too slow: "+
+			"encoding took %v with zero fields kept and %v with them omitted", with, without)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
-// The folder of the replacement. The command changes only the files that its record lists.
+// This file manages the folder of the generated replacement module. In that folder, the command
+// changes only the files that raftcore-replace.json lists.
 
 import (
 	"errors"
@@ -28,7 +29,8 @@ func (p *project) chooseFolder(asked string, last *record) string {
 	return filepath.Join(p.root, defaultFolder)
 }
 
-// checkFolder refuses a folder that is neither empty nor this project's replacement.
+// checkFolder returns an error unless the folder is empty or holds this project's replacement
+// module.
 func (p *project) checkFolder(folder string, last *record) error {
 	refuse := func(reason string) error {
 		return fmt.Errorf("%s %s: name another folder with -o", folder, reason)
@@ -59,8 +61,8 @@ func (p *project) checkFolder(folder string, last *record) error {
 	return unlessAbsent(err)
 }
 
-// install writes the record and the files into the folder, and calls use. If that fails, install
-// restores the folder's old contents.
+// install writes the replacement module's files and raftcore-replace.json into r.folder, and then
+// calls use. If any step fails, install restores the folder's old contents.
 func (r *record) install(files tree, use func() error) error {
 	old, err := installed(r.folder)
 	if err != nil {
@@ -70,14 +72,16 @@ func (r *record) install(files tree, use func() error) error {
 	for _, name := range r.Files {
 		file := filepath.Join(r.folder, name)
 		if _, isOurs := old[name]; !isOurs && exists(file) {
-			return fmt.Errorf("%s was not written by this command: move it away", file)
+			return fmt.Errorf("%s is in the way and was not written by this command: "+
+				"move it elsewhere", file)
 		}
 	}
 	stale := slices.DeleteFunc(slices.Collect(maps.Keys(old)), func(name string) bool {
 		return name == recordName || slices.Contains(r.Files, name)
 	})
-	// This order ensures that the record lists every file that we wrote, even if the command is
-	// killed.
+	// Delete the stale files before rewriting raftcore-replace.json, and write the new files after
+	// it. That way the JSON file lists every file that we wrote, even if the command is killed
+	// between steps.
 	steps := []func() error{
 		func() error { return removeFiles(r.folder, stale) },
 		r.write,
@@ -92,7 +96,7 @@ func (r *record) install(files tree, use func() error) error {
 	return nil
 }
 
-// installed returns the record in a folder and the files that it lists.
+// installed reads a folder's raftcore-replace.json and all files that it lists.
 func installed(folder string) (tree, error) {
 	files := tree{}
 	if !isReplacement(folder) {
@@ -113,14 +117,15 @@ func installed(folder string) (tree, error) {
 	return files, nil
 }
 
-// uninstall removes the record and its files, and the folder if it is empty then.
+// uninstall removes raftcore-replace.json and the files that it lists. It also removes the folder
+// if that leaves it empty.
 func (r *record) uninstall() error {
 	err := removeFiles(r.folder, append(slices.Clone(r.Files), recordName))
 	removeIfEmpty(r.folder)
 	return err
 }
 
-// removeFiles removes files below a folder, and the subfolders that are empty then.
+// removeFiles removes the named files below a folder, and any subfolders that become empty.
 func removeFiles(folder string, names []string) error {
 	for _, name := range names {
 		if err := unlessAbsent(os.Remove(filepath.Join(folder, name))); err != nil {
@@ -134,7 +139,7 @@ func removeFiles(folder string, names []string) error {
 }
 
 func removeIfEmpty(folder string) {
-	// Remove fails for a folder with files, but not for a symbolic link to one.
+	// Skip symbolic links: os.Remove refuses a non-empty folder, but would remove a link to one.
 	if info, err := os.Lstat(folder); err == nil && info.IsDir() {
 		_ = os.Remove(folder)
 	}
@@ -177,7 +182,8 @@ func isWithin(file, folder string) bool {
 	return err == nil && filepath.IsLocal(relative)
 }
 
-// physical returns an absolute path without the symbolic links in the part that exists.
+// physical resolves the symbolic links in an absolute path. Trailing components that do not exist
+// are kept as they are.
 func physical(file string) string {
 	if resolved, err := filepath.EvalSymlinks(file); err == nil {
 		return resolved

@@ -1,6 +1,7 @@
 package main
 
-// The replacement module either includes libraftcore or links an installed copy.
+// This file decides how the module that replaces etcd's raft gets libraftcore: it either includes
+// the library or links an installed copy.
 
 import (
 	"crypto/sha256"
@@ -13,13 +14,15 @@ import (
 )
 
 type library struct {
-	// The folder internal/lib, and the files of internal/capi with the linker flags.
+	// The files that link the C library: the folder internal/lib, and the files in internal/capi
+	// that hold the linker flags.
 	files tree
 	// The message that tells the user how the library is linked.
 	note string
 }
 
-const carried = "It carries the library, so a build needs only Go and a C compiler."
+const carried = "The replacement module includes libraftcore, " +
+	"so a build needs only Go and a C compiler."
 
 func findLibrary(source string, env environment) (library, error) {
 	folder := filepath.Join(source, "internal", "lib")
@@ -27,8 +30,8 @@ func findLibrary(source string, env environment) (library, error) {
 	if env.GOOS == env.GOHOSTOS && env.GOARCH == env.GOHOSTARCH && exists(archive) {
 		return libraryOfClone(source, archive, env)
 	}
-	// A released module includes prebuilt libraries. On other platforms, the module uses
-	// pkg-config.
+	// A released raftcore module includes prebuilt libraries for some platforms. On all other
+	// platforms, the library is found with pkg-config.
 	lib := library{files: tree{}, note: carried}
 	if !exists(filepath.Join(folder, "libraftcore_"+env.GOOS+"_"+env.GOARCH+".a")) {
 		if exec.Command(env.PKG_CONFIG, "--exists", "raftcore").Run() != nil {
@@ -36,8 +39,9 @@ func findLibrary(source string, env environment) (library, error) {
 				"clone of raftcore, or install the library where pkg-config finds it", env.GOOS,
 				env.GOARCH)
 		}
-		lib.note = "It uses the installed library: the shared one, whose folder may have to be " +
-			"in LD_LIBRARY_PATH, or with -tags raftcore_static the static one."
+		lib.note = "The replacement module links the installed libraftcore. The default is the " +
+			"shared library, whose folder may have to be in LD_LIBRARY_PATH. Use -tags " +
+			"raftcore_static for the static library."
 	}
 	isLicence := func(name string) bool { return strings.HasPrefix(name, "LICEN") }
 	return lib, errors.Join(
@@ -69,14 +73,15 @@ package capi
 import "C"
 `
 
-// libraryOfClone copies the library that `make lib` has built, so that the replacement does not
-// depend on the clone.
+// libraryOfClone copies the C library that `make lib` built in a clone of raftcore, so that the
+// replacement module does not depend on that clone.
 func libraryOfClone(source, archive string, env environment) (library, error) {
 	data, err := os.ReadFile(archive)
 	if err != nil {
 		return library{}, err
 	}
-	// Go's build cache notices when a library's name changes, but not when its contents change.
+	// Put a hash of the contents into the library's file name, because Go's build cache notices a
+	// changed name but not changed contents.
 	name := fmt.Sprintf("libraftcore_%.6x.a", sha256.Sum256(data))
 	link := fmt.Appendf(nil, linkCarried, env.GOOS, env.GOARCH, name)
 	files := tree{

@@ -2,7 +2,7 @@
 // another module, run on raftcore. It writes a replacement module into a folder and adds the
 // replace line to go.mod or go.work.
 //
-// It imports only the standard library, so it adds no dependency to this module.
+// The command imports only the standard library, so it adds no dependency to raftcore's Go module.
 package main
 
 import (
@@ -41,8 +41,8 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	// Ctrl-C also interrupts the running go command. This process survives it to restore the
-	// project.
+	// Survive Ctrl-C, so that this process can restore the project's files. The signal still
+	// interrupts the running go subprocess.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM)
 	if err := run(*folder, *isUndo); err != nil {
 		fmt.Fprintln(os.Stderr, "raftcore-replace:", err)
@@ -50,8 +50,9 @@ func main() {
 	}
 }
 
-// run changes the project, or leaves it unchanged on an error. Then it removes any replacement that
-// the project no longer uses.
+// run installs or undoes the replacement of etcd's raft. If that step fails, run leaves the project
+// unchanged. If it succeeds, run deletes the previous replacement module, unless the project still
+// uses that module.
 func run(folder string, isUndo bool) error {
 	p, err := openProject()
 	if err != nil {
@@ -86,7 +87,7 @@ func run(folder string, isUndo bool) error {
 		return err
 	}
 	if exists(last.folder) {
-		fmt.Printf("%s has other files, and stays.\n", p.relative(last.folder))
+		fmt.Printf("The folder %s has other files, and stays in place.\n", p.relative(last.folder))
 	}
 	return nil
 }
@@ -112,8 +113,9 @@ func undo(p *project, last *record) error {
 	}
 	fmt.Printf("%s is no longer replaced by raftcore.\n", upstreamPath)
 	if last.KeepsVersions {
-		fmt.Printf("Your files changed after the replacement, so %s keeps any version that it "+
-			"raised: check the go line and %s.\n", p.file, protobufPath)
+		fmt.Printf("Your module files changed after raftcore-replace ran, "+
+			"so %s keeps any version that the command raised: "+
+			"check the go line and the version of %s.\n", p.file, protobufPath)
 	}
 	return nil
 }

@@ -6,8 +6,9 @@ package main
 //	internal/upstream   upstream's root package, for the types and errors that ours are aliases of
 //	raftpb, tracker, …  upstream's other packages
 //
-// For version 3.6, the module's root has the adapter from _v36, and internal/v37 has all of the
-// above.
+// If the module replaces version 3.6 of etcd's raft, the packages listed above go into the
+// subfolder internal/v37. The module's root then holds the code from _v36, which wraps those
+// packages in the API of version 3.6.
 
 import (
 	"bytes"
@@ -45,7 +46,7 @@ func replacementModule(source string, up upstream, lib library) (tree, error) {
 		}
 	}
 	files.merge(".", ours)
-	// The tests of some programs import rafttest.
+	// Include etcd's rafttest package, because the tests of some projects import it.
 	if folder := filepath.Join(up.folder, "rafttest"); exists(folder) {
 		if err := files.add("rafttest", folder, isSource); err != nil {
 			return nil, err
@@ -61,8 +62,9 @@ func replacementModule(source string, up upstream, lib library) (tree, error) {
 	return files, err
 }
 
-// gitignore exempts the replacement's files and their folders from the project's patterns, such as
-// *.a and lib/. It has no effect if the project ignores the whole folder.
+// gitignore returns a .gitignore that exempts the replacement module's files and folders from the
+// project's ignore patterns, such as *.a and lib/. It has no effect if the project ignores the
+// whole folder.
 func gitignore(files tree) []byte {
 	lines := []string{"!/.gitignore", "!/" + recordName}
 	for name := range files {
@@ -102,7 +104,8 @@ func copyRaftcore(source, series string, lib library) (tree, error) {
 	})
 }
 
-// moved rewrites an import path: if it is from or below from, that prefix is replaced by to.
+// moved rewrites an import path. If imported lies below the path `from`, that prefix is replaced
+// with `to`. Any other path, including `from` itself, is returned unchanged.
 func moved(imported, from, to string) string {
 	if rest, ok := strings.CutPrefix(imported, from+"/"); ok {
 		return to + "/" + rest
@@ -110,9 +113,11 @@ func moved(imported, from, to string) string {
 	return imported
 }
 
-// adapt puts raftcore's package, and the upstream version that it requires, behind the 3.6 adapter.
+// adapt returns the files of a module that gives raftcore the API of etcd's raft 3.6. The module's
+// root package is the adapter from _v36, which wraps an inner package. The inner package is a copy
+// of the etcd raft version that raftcore requires, merged with raftcore's files.
 func adapt(source string, ours tree) (tree, error) {
-	// Download from our module's folder, so that its go.sum verifies the download.
+	// Run the download in the folder of raftcore's module, so that raftcore's go.sum verifies it.
 	folder, err := download(source, outsideProject, upstreamPath)
 	if err != nil {
 		return nil, err
@@ -142,8 +147,9 @@ var (
 )
 `
 
-// usePrivateRegistries keeps the inner raftpb out of protobuf's global registries. The outer one
-// registers the same names there, and a second registration panics when the program starts.
+// usePrivateRegistries keeps the raftpb package of version 3.7 out of protobuf's global registries.
+// The raftpb of version 3.6 registers the same names there, and a second registration panics when
+// the program starts.
 func usePrivateRegistries(files tree) error {
 	const name, builder = "raftpb/raft.pb.go", "\t\tFile: protoimpl.DescBuilder{\n"
 	before, after, found := bytes.Cut(files[name], []byte(builder))
@@ -156,8 +162,9 @@ func usePrivateRegistries(files tree) error {
 	return nil
 }
 
-// goMod returns upstream's requirements with raftcore's versions of Go and protobuf. So the
-// project's other dependencies keep their versions.
+// goMod returns the replacement module's go.mod. It starts from the go.mod of etcd's raft, so that
+// the project's other dependencies keep their versions. Only the versions of Go and protobuf are
+// taken from raftcore.
 func goMod(source, upstreamFolder string) ([]byte, error) {
 	var ours struct {
 		Go      string

@@ -1,7 +1,8 @@
 package main
 
-// The user's own replace lines for upstream's module. While the replacement overrides them, they
-// are kept as comments in go.mod or go.work, so that -undo finds them even without the folder.
+// This file preserves the user's own replace directives for etcd's raft. While raftcore overrides
+// them, they are kept as comments in go.mod or go.work, so that -undo can restore them even if the
+// replacement module's folder is missing.
 
 import (
 	"fmt"
@@ -12,8 +13,9 @@ import (
 
 const overriddenPrefix = "// raftcore-replace -undo restores: "
 
-// swapOverridden writes comments for these lines. It removes the earlier comments and returns their
-// lines, in the form that the flag -replace takes.
+// swapOverridden updates the comments in go.mod or go.work that list the replace directives for
+// -undo to restore. It deletes the existing comments and writes one for each of lines. It returns
+// the directives from the deleted comments, in the format of the go command's -replace flag.
 func (p *project) swapOverridden(lines []replaceLine) ([]string, error) {
 	path := filepath.Join(p.root, p.file)
 	data, err := os.ReadFile(path)
@@ -30,7 +32,8 @@ func (p *project) swapOverridden(lines []replaceLine) ([]string, error) {
 		}
 	}
 	for _, line := range lines {
-		// The empty line detaches the comment from a directive that Go may remove.
+		// Put an empty line before the comment. Go would otherwise attach the comment to the
+		// preceding directive, and might remove both together.
 		fmt.Fprintf(&text, "\n\n%s%s=%s\n", overriddenPrefix, line.Old, line.New)
 	}
 	if text.String() == string(data) {

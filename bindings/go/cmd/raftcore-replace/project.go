@@ -26,10 +26,11 @@ type project struct {
 	root string
 	// "mod" or "work": the go subcommand that edits and vendors this project.
 	kind string
-	// The file with the replace line, and the checksum file.
+	// The names of the project's go.mod or go.work, and of its checksum file.
 	file, sums string
-	// The flag that makes the go command ignore the vendor folder and add missing requirements and
-	// checksums. A workspace needs no flag to add them.
+	// The -mod flag for go commands, which makes them ignore the vendor folder and add missing
+	// requirements and checksums. A module needs -mod=mod for that. In a workspace, -mod=readonly
+	// is enough.
 	modFlag string
 }
 
@@ -48,7 +49,8 @@ func openProject() (*project, error) {
 	case env.GOMOD != "" && env.GOMOD != os.DevNull:
 		return &project{env, filepath.Dir(env.GOMOD), "mod", "go.mod", "go.sum", "-mod=mod"}, nil
 	}
-	return nil, errors.New("this folder is in no Go module: run the command beside your go.mod")
+	return nil, errors.New("the current folder is in no Go module: run the command in the folder " +
+		"of your go.mod")
 }
 
 // goCommand runs the go command in a folder, with extra environment variables, and returns its
@@ -91,12 +93,13 @@ func (p *project) checkCompiler() error {
 			compiler)
 	}
 	if p.env.CGO_ENABLED != "1" {
-		return errors.New("raftcore needs cgo: set CGO_ENABLED=1, here and for your builds")
+		return errors.New("raftcore needs cgo: set CGO_ENABLED=1 for this command and your builds")
 	}
 	return nil
 }
 
-// moduleVersion is one side of a replace line. A folder has no version.
+// moduleVersion is the left or right side of a replace directive. Version is empty if that side
+// gives no version, for example a local path such as ../raft.
 type moduleVersion struct {
 	Path    string
 	Version string `json:",omitempty"`
@@ -129,7 +132,7 @@ func (p *project) replaceLines() ([]replaceLine, error) {
 // relative returns a folder's path in the form that a replace line uses.
 func (p *project) relative(folder string) string {
 	path, err := filepath.Rel(p.root, folder)
-	if err != nil { // It is on another volume.
+	if err != nil { // There is no relative path: the folder is on another volume.
 		return folder
 	}
 	if filepath.IsLocal(path) {
@@ -138,7 +141,8 @@ func (p *project) relative(folder string) string {
 	return filepath.ToSlash(path)
 }
 
-// use makes the project use the replacement, and checks that both compile.
+// use adds a replace directive that substitutes raftcore's module for etcd's raft in the project.
+// It then checks that both that module and the project compile.
 func (p *project) use(r *record) error {
 	own, err := p.replaceLines()
 	if err != nil {
@@ -168,7 +172,8 @@ func (p *project) use(r *record) error {
 	})
 }
 
-// build compiles all packages of the project as its own builds do, and discards the result.
+// build compiles all packages of the project as the user's own builds would, and discards the
+// result.
 func (p *project) build() error {
 	if err := p.run("build", "-buildvcs=false", "-o", os.DevNull, "work"); err != nil {
 		return fmt.Errorf("the project does not build with the replacement, so it stays as it "+
@@ -182,7 +187,8 @@ func (p *project) resolve() error {
 	if p.kind == "work" {
 		return nil
 	}
-	// The replacement may raise the version of protobuf, which other packages import too.
+	// List all of the project's packages, because the replacement module may raise the version of
+	// protobuf, which other packages also import.
 	return p.run("list", p.modFlag, "-e", "-deps", "-test", "./...")
 }
 

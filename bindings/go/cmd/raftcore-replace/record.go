@@ -1,6 +1,7 @@
 package main
 
-// The record of what a run changed in the project, so that the next run can undo it.
+// This file handles raftcore-replace.json, which records what the command changed in the project,
+// so that a later invocation can undo it.
 
 import (
 	"crypto/sha256"
@@ -12,29 +13,37 @@ import (
 	"slices"
 )
 
-// The name of the record's file. Its presence also marks the folder as a replacement.
+// The name of the file that records the command's changes. Its presence also marks a folder as a
+// generated replacement module.
 const recordName = "raftcore-replace.json"
 
 type record struct {
-	// The folder of the replacement.
+	// The folder of the generated replacement module.
 	folder string
-	// The go.mod or go.work that the folder was written for, relative to the folder.
+	// The path of the project's go.mod or go.work, relative to the replacement module's folder. It
+	// identifies the project for which the module was generated.
 	Project string
-	// The files that the run wrote into the folder, except the record. Only these files are ever
-	// deleted.
+	// The files that the command wrote into the replacement module's folder, except
+	// raftcore-replace.json. The command deletes only these files and raftcore-replace.json.
 	Files []string
-	// The project's files before the run, and their digest after it.
+	// Before holds the project's module and checksum files as they were before the command changed
+	// them. After is their digest after the change.
 	Before contents
 	After  string
-	// Whether Before may have versions of Go and protobuf that an earlier run raised.
+	// KeepsVersions is true if an undo may have left the project's Go and protobuf versions raised.
+	// The command may raise these versions, and normally undoes that by restoring the files in
+	// Before. If someone has edited the module files since, restoring them would lose the edits.
+	// The raised versions then stay. Later runs inherit the flag, because their Before may contain
+	// those versions.
 	KeepsVersions bool
 }
 
 func isReplacement(folder string) bool { return exists(filepath.Join(folder, recordName)) }
 
-// lastRun returns the record of the replacement that the project uses, or nil. The record is empty
-// if the folder is missing, as in a checkout of a repository that ignores it, or if it is another
-// project's.
+// lastRun returns the record (raftcore-replace.json) that an earlier run of this command wrote into
+// the project's replacement module. It returns nil if the project uses no replacement. It returns
+// an empty record if the module's folder belongs to another project or is missing. The folder is
+// missing, for example, in a fresh checkout if version control ignores the folder.
 func (p *project) lastRun(asked string) (*record, error) {
 	lines, err := p.replaceLines()
 	if err != nil {
@@ -71,7 +80,8 @@ func (p *project) newRecord(folder string) (*record, error) {
 	return &record{folder: folder, Project: owner, Before: before}, err
 }
 
-// owner returns the path of the go.mod or go.work that the folder was written for.
+// owner returns the path of the go.mod or go.work file for which the replacement module was
+// generated.
 func (r *record) owner() string {
 	if filepath.IsAbs(r.Project) {
 		return r.Project
@@ -79,7 +89,10 @@ func (r *record) owner() string {
 	return filepath.Join(physical(r.folder), r.Project)
 }
 
-// owns reports whether a record belongs to this project, or to a project that no longer exists.
+// owns reports whether the generated module in r.folder belongs to the project p. The record r
+// names the go.mod or go.work for which the module was generated. The module belongs to p if that
+// file is p's own. If that file no longer exists, the module has no other owner, so p may take it
+// over.
 func (p *project) owns(r *record) bool {
 	owner := r.owner()
 	return !exists(owner) || isSameFile(owner, filepath.Join(p.root, p.file))
@@ -94,7 +107,7 @@ func readRecord(folder string) (*record, error) {
 	r := &record{folder: folder}
 	err = json.Unmarshal(data, r)
 	if slices.ContainsFunc(r.Files, func(name string) bool { return !filepath.IsLocal(name) }) {
-		err = errors.New("it names a file outside the folder")
+		err = errors.New("it lists a file outside the replacement module's folder")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is damaged (%w): delete its folder and run the command again",
@@ -116,8 +129,10 @@ func (p *project) digest() (string, error) {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(now[p.file]+"\x00"+now[p.sums]))), err
 }
 
-// revert removes the replacement from the project's files. If they are unchanged since the run, it
-// restores their old text. Otherwise it changes only the replace line, and sets r.KeepsVersions.
+// revert undoes the replacement of etcd's raft in the project's module files. If those files are
+// unchanged since raftcore-replace last ran, revert restores their old text. If they have changed,
+// revert undoes only the replace directive. In that case it does not lower the Go and protobuf
+// versions that raftcore-replace raised, and sets r.KeepsVersions.
 func (p *project) revert(r *record) error {
 	digest, err := p.digest()
 	if err != nil {

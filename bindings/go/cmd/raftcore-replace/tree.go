@@ -26,7 +26,8 @@ func isSource(name string) bool {
 		!strings.HasSuffix(name, "_test.go")
 }
 
-// add reads the wanted files of a folder, without its subfolders, and adds them under the path to.
+// add reads the files in folder that isWanted accepts, ignoring subfolders, and adds them to the
+// tree under the path prefix `to`.
 func (t tree) add(to, folder string, isWanted func(name string) bool) error {
 	entries, err := os.ReadDir(folder)
 	if err != nil {
@@ -45,7 +46,7 @@ func (t tree) add(to, folder string, isWanted func(name string) bool) error {
 	return nil
 }
 
-// merge adds the files of another tree under the path to.
+// merge adds the files of another tree under the path prefix `to`.
 func (t tree) merge(to string, other tree) {
 	for name, data := range other {
 		t[path.Join(to, name)] = data
@@ -63,7 +64,7 @@ func (t tree) rewriteImports(change func(path string) string) error {
 		if err != nil {
 			return err
 		}
-		// Go backwards, so that the offsets of the remaining imports stay valid.
+		// Iterate backwards, so that the offsets of the remaining imports stay valid.
 		for _, spec := range slices.Backward(file.Imports) {
 			old, err := strconv.Unquote(spec.Path.Value)
 			if err != nil {

@@ -1,6 +1,7 @@
 package main
 
-// Finds the sources of the user's copy of etcd's raft and of raftcore's module.
+// This file locates the source code of two modules: the version of etcd's raft that the user's
+// project uses, and raftcore.
 
 import (
 	"errors"
@@ -12,7 +13,7 @@ import (
 	"strings"
 )
 
-// The modules that had etcd's raft before version 3.6.
+// The paths of the Go modules that contained etcd's raft before version 3.6.
 var olderPaths = []string{"go.etcd.io/etcd/raft/v3", "go.etcd.io/etcd", "github.com/coreos/etcd"}
 
 // upstream is the copy of etcd's raft that the project uses.
@@ -21,7 +22,8 @@ type upstream struct {
 	version string
 	// "3.6" or "3.7".
 	series string
-	// The user's own replacement, in the project or in a module of its workspace, or nil.
+	// The module that the user has already substituted for etcd's raft with a replace directive.
+	// The directive may be in the project or in a module of its workspace. Nil if there is none.
 	fork *module
 }
 
@@ -37,14 +39,15 @@ func (m module) isReplacedByRaftcore() bool {
 	return m.Replace != nil && m.Replace.Version == "" && isReplacement(m.Replace.Dir)
 }
 
-// replacedInModule returns the error for a workspace module that has its own replacement.
+// replacedInModule returns the error for a workspace in which one module already replaces etcd's
+// raft with raftcore.
 func replacedInModule(m module) error {
 	r, err := readRecord(m.Replace.Dir)
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("the module in %s has its own replacement by raftcore: run the command "+
-		"there with -undo and GOWORK=off", filepath.Dir(r.owner()))
+	return fmt.Errorf("the module in %s has its own replacement by raftcore: first run the "+
+		"command in that folder with -undo and GOWORK=off", filepath.Dir(r.owner()))
 }
 
 func (p *project) module(path string) (module, error) {
@@ -59,8 +62,8 @@ func findUpstream(p *project) (upstream, error) {
 	case err != nil:
 		return upstream{}, err
 	case m.Main:
-		return upstream{}, fmt.Errorf("%s is a main module here: run the command in a program "+
-			"that depends on it", upstreamPath)
+		return upstream{}, fmt.Errorf("%s is a main module of this project, not a dependency: "+
+			"run the command in a program that depends on it", upstreamPath)
 	case m.Version == "":
 		return upstream{}, explainAbsence(p)
 	case m.isReplacedByRaftcore():
@@ -126,7 +129,8 @@ func findSource() (string, error) {
 	if _, file, _, ok := runtime.Caller(0); ok && filepath.IsAbs(file) && exists(file) {
 		return filepath.Join(filepath.Dir(file), "..", ".."), nil
 	}
-	// The command was built with -trimpath, or the module cache was cleaned after the build.
+	// The source path that was recorded at build time is unusable: the command was built with
+	// -trimpath, or the module cache has been cleaned since. So download the module.
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Sum != "" {
 		empty, err := os.MkdirTemp("", "raftcore-replace")
 		if err != nil {
@@ -135,5 +139,6 @@ func findSource() (string, error) {
 		defer os.RemoveAll(empty)
 		return download(empty, outsideProject, ownPath+"@"+info.Main.Version)
 	}
-	return "", errors.New("the sources of raftcore are missing: run bindings/go/replace of a clone")
+	return "", errors.New("the sources of raftcore are missing: clone raftcore and run its " +
+		"script bindings/go/replace")
 }

@@ -1,6 +1,6 @@
 package main
 
-// The project's vendor folder.
+// This file keeps the project's vendor folder in step with its module files.
 
 import (
 	"bytes"
@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// isVendored reports whether the project uses a vendor folder. Go ignores a module's vendor folder
-// in a workspace, and a workspace's outside it.
+// isVendored reports whether the project uses a vendor folder. In workspace mode, Go ignores a
+// module's vendor folder. Outside workspace mode, it ignores a workspace's vendor folder.
 func (p *project) isVendored() bool {
 	list, err := os.ReadFile(filepath.Join(p.root, "vendor", "modules.txt"))
 	return err == nil && bytes.HasPrefix(list, []byte("## workspace")) == (p.kind == "work")
@@ -36,7 +36,7 @@ func (p *project) vendor(check func() error) error {
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(scratch))
 	}
-	// Go writes no folder for a project without dependencies.
+	// The new vendor folder may not exist: Go creates none for a project without dependencies.
 	if err = unlessAbsent(os.Rename(next, current)); err == nil {
 		err = check()
 	}

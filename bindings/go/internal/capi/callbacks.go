@@ -23,12 +23,14 @@ import (
 type callbacks struct {
 	storage raft.Storage
 	inside  callbackThread
-	// C memory with the result of the last call. It must stay valid until the next call.
+	// C memory that holds the result of the last storage callback. It must stay valid until the
+	// next callback.
 	memory unsafe.Pointer
 }
 
-// callbackThread is the thread that runs a callback into Go, or zero. The goroutine of a callback
-// stays on its thread, so a call that comes from this thread was made by the callback.
+// callbackThread holds the id of the OS thread that is running a callback into Go, or zero. A
+// callback's goroutine is locked to its thread, so any call from that thread comes from inside the
+// callback.
 type callbackThread struct{ thread atomic.Uintptr }
 
 // enter records that a callback is running, until leave is called.
@@ -37,13 +39,13 @@ func (i *callbackThread) enter() (leave func()) {
 	return func() { i.thread.Store(before) }
 }
 
-// isCurrent reports whether the caller runs inside the callback.
+// isCurrent reports whether it is called from inside the running callback.
 func (i *callbackThread) isCurrent() bool {
 	thread := i.thread.Load()
 	return thread != 0 && thread == uintptr(C.rc_thread())
 }
 
-// release frees the result of the last call.
+// release frees the C memory that holds the result of the last storage callback.
 func (c *callbacks) release() {
 	C.free(c.memory)
 	c.memory = nil
@@ -56,8 +58,8 @@ func (c *callbacks) allocate(size int) unsafe.Pointer {
 	return c.memory
 }
 
-// callStorage calls a method of the storage. It returns an error or a panic of the method as a
-// status, with the text in e.
+// callStorage calls a method of a Go storage on behalf of C. If the method fails or panics,
+// callStorage returns an error status and writes the message to e.
 func callStorage(handle C.uint64_t, e *C.raftcore_error,
 	act func(c *callbacks) error) (status C.int32_t) {
 	table := cgo.Handle(handle).Value().(*callbacks)

@@ -1,10 +1,11 @@
-// Package capi calls the core's part of the C library.
+// Package capi wraps the C API of the Raft core (the part of the library without the host).
 //
-// Results are copied into Go memory before the call returns, with a few allocations for a Ready,
-// however many entries it has. Arguments are bytes that C reads only during the call. C refers to a
-// Go value (a storage, a logger) by a cgo handle, and keeps no pointer into Go memory.
+// Results are copied into Go memory before a call returns. Copying a Ready takes a few allocations,
+// however many entries it has. Arguments are passed as bytes that C reads only during the call. C
+// refers to a Go value (a storage, a logger) by a cgo handle, and keeps no pointer into Go memory.
 //
-// A [Node], a [Storage] and a [Folder] own C memory. Close frees it; without Close a cleanup does.
+// A [Node], a [Storage] and a [Folder] own C memory. Close frees that memory. If Close is never
+// called, a runtime cleanup frees it after garbage collection.
 package capi
 
 /*
@@ -34,7 +35,7 @@ type Error struct {
 	Status int32
 	// Detail is a number whose meaning depends on Status.
 	Detail int32
-	// Text is a sentence for a log.
+	// Text is a human-readable description of the error, suitable for logging.
 	Text string
 }
 
@@ -93,8 +94,8 @@ var ErrClosed = errors.New("raft: closed")
 // Version returns the version of the linked library.
 func Version() string { return C.GoString(C.raftcore_version()) }
 
-// failure returns the error that a call reported, or nil. The goroutine must have been locked to
-// its thread since that call.
+// failure returns the error that a C call reported, or nil. The goroutine must have stayed locked
+// to its OS thread since that call, because the full message may be thread-local.
 func failure(status C.int32_t, e *C.raftcore_error) error {
 	if status == C.RAFTCORE_OK {
 		return nil
@@ -131,21 +132,22 @@ func do(act func(e *C.raftcore_error) C.int32_t) error {
 	return failure(act(&e), &e)
 }
 
-// bytes returns the address of the first byte. It is valid for one call.
+// bytes returns a C pointer to the first byte of data. C may use the pointer only during one call.
 func bytes(data []byte) *C.uint8_t { return (*C.uint8_t)(unsafe.Pointer(unsafe.SliceData(data))) }
 
-// numbers returns the address of the first number. It is valid for one call.
+// numbers returns a C pointer to the first element of list. C may use the pointer only during one
+// call.
 func numbers(list []uint64) *C.uint64_t {
 	return (*C.uint64_t)(unsafe.Pointer(unsafe.SliceData(list)))
 }
 
-// view returns C memory as a slice, to copy from.
+// view returns a slice that aliases C memory, so that the caller can copy the bytes.
 func view(data *C.uint8_t, length C.size_t) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(data)), int(length))
 }
 
-// at returns an element of a C array. Its elements may be larger than T: a newer library adds
-// fields at the end.
+// at returns element i of a C array whose elements are stride bytes apart. The stride may exceed
+// the size of T, because a newer library can add fields at the end of a struct.
 func at[T any](items unsafe.Pointer, stride C.size_t, i int) *T {
 	return (*T)(unsafe.Add(items, i*int(stride)))
 }

@@ -14,7 +14,7 @@ import (
 
 // Operations that only durable storages support.
 
-// Folder returns the folder of a storage.
+// Folder returns the data folder that holds this durable storage.
 func (s *Storage) Folder() (*Folder, error) {
 	var out *C.raftcore_folder
 	err := s.call(func(pointer *C.raftcore_storage, e *C.raftcore_error) C.int32_t {
@@ -26,14 +26,14 @@ func (s *Storage) Folder() (*Folder, error) {
 	return ownFolder(out), nil
 }
 
-// packRecords returns two arrays: the keys followed by the value lengths, and the concatenated
-// values.
+// packRecords flattens records into two slices for a C call. The first slice holds all the keys and
+// then the length of each value. The second holds the bytes of all the values.
 func packRecords(keys []uint64, values [][]byte) ([]uint64, []byte) {
 	packed, lengths := pack(nil, values)
 	return append(slices.Clone(keys), lengths...), packed
 }
 
-// WriteRecords writes small records.
+// WriteRecords writes small key-value records of the application to the storage.
 func (s *Storage) WriteRecords(keys []uint64, values [][]byte) error {
 	words, packed := packRecords(keys, values)
 	return s.call(func(pointer *C.raftcore_storage, e *C.raftcore_error) C.int32_t {
@@ -42,7 +42,7 @@ func (s *Storage) WriteRecords(keys []uint64, values [][]byte) error {
 	})
 }
 
-// Record returns a small record, or nil.
+// Record returns the value that WriteRecords stored under key, or nil.
 func (s *Storage) Record(key uint64) ([]byte, error) {
 	var out C.raftcore_buffer
 	err := s.call(func(pointer *C.raftcore_storage, e *C.raftcore_error) C.int32_t {
@@ -58,7 +58,7 @@ func (s *Storage) Record(key uint64) ([]byte, error) {
 	return slices.Clone(view(out.data, out.len)), nil
 }
 
-// WriteMembership writes the membership after an entry.
+// WriteMembership stores the membership that is in effect after the entry at index.
 func (s *Storage) WriteMembership(index uint64, cs *pb.ConfState) error {
 	conf, ids := members(cs)
 	return s.call(func(pointer *C.raftcore_storage, e *C.raftcore_error) C.int32_t {
@@ -66,7 +66,7 @@ func (s *Storage) WriteMembership(index uint64, cs *pb.ConfState) error {
 	})
 }
 
-// Parts of a Ready.
+// These bit flags select which parts of a Ready to store.
 const (
 	PartSnapshot  = C.RAFTCORE_PERSIST_SNAPSHOT
 	PartEntries   = C.RAFTCORE_PERSIST_ENTRIES
@@ -74,15 +74,15 @@ const (
 	PartsAll      = PartSnapshot | PartEntries | PartHardState
 )
 
-// Work is the data that a Ready needs stored. A node uses it to find the Ready, without comparing
-// payloads.
+// Work is the part of a Ready that must be stored. When the application stores a Work, the node
+// identifies the Work's Ready by comparing pointers, not payloads (see isOf).
 type Work struct {
 	Entries   []*pb.Entry
 	HardState *pb.HardState
 	Snapshot  *pb.Snapshot
 }
 
-// isOf reports whether w is the data of the Ready h.
+// isOf reports whether w comes from h, a Ready that was returned to the application.
 func (w *Work) isOf(h *handed) bool {
 	switch {
 	case len(w.Entries) > 0:
@@ -90,7 +90,9 @@ func (w *Work) isOf(h *handed) bool {
 	case w.Snapshot != nil:
 		return h.snapshot == w.Snapshot
 	case w.HardState != nil && h.hardState != nil:
-		// Compare by value: the application's append thread gets the fields in a message.
+		// Term is a pointer, and its address identifies the hard state. The address of the
+		// HardState itself would not: with asynchronous writes, the application builds a new
+		// HardState, but reuses the pointers from the message.
 		return h.hardState.Term == w.HardState.Term
 	}
 	return false
@@ -100,8 +102,9 @@ func (h *handed) isEmpty() bool {
 	return len(h.entries) == 0 && h.hardState == nil && h.snapshot == nil
 }
 
-// PersistParts writes parts of a Ready into the folder, and syncs it if that is necessary. The node
-// is not locked meanwhile. It returns false if the node has no such Ready.
+// PersistParts writes the selected parts of a Ready to the data folder, and syncs if necessary. w
+// identifies the Ready. The node is not locked during the write. PersistParts returns false if the
+// node has no Ready that matches w.
 func (n *Node) PersistParts(w Work, parts uint32) (bool, error) {
 	return n.toDisk(w, parts == PartsAll, func(ref C.rc_node, ready *C.raftcore_ready,
 		e *C.raftcore_error) C.int32_t {
@@ -109,8 +112,8 @@ func (n *Node) PersistParts(w Work, parts uint32) (bool, error) {
 	})
 }
 
-// Write writes a Ready and records into the next batch of the folder. It returns false if the node
-// has no such Ready.
+// Write adds a Ready and the given key-value records to the data folder's next write batch. w
+// identifies the Ready. Write returns false if the node has no Ready that matches w.
 func (n *Node) Write(w Work, keys []uint64, values [][]byte) (bool, error) {
 	words, packed := packRecords(keys, values)
 	return n.toDisk(w, true, func(ref C.rc_node, ready *C.raftcore_ready,
@@ -119,8 +122,8 @@ func (n *Node) Write(w Work, keys []uint64, values [][]byte) (bool, error) {
 	})
 }
 
-// toDisk calls act with the Ready that w comes from. If isWhole is set, the Ready then counts as
-// stored.
+// toDisk finds the Ready that w belongs to, and calls act to write that Ready. Set isWhole if act
+// writes all of the Ready: after a successful write, the Ready then counts as stored.
 func (n *Node) toDisk(w Work, isWhole bool, act func(ref C.rc_node, ready *C.raftcore_ready,
 	e *C.raftcore_error) C.int32_t) (bool, error) {
 	if err := n.enter(); err != nil {
@@ -132,7 +135,7 @@ func (n *Node) toDisk(w Work, isWhole bool, act func(ref C.rc_node, ready *C.raf
 		return false, nil
 	}
 	ref := n.ref
-	n.disk.RLock() // Close waits for it.
+	n.disk.RLock() // Keeps Close from freeing the node during act.
 	n.leave()
 	err := do(func(e *C.raftcore_error) C.int32_t { return act(ref, ready, e) })
 	n.disk.RUnlock()
@@ -143,7 +146,7 @@ func (n *Node) toDisk(w Work, isWhole bool, act func(ref C.rc_node, ready *C.raf
 	return true, err
 }
 
-// find returns the Ready that w comes from, or nil.
+// find returns the C library's Ready that matches w, or nil if there is none.
 func (n *Node) find(w *Work) *C.raftcore_ready {
 	if !n.async {
 		if n.box.ready != nil && w.isOf(&n.handed) {
@@ -159,7 +162,8 @@ func (n *Node) find(w *Work) *C.raftcore_ready {
 	return nil
 }
 
-// keepUnstored keeps the Ready that was just taken until it is stored.
+// keepUnstored retains the Ready that was just fetched from the library, until the application has
+// stored it.
 func (n *Node) keepUnstored(h handed) {
 	h.ready = n.box.ready
 	list := &h.ready.messages_after_sync
@@ -170,8 +174,9 @@ func (n *Node) keepUnstored(h handed) {
 	n.unstored = append(n.unstored, h)
 }
 
-// releaseAnswered releases the Readies up to the one with this response: the application has stored
-// them in another way.
+// releaseAnswered releases the Ready that belongs to the storage response with this number, and all
+// earlier Readies in n.unstored. The response shows that the application has stored these Readies
+// itself, without calling PersistParts or Write.
 func (n *Node) releaseAnswered(number uint64) {
 	last := slices.IndexFunc(n.unstored, func(h handed) bool { return h.response == number })
 	for range last + 1 {
@@ -180,7 +185,8 @@ func (n *Node) releaseAnswered(number uint64) {
 	}
 }
 
-// release returns a Ready to the library, with asynchronous storage writes.
+// release removes the Readies that match the predicate from n.unstored, and hands them back to the
+// C library. It is used only with asynchronous storage writes.
 func (n *Node) release(is func(h *handed) bool) {
 	n.unstored = slices.DeleteFunc(n.unstored, func(h handed) bool {
 		if !is(&h) {
@@ -191,7 +197,8 @@ func (n *Node) release(is func(h *handed) bool) {
 	})
 }
 
-// Kept reports whether payloads of the storage are in Go only, for tests.
+// Kept reports whether the storage keeps entry payloads in Go memory only, without copying them to
+// C. It is for tests.
 func (s *Storage) Kept() bool { return s.kept != nil }
 
 // Unstored returns the number of Readies that are not stored yet, for tests.

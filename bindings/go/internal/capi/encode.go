@@ -45,13 +45,14 @@ const (
 )
 
 var (
-	errNilEntry   = errors.New("raft: a nil entry")
+	errNilEntry   = errors.New("raft: an entry is nil")
 	errNilMessage = errors.New("raft: the message is nil")
 )
 
-// AppendMessage appends the encoding of a message. It is several times as fast as proto.Marshal,
-// because it knows the type, and leaves out the fields that members do not send. Upstream ignores a
-// message's receiver, so a message without a receiver is addressed to self.
+// AppendMessage appends the protobuf encoding of a message to b. It is several times as fast as
+// proto.Marshal, because it is specialised for the type and omits fields that members do not send.
+// If m.To is zero, the node id self is encoded as the receiver. This is for compatibility: etcd's
+// raft ignores To, and so accepts a message without a receiver.
 func AppendMessage(b []byte, m *pb.Message, self uint64) ([]byte, error) {
 	if m == nil {
 		return b, errNilMessage

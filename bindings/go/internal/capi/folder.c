@@ -1,4 +1,4 @@
-/* The C part of folders and of the storages in them. */
+/* C helper functions for data folders and the durable storages in them. */
 #include "shim.h"
 
 #include <stdlib.h>
@@ -48,7 +48,8 @@ int32_t rc_storage_write_membership(raftcore_storage *storage, uint64_t index,
 
 /* ---- records ---- */
 
-/* Returns an array that the caller frees, or NULL. */
+/* Builds an array of records from packed keys, lengths and values. The caller frees the array.
+ * Returns NULL if memory runs out. */
 static raftcore_record *unpack(const uint64_t *words, const uint8_t *values, size_t count)
 {
     raftcore_record *records = calloc(count + 1, sizeof *records);

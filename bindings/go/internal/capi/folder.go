@@ -23,7 +23,7 @@ type FolderOptions struct {
 	Log                                     LogFunc
 }
 
-// openWith calls open with a path and options for C.
+// openWith converts path and options to their C forms, and calls open with them.
 func openWith(path string, options FolderOptions,
 	open func(path *C.char, options *C.rc_options, e *C.raftcore_error) C.int32_t) error {
 	if strings.IndexByte(path, 0) >= 0 {
@@ -44,7 +44,7 @@ func openWith(path string, options FolderOptions,
 	return err
 }
 
-// OpenFolder opens a folder.
+// OpenFolder opens the data folder at path.
 func OpenFolder(path string, options FolderOptions) (*Folder, error) {
 	var out *C.raftcore_folder
 	err := openWith(path, options, func(path *C.char, options *C.rc_options,
@@ -127,7 +127,7 @@ func (f *Folder) Groups() ([]uint64, error) {
 	return ids(*out), nil
 }
 
-// Sync makes everything durable that was written.
+// Sync makes all earlier writes to the data folder durable.
 func (f *Folder) Sync() error {
 	return f.call(func(pointer *C.raftcore_folder, e *C.raftcore_error) C.int32_t {
 		return C.raftcore_folder_sync(pointer, e)

@@ -14,18 +14,23 @@ import (
 
 var errLost = errors.New("raft: the payload of an entry is missing")
 
-// On a node with a MemoryStorage the payloads of entries stay in Go: the library gets their
-// lengths.
+// With a MemoryStorage, a node avoids copying entry payloads to C: they are "kept" in Go memory.
+// The C library runs Raft with only the length of each payload. When the library returns an entry,
+// Go finds the payload by the entry's index and term.
 
-// kept is a node's state for keeping payloads in Go.
+// kept holds a node's working state for the calls that leave payloads in Go memory. The payloads
+// themselves are in the entryIndex.
 type kept struct {
-	// Whether the last proposal was forwarded to another leader. Then the library needs payloads.
+	// Whether the last proposal had to go to another node, the leader. The next one then probably
+	// has to go there too. The C library cannot forward a proposal without its payloads. So
+	// proposeKept does not try to pass only their lengths while this flag is set.
 	elsewhere bool
 	// A buffer for the terms and lengths of entries.
 	words []uint64
 }
 
-// buffer returns a slice for count numbers. It is valid until the next call.
+// buffer returns a scratch slice of count numbers. The slice is valid until the next call of
+// buffer.
 func (k *kept) buffer(count int) []uint64 {
 	if 8*count > keptBuffer {
 		return make([]uint64, count)
@@ -34,8 +39,9 @@ func (k *kept) buffer(count int) []uint64 {
 	return k.words
 }
 
-// headsOf returns the terms of a message's entries and then the lengths of their payloads. It
-// returns nil if the payloads cannot stay in Go: such a message must be encoded.
+// headsOf describes a MsgApp's entries without their payloads, so that the payloads need not be
+// copied to C. The result holds all entry terms, followed by all payload lengths. It is nil if m
+// cannot be passed to C in this form; the caller must then encode the whole message.
 func (n *Node) headsOf(m *pb.Message) []uint64 {
 	count := len(m.Entries)
 	if n.entries.stable == nil || count == 0 || m.GetType() != pb.MsgApp ||
@@ -54,7 +60,8 @@ func (n *Node) headsOf(m *pb.Message) []uint64 {
 	return words
 }
 
-// stepKept steps an append without its payloads.
+// stepKept steps a MsgApp, passing only the terms and payload lengths of its entries to C. The
+// payloads stay in Go.
 func (n *Node) stepKept(m *pb.Message, heads []uint64) error {
 	n.setHead(m)
 	status := C.rc_step_kept(n.ref, numbers(heads), C.size_t(len(m.Entries)))
@@ -67,8 +74,9 @@ func (n *Node) stepKept(m *pb.Message, heads []uint64) error {
 	return nil
 }
 
-// taken records the entries of a message that the library has appended. It does not replace entries
-// that the log already had.
+// taken adds the entries of an append message to the entryIndex. It is called after the C library
+// has appended them to its log. Entries at the start of the message are skipped if the entryIndex
+// already has them.
 func (x *entryIndex) taken(entries []*pb.Entry) {
 	for i, e := range entries {
 		index, term := e.GetIndex(), e.GetTerm()
@@ -79,7 +87,8 @@ func (x *entryIndex) taken(entries []*pb.Entry) {
 	}
 }
 
-// proposeKept proposes payloads that stay in Go. It returns false if they cannot.
+// proposeKept proposes payloads that stay in Go memory: it passes only their lengths to C. It
+// returns false if that is not possible. The caller must then copy the payloads to C.
 func (n *Node) proposeKept(payloads [][]byte) (Proposed, bool, error) {
 	if n.entries.stable == nil || n.kept.elsewhere || len(payloads) == 0 {
 		return Proposed{}, false, nil

@@ -9,14 +9,16 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// The payloads of entries stay in Go, and the library knows only their lengths. An entry is found
-// by its index and term, which identify it on every member (the Log Matching Property): first
-// among the entries that are not applied yet, then among those in the memory storage.
+// Entry payloads stay in Go memory, and the C library knows only their lengths. When the library
+// returns an entry, the binding finds the payload by the entry's index and term. That pair
+// identifies an entry uniquely (the Log Matching Property). The binding searches the unapplied
+// entries first, and then the memory storage.
 
-// run is a range of a log: entries with consecutive indexes from first on. A nil element stands for
-// an entry whose payload is in the library.
+// run is a range of log entries with consecutive indexes, starting at the index first. A nil
+// element stands for an entry whose payload is held by the C library.
 //
-// Callers get slices of entries, so an element is never overwritten: entries are only appended.
+// Code may append to the entries slice, but must never overwrite its elements, because callers hold
+// subslices of it.
 type run struct {
 	entries []*pb.Entry
 	first   uint64
@@ -25,7 +27,8 @@ type run struct {
 }
 
 const (
-	// The maximum number of nil elements that put inserts before an entry beyond the end.
+	// gapMax is the largest gap, in log indexes, that put accepts between the end of a [run] and a
+	// new entry. put fills the gap with nil.
 	gapMax = 1 << 16
 	// The minimum number of elements to allocate.
 	runChunk = 16
@@ -49,7 +52,7 @@ func (r *run) at(index, term uint64) *pb.Entry {
 	return nil
 }
 
-// cut removes the entries from an index on.
+// cut removes the entry at index and all later entries.
 func (r *run) cut(index uint64) {
 	switch {
 	case len(r.entries) == 0:
@@ -61,7 +64,8 @@ func (r *run) cut(index uint64) {
 	}
 }
 
-// put replaces everything from an index on by entries. It may keep the slice.
+// put replaces the entry at index and all later ones with the given entries. It may retain the
+// caller's slice.
 func (r *run) put(index uint64, entries []*pb.Entry) {
 	r.cut(index)
 	if len(r.entries) == 0 {
@@ -71,7 +75,8 @@ func (r *run) put(index uint64, entries []*pb.Entry) {
 	r.append(index, entries)
 }
 
-// append is like put, but does not keep the slice.
+// append replaces the entry at index and all later ones with the given entries. Unlike put, it
+// never retains the caller's slice.
 func (r *run) append(index uint64, entries []*pb.Entry) {
 	r.cut(index)
 	if len(r.entries) == 0 {
@@ -88,8 +93,8 @@ func (r *run) append(index uint64, entries []*pb.Entry) {
 	r.entries = append(r.entries, entries...)
 }
 
-// list returns the entries of a span, or nil if some are missing. It compares only the last entry:
-// logs that have the same last entry have the same entries before it.
+// list returns the entries in the index range s, or nil if some are missing. It checks the term of
+// the last entry only, because logs that share an entry also share all earlier entries.
 func (r *run) list(s span) []*pb.Entry {
 	from, to := s.first-r.first, s.last-r.first
 	if r.holes || s.first < r.first || r.at(s.last, s.term) == nil {
@@ -110,8 +115,8 @@ func (r *run) drop(index uint64) {
 	}
 }
 
-// mirror is the part of a memory storage's log whose payloads are in Go. Callers get copies of its
-// slices.
+// mirror is the Go-side part of a memory storage. It holds the entries whose payloads are kept in
+// Go memory and not copied to C. Callers get copies of its slices.
 type mirror struct {
 	mu sync.Mutex
 	run
@@ -131,7 +136,8 @@ func (m *mirror) drop(index uint64) {
 	m.entries, m.first = slices.Clone(m.entries[gone:]), index+1
 }
 
-// at is like run.at. The mirror may be nil.
+// at returns the entry with this index and term. It returns nil if there is no such entry, or if
+// the mirror is nil.
 func (m *mirror) at(index, term uint64) *pb.Entry {
 	if m == nil {
 		return nil
@@ -141,7 +147,7 @@ func (m *mirror) at(index, term uint64) *pb.Entry {
 	return m.run.at(index, term)
 }
 
-// change calls act with the mirror locked, unless it is nil.
+// change locks the mirror and calls act. It does nothing if the mirror is nil.
 func (m *mirror) change(act func(m *mirror)) {
 	if m == nil {
 		return

@@ -9,7 +9,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// model is the reference model for a run: the entries that the run must find, by index.
+// model is a simple reference implementation against which the tests check the `run` struct. It
+// maps each log index to the entry that a lookup must find.
 type model map[uint64]*pb.Entry
 
 func entries(first, term uint64, count int) []*pb.Entry {
@@ -42,7 +43,7 @@ func (m model) drop(to uint64) {
 
 // This test applies random log operations, and looks up every entry after each step. Slices that
 // were returned earlier must not change.
-func TestRunMatchesTheModelUnderRandomOperations(t *testing.T) {
+func TestGoCopiesOfTheLogStayCorrectUnderRandomOperations(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		log, own, want := run{}, mirror{}, model{}
@@ -66,7 +67,8 @@ func TestRunMatchesTheModelUnderRandomOperations(t *testing.T) {
 				if out := log.list(b); out != nil {
 					handed, copied = append(handed, out), append(copied, append(out[:0:0], out...))
 				} else if !log.holes {
-					t.Fatalf("seed %d: %v is not found", seed, b)
+					t.Fatalf("seed %d: the entries %v were just added, but list does not find them",
+						seed, b)
 				}
 			}
 			want.check(t, seed, next+3, &log, &own)

@@ -33,24 +33,28 @@ type Config struct {
 // Node wraps a raftcore_node. Its methods may be called from any goroutine; a lock serializes them.
 type Node struct {
 	mu sync.Mutex
-	// box is freed with the Node and not by Close, so that it can be read without the lock.
+	// box is the C memory to which calls write their results. It is freed when the Node is garbage
+	// collected, not by Close, so that it can be read without the lock.
 	box *C.rc_box
 	// The address of box, as an argument for C calls; zero after Close.
 	ref C.rc_node
-	// The thread that runs a callback during a call. A call from the callback fails, because it
-	// would wait for the lock forever.
+	// The thread that is running one of this node's callbacks, if any. A call on the node from
+	// inside a callback returns an error, because it would otherwise deadlock on mu.
 	inside  *callbackThread
 	cleanup runtime.Cleanup
 	// Whether storage writes are asynchronous.
 	async   bool
 	entries entryIndex
-	// The data that the outstanding Ready needs stored.
+	// The entries, hard state and snapshot that the application must store for the outstanding
+	// Ready.
 	handed handed
-	// Whether the storage is durable and, with asynchronous writes, the Readies that are not stored
-	// yet, oldest first.
+	// durable reports whether the storage is on disk. unstored lists the Readies that have not been
+	// stored yet, oldest first. It is used only for asynchronous writes to a storage on disk.
 	durable  bool
 	unstored []handed
-	// disk is held for reading while a Ready is written to the disk. mu is not held then.
+	// This lock stops Close from freeing the node while a Ready is being written to disk. mu cannot
+	// do that, because it is released during the write. Each write takes the shared lock (RLock),
+	// and Close takes the exclusive lock.
 	disk sync.RWMutex
 	// A buffer for encoded arguments.
 	scratch []byte
@@ -172,7 +176,8 @@ func (n *Node) Close() {
 	n.unstored = nil
 }
 
-// enter locks the node for a call, until leave. The goroutine stays on its thread, for [failure].
+// enter locks the node until leave is called. It also pins the goroutine to its OS thread, because
+// [failure] reads a thread-local error.
 func (n *Node) enter() error {
 	if n.inside.isCurrent() {
 		return errReentry
@@ -196,8 +201,8 @@ var errReentry = &Error{
 	Text:   "a node was called while its storage or logger was being called",
 }
 
-// call calls a C function with the node locked. The later unlock also keeps the node from being
-// garbage collected during the call.
+// call calls a C function with the node locked. Unlocking the node afterwards also keeps it
+// reachable, so it is not garbage collected during the call.
 func (n *Node) call(act func(node C.rc_node) C.int32_t) error {
 	if err := n.enter(); err != nil {
 		return err
@@ -226,7 +231,7 @@ func (n *Node) ForgetLeader() error {
 	return n.call(func(node C.rc_node) C.int32_t { return C.rc_forget_leader(node) })
 }
 
-// TransferLeader asks for leadership to be handed over.
+// TransferLeader requests a transfer of leadership to the given member.
 func (n *Node) TransferLeader(to uint64) error {
 	return n.call(func(node C.rc_node) C.int32_t {
 		return C.rc_transfer_leader(node, C.uint64_t(to))
@@ -247,7 +252,7 @@ func (n *Node) ReportSnapshot(peer uint64, status int32) error {
 	})
 }
 
-// ReadIndex asks for a read index.
+// ReadIndex requests a read index for a linearizable read.
 func (n *Node) ReadIndex(context []byte) error {
 	if err := n.enter(); err != nil {
 		return err
@@ -256,7 +261,7 @@ func (n *Node) ReadIndex(context []byte) error {
 	return failure(C.rc_read_index(n.ref, bytes(context), C.size_t(len(context))), &n.box.error)
 }
 
-// Bootstrap starts a group.
+// Bootstrap initialises a new group with the given members.
 func (n *Node) Bootstrap(ids []uint64, contexts [][]byte) error {
 	packed, lengths := pack(nil, contexts)
 	return n.call(func(node C.rc_node) C.int32_t {
@@ -319,8 +324,8 @@ func (n *Node) setHead(m *pb.Message) {
 	head.reject, head.reject_hint = flag(m.GetReject()), C.uint64_t(m.GetRejectHint())
 }
 
-// receiver returns a message's receiver. Upstream ignores it, so a message without one is for this
-// node.
+// receiver returns a message's To field, or this node's id if To is zero. etcd's raft ignores To,
+// so callers may leave it unset.
 func (n *Node) receiver(m *pb.Message) uint64 {
 	if to := m.GetTo(); to != 0 {
 		return to
@@ -328,8 +333,9 @@ func (n *Node) receiver(m *pb.Message) uint64 {
 	return uint64(n.box.id)
 }
 
-// StepMany steps messages with as few calls as possible: appends whose payloads stay in Go need one
-// call each. It returns an error for each message, or nil if there was none.
+// StepMany steps messages with as few C calls as possible. A message needs a C call of its own only
+// if it is a MsgApp that is passed to C without its payloads (see headsOf). StepMany returns a
+// slice with one error or nil per message, or a nil slice if no message failed.
 func (n *Node) StepMany(messages []*pb.Message) ([]error, error) {
 	if err := n.enter(); err != nil {
 		return nil, err
@@ -362,8 +368,8 @@ func (n *Node) StepMany(messages []*pb.Message) ([]error, error) {
 	return results, nil
 }
 
-// stepPacked steps messages with one call. It calls fail for each error, with the message's
-// position plus first.
+// stepPacked steps several messages in one C call. If messages[i] fails, it calls
+// fail(first+i, err).
 func (n *Node) stepPacked(messages []*pb.Message, first int, fail func(int, error)) error {
 	lengths := make([]uint64, len(messages))
 	n.scratch = n.scratch[:0]
@@ -386,7 +392,7 @@ func (n *Node) stepPacked(messages []*pb.Message, first int, fail func(int, erro
 	for i, status := range statuses {
 		switch {
 		case status == C.RAFTCORE_OK:
-		case status == int32(worst) && !told: // The library has the text of the first error.
+		case status == int32(worst) && !told: // Only the first error has a message.
 			told = true
 			fail(first+i, failure(worst, &n.box.error))
 		default:
@@ -396,7 +402,8 @@ func (n *Node) stepPacked(messages []*pb.Message, first int, fail func(int, erro
 	return nil
 }
 
-// A node keeps buffers up to this size between calls, in bytes. There may be thousands of nodes.
+// The largest buffer that a node retains between calls, in bytes. It is small because a process may
+// have thousands of nodes.
 const keptBuffer = 4 << 10
 
 // shrink drops a buffer that has grown for a large message.
@@ -474,8 +481,8 @@ func (n *Node) ProposeConfChange(kind pb.EntryType, data []byte) (Proposed, erro
 	return n.proposed(status)
 }
 
-// ApplyConfChange applies a membership change, encoded as in an entry. It returns nil if a snapshot
-// contains the change already.
+// ApplyConfChange applies a membership change, given as the type and data of its log entry. It
+// returns the new membership, or nil if a snapshot already includes the change.
 func (n *Node) ApplyConfChange(kind pb.EntryType, data []byte) (*pb.ConfState, error) {
 	if err := n.enter(); err != nil {
 		return nil, err
@@ -487,8 +494,8 @@ func (n *Node) ApplyConfChange(kind pb.EntryType, data []byte) (*pb.ConfState, e
 	return n.takeConfState(status, state)
 }
 
-// ApplyEntry applies the membership change in an entry. It returns nil if a snapshot contains the
-// change already.
+// ApplyEntry applies the membership change in an entry, and returns the resulting membership. The
+// returned membership is nil if a snapshot already contains the change.
 func (n *Node) ApplyEntry(e *pb.Entry) (*pb.ConfState, error) {
 	if err := n.enter(); err != nil {
 		return nil, err
@@ -540,7 +547,7 @@ func (n *Node) HasReady() bool {
 	return has == 1
 }
 
-// Progress is a leader's progress of a member.
+// Progress is the replication progress of one member, as tracked by the leader.
 type Progress struct {
 	ID, Match, Next, PendingSnapshot    uint64
 	InflightMessages, InflightBytes     uint64

@@ -12,7 +12,8 @@ import (
 	"sync"
 )
 
-// owned is a C object that Go frees: by Close, or by a cleanup.
+// owned wraps a C object that Go must free, either in Close or in a cleanup after garbage
+// collection.
 type owned[P any] struct {
 	// Held for reading during each call, so that Close waits for running calls.
 	mu       sync.RWMutex
@@ -22,7 +23,8 @@ type owned[P any] struct {
 	cleanup  runtime.Cleanup
 }
 
-// own returns the owner of a C object. Without Close the garbage collector calls freeLater.
+// own wraps a C object. Close frees it by calling free. If Close is never called, the garbage
+// collector calls freeLater.
 func own[P any](pointer P, free, freeLater func(P)) *owned[P] {
 	o := &owned[P]{pointer: pointer, free: free}
 	count(1)
@@ -47,7 +49,8 @@ func (o *owned[P]) Close() error {
 	return nil
 }
 
-// enter keeps the object from being closed until mu.RUnlock is called.
+// enter read-locks o.mu, so that the object cannot be closed while it is in use. It returns
+// ErrClosed if the object is already closed. On success, the caller must call o.mu.RUnlock.
 func (o *owned[P]) enter() error {
 	o.mu.RLock()
 	if o.isClosed {

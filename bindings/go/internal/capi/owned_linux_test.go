@@ -42,19 +42,21 @@ func largeStorage(t *testing.T) *Storage {
 	return storage
 }
 
-// A user's goroutine leak check must not find a goroutine that is freeing a storage. So the garbage
-// collector's cleanup leaves that work to a C thread.
-func TestCleanupDoesNotFreeAStorageOnItsOwnThread(t *testing.T) {
+// When a storage is garbage collected, its cleanup function must hand the freeing over to a C
+// thread. Otherwise an application's goroutine leak check could report the goroutine that is still
+// freeing the storage.
+func TestGCCleanupOfAStorageIsMuchCheaperThanClose(t *testing.T) {
 	closed, collected := largeStorage(t), largeStorage(t)
 	collected.cleanup.Stop()
 	defer count(-1)
 
-	// Measure the cleanup first: after Close, the next malloc may have to coalesce all freed
-	// blocks.
+	// Measure the cleanup before Close. Close frees many blocks, and the next malloc may have to
+	// coalesce them all, which would add to the cleanup's measured time.
 	cleanup := threadTime(func() { freeStorage(collected.pointer) })
 	closing := threadTime(func() { _ = closed.Close() })
 
 	if cleanup*5 > closing {
-		t.Errorf("the cleanup took %v of CPU time, and Close %v", cleanup, closing)
+		t.Errorf("the cleanup should be much cheaper than Close, but took %v of CPU time, and "+
+			"Close %v", cleanup, closing)
 	}
 }

@@ -16,9 +16,11 @@ import (
 // Ready is a raft.Ready plus fields that only this module needs.
 type Ready struct {
 	raft.Ready
-	// The number of leading messages that may be sent before anything is synced.
+	// The number of messages at the start of Messages that may be sent before the Ready is synced
+	// to disk.
 	Leave int
-	// With asynchronous storage writes: the numbers of the storage threads' responses.
+	// Responses maps each response of a storage thread to its id in the C library. It is used only
+	// with asynchronous storage writes.
 	Responses map[*pb.Message]uint64
 }
 
@@ -51,7 +53,8 @@ func (n *Node) Ready(rd *Ready) (bool, error) {
 	return true, failure(C.rc_release(n.ref, n.box.ready), &n.box.error)
 }
 
-// Respond reports that a storage thread has done the work of a message.
+// Respond delivers the storage thread response with the given number to the library, reporting that
+// the append or apply work is done.
 func (n *Node) Respond(number uint64) error {
 	if err := n.enter(); err != nil {
 		return err
@@ -66,14 +69,18 @@ type handed struct {
 	entries   []*pb.Entry
 	hardState *pb.HardState
 	snapshot  *pb.Snapshot
-	// With asynchronous storage writes: the Ready, and the number of its last response.
+	// The next two fields are set only with asynchronous storage writes. The field `ready` points
+	// to the C library's Ready. The library attaches numbered responses to a Ready. The application
+	// passes them back to the node after it has stored that Ready. The field `response` is the
+	// highest of those numbers. When that response arrives, the Ready can be released.
 	ready    *C.raftcore_ready
 	response uint64
 }
 
 // StoreEntries stores the entries of the outstanding Ready in the node's memory storage, without
-// copying a payload. It makes no C call: the next call that needs the entries stores them first. It
-// returns false if these are not the entries of the Ready.
+// copying their payloads. The C library's storage is updated later, by the next C call that needs
+// the entries. StoreEntries returns false if the argument differs from the outstanding Ready's
+// entries.
 func (n *Node) StoreEntries(entries []*pb.Entry) bool {
 	if len(entries) == 0 || n.enter() != nil {
 		return false
@@ -90,14 +97,18 @@ func isShallowCopy(a, b *pb.Entry) bool {
 		(len(a.Data) == 0 || &a.Data[0] == &b.Data[0])
 }
 
-// StoreHardState is like StoreEntries, for the hard state or a copy of it.
+// StoreHardState stores the hard state of the outstanding Ready in the node's memory storage. It
+// returns false unless state equals that hard state.
 func (n *Node) StoreHardState(state *pb.HardState) bool {
 	if state == nil || n.enter() != nil {
 		return false
 	}
 	isHanded := n.handed.hardState != nil && isEqual(n.box.ready.hard_state, state)
 	if isHanded {
-		n.handed.hardState = nil // The library stores it only once.
+		// The C library stores a Ready's hard state only once, so this shortcut works only once.
+		// Clearing the field makes a second call return false. The caller then writes the hard
+		// state directly to the storage.
+		n.handed.hardState = nil
 	}
 	return n.store(C.RAFTCORE_PERSIST_HARD_STATE, isHanded)
 }
@@ -107,7 +118,8 @@ func isEqual(c *C.raftcore_hard_state, state *pb.HardState) bool {
 		uint64(c.commit) == state.GetCommit()
 }
 
-// StoreSnapshot is like StoreEntries, for the snapshot.
+// StoreSnapshot stores the snapshot of the outstanding Ready in the node's memory storage. It
+// returns false unless snap points to that snapshot.
 func (n *Node) StoreSnapshot(snap *pb.Snapshot) bool {
 	if snap == nil || n.enter() != nil {
 		return false
@@ -125,8 +137,11 @@ func (n *Node) store(part C.uint32_t, isHanded bool) bool {
 	return isHanded
 }
 
-// mirrored updates the storage's mirror. First it stores in the library any part that could fail
-// there.
+// The mirror is Go's copy of the entries in the memory storage. The method mirrored updates it when
+// the application stores a Ready's snapshot or entries. The mirror must not accept a write that the
+// C library rejects. The library may reject a snapshot, or entries that neither overlap nor
+// directly follow the mirror's entries. So those writes go to the library first. If it rejects one,
+// the mirror stays unchanged and the result is false.
 func (n *Node) mirrored(part C.uint32_t) bool {
 	m := n.entries.stable
 	if m == nil || part == C.RAFTCORE_PERSIST_HARD_STATE {
@@ -180,9 +195,9 @@ func (n *Node) Advance() error {
 	return nil
 }
 
-// messageSlot holds a message and the values that its pointer fields usually point to. It has 256
-// bytes: Go's allocator would round any more up to 288, and messages are most of what a node
-// allocates.
+// messageSlot holds a message and the values that its pointer fields usually point to. Keep its
+// size at 256 bytes: Go's allocator would round a larger struct up to 288, and messages make up
+// most of a node's allocations.
 type messageSlot struct {
 	message                                pb.Message
 	kind                                   pb.MessageType
@@ -202,18 +217,24 @@ type stateSlot struct {
 	term, vote, commit uint64
 }
 
-// entryIndex finds the Go entries that the library refers to by index and term.
+// entryIndex looks up Go entries by index and term. It maps the entries that the C library returns
+// back to the corresponding Go values.
 //
-// It must not keep an entry after it was applied: there may be thousands of idle nodes.
+// An entryIndex must drop entries once they are applied. Otherwise every idle node would hold on to
+// their memory, and a process may have thousands of idle nodes.
 type entryIndex struct {
-	// The entries after applied, which is the last index that was returned as committed.
+	// applied is the index of the last entry that a Ready has returned as committed. The field log
+	// holds the entries whose index is above applied.
 	log     run
 	applied uint64
-	// Whether the library may have replaced entries of log. Then each entry must be compared.
+	// Whether the `log` field may hold outdated entries. An incoming append or snapshot can
+	// overwrite entries in the C library without updating that field. While this flag is set,
+	// lookups compare each Go entry's term with the term that the library reports.
 	doubted bool
-	// The entries in the memory storage, or nil.
+	// The Go copy of the entries in the node's memory storage. It is nil if the node keeps no such
+	// copy, for example with asynchronous storage writes.
 	stable *mirror
-	// Whether the payload of an entry was missing.
+	// Whether a lookup has failed to find an entry's payload in Go memory.
 	lost bool
 }
 
@@ -266,10 +287,11 @@ func (x *entryIndex) readStates(c *C.raftcore_read_states) []raft.ReadState {
 	return states
 }
 
-// span identifies consecutive entries: by the first and the last index, and the last term.
+// span identifies a range of log entries by its first index, its last index, and the term of its
+// last entry.
 type span struct{ first, last, term uint64 }
 
-// bounds returns the span of a list.
+// bounds returns the first index, last index and last term of a C list of entries.
 func bounds(list *C.raftcore_entries) span {
 	if list.count == 0 {
 		return span{}
@@ -279,7 +301,8 @@ func bounds(list *C.raftcore_entries) span {
 	return span{uint64(first.index), uint64(last.index), uint64(last.term)}
 }
 
-// newEntries returns the entries that must be stored. The log ends with them.
+// newEntries converts to Go the entries that a Ready asks the application to store. It also makes
+// sure that x.log, the Go copy of the log, ends with those entries.
 func (x *entryIndex) newEntries(c *C.raftcore_entries) []*pb.Entry {
 	entries := x.copyEntries(c)
 	if len(entries) > 0 && (x.doubted || x.log.holes || x.log.end() != bounds(c).last+1) {
@@ -289,8 +312,8 @@ func (x *entryIndex) newEntries(c *C.raftcore_entries) []*pb.Entry {
 	return entries
 }
 
-// copyEntries returns a list's entries. It reuses the entries that are in Go, and copies the rest
-// from C.
+// copyEntries converts a C list of entries to Go entries. An entry that already exists in Go memory
+// is reused. The other entries are copied from C.
 func (x *entryIndex) copyEntries(c *C.raftcore_entries) []*pb.Entry {
 	count := int(c.count)
 	if count == 0 {
@@ -314,7 +337,8 @@ func (x *entryIndex) copyEntries(c *C.raftcore_entries) []*pb.Entry {
 	return out
 }
 
-// known returns the entries of a span if the log or the mirror has all of them.
+// known returns the existing Go copies of the entries in the range b. It returns nil unless x.log
+// or x.stable holds the whole range. It also returns nil if the copies may be stale (x.doubted).
 func (x *entryIndex) known(b span) []*pb.Entry {
 	if x.doubted {
 		return nil
@@ -330,7 +354,8 @@ func (x *entryIndex) known(b span) []*pb.Entry {
 	return list
 }
 
-// find returns the Go entry for an entry of the library, or nil.
+// find returns the existing Go entry with the same index, term and payload length as the C entry c,
+// or nil.
 func (x *entryIndex) find(c *C.raftcore_entry) *pb.Entry {
 	e := x.log.at(uint64(c.index), uint64(c.term))
 	if e == nil {
@@ -342,7 +367,8 @@ func (x *entryIndex) find(c *C.raftcore_entry) *pb.Entry {
 	return e
 }
 
-// copyMissing copies the entries that are nil in out. Their payloads have size bytes.
+// copyMissing fills the nil elements of out with copies of the corresponding C entries. missing is
+// their count, and size is the total length of their payloads in bytes.
 func (x *entryIndex) copyMissing(out []*pb.Entry, c *C.raftcore_entries, missing, size int) {
 	slots, data := make([]entrySlot, missing), make([]byte, size)
 	for i := range out {
@@ -371,7 +397,8 @@ func (x *entryIndex) copyMissing(out []*pb.Entry, c *C.raftcore_entries, missing
 	}
 }
 
-// doubt records that a message may have replaced entries in the library.
+// doubt marks x.log, the Go copy of the log, as possibly stale if a message of this kind can
+// overwrite entries in the C library's log.
 func (x *entryIndex) doubt(kind pb.MessageType) {
 	x.doubted = x.doubted || kind == pb.MsgApp || kind == pb.MsgSnap
 }
@@ -384,9 +411,9 @@ func copyBytes(c C.raftcore_slice) []byte {
 	return slices.Clone(view(c.data, c.len))
 }
 
-// copyMessages copies two lists into one, and returns the number of messages from the first. It
-// drops a message whose entries were compacted since it was created; Raft treats that as message
-// loss.
+// copyMessages copies two C message lists into one slice, and also returns how many messages came
+// from the first list. It drops any message whose entries were compacted after the message was
+// created; Raft treats that as message loss.
 func (x *entryIndex) copyMessages(first, then *C.raftcore_messages) ([]*pb.Message, int) {
 	count := int(first.count + then.count)
 	if count == 0 {
@@ -414,7 +441,8 @@ func (x *entryIndex) appendMessages(out []*pb.Message, list *C.raftcore_messages
 	return out
 }
 
-// copyAsync makes the messages to the two storage threads, with their responses, as upstream does.
+// copyAsync builds the messages to the append and apply threads, with their responses attached, as
+// etcd's raft does.
 func (x *entryIndex) copyAsync(rd *Ready, c *C.raftcore_ready, id uint64) {
 	rd.Messages = x.appendMessages(nil, &c.messages)
 	rd.Leave = len(rd.Messages)
@@ -455,7 +483,8 @@ func local(kind pb.MessageType, to, from uint64) *pb.Message {
 	return &pb.Message{Type: &kind, To: &to, From: &from}
 }
 
-// message copies a message to a slot. Fields that are zero stay nil.
+// message converts the C message c to a Go message, using the preallocated memory in slot. Optional
+// fields that are zero in c stay nil.
 func (x *entryIndex) message(slot *messageSlot, c *C.raftcore_message) *pb.Message {
 	m := &slot.message
 	slot.kind, slot.reject = pb.MessageType(c.kind), c.reject != 0
@@ -489,8 +518,8 @@ func (x *entryIndex) message(slot *messageSlot, c *C.raftcore_message) *pb.Messa
 	return m
 }
 
-// isRead reports whether a message is a read request or its response. Upstream carries the context
-// of these messages in an entry.
+// isRead reports whether a message is a MsgReadIndex or its response. etcd's raft carries the
+// context of these messages in an entry.
 func isRead(c *C.raftcore_message) bool {
 	return c.kind == C.RAFTCORE_MESSAGE_READ_INDEX ||
 		c.kind == C.RAFTCORE_MESSAGE_READ_INDEX_RESPONSE

@@ -10,7 +10,7 @@
 struct node {
     rc_box box;
     raftcore_node *core;
-    /* The library's flag that tells whether there is a Ready. */
+    /* Points to the library's flag that shows whether the node has a Ready. */
     const int32_t *word;
 };
 
@@ -35,8 +35,9 @@ rc_box *rc_box_of(rc_node ref)
     return &of(ref)->box;
 }
 
-/* Copies the parts of the outstanding Ready that the application has stored into the memory
- * storage. */
+/* Brings the memory storage up to date. The Go wrapper postpones writes when the application stores
+ * a Ready's entries or hard state. It only sets a flag in box.stored for each such part of the
+ * Ready. This function performs the flagged writes and clears the flags. */
 static int32_t enter(struct node *node)
 {
     uint32_t parts = node->box.stored;
@@ -45,7 +46,8 @@ static int32_t enter(struct node *node)
     return raftcore_node_persist_parts(node->core, node->box.ready, parts, &node->box.error);
 }
 
-/* Records at the end of each call whether there is a Ready. Go may read the flag at any time. */
+/* Called at the end of each call on a node, to publish in box.has_ready whether there is a Ready.
+ * Go may read that flag at any time. */
 static int32_t leave(struct node *node, int32_t status)
 {
     __atomic_store_n(&node->box.has_ready, __atomic_load_n(node->word, __ATOMIC_ACQUIRE),
@@ -90,9 +92,9 @@ void rc_node_free(rc_node ref)
     free(of(ref));
 }
 
-/* Objects that Go's garbage collector released. A C thread frees them, and exits when none is
-   left: freeing a long log takes a while, and the goroutine that would do it looks like a leak to
-   tests that compare goroutines. */
+/* A list of C objects whose Go owners were garbage collected. A C thread frees the objects, and
+   exits when the list is empty. Freeing a long log takes a while. If a goroutine did this work,
+   goroutine leak checks in tests would report that goroutine. */
 struct garbage {
     struct garbage *next;
     raftcore_storage *storage;
@@ -147,7 +149,7 @@ void rc_free_later(raftcore_storage *storage, raftcore_folder *folder, rc_node n
     pthread_mutex_unlock(&garbage_mutex);
     if (!must_start) return;
     pthread_t thread;
-#ifdef _WIN32 /* it has no signals */
+#ifdef _WIN32 /* Windows has no signal masks */
     int failed = pthread_create(&thread, NULL, free_all_garbage, NULL);
 #else
     /* Block all signals: the new thread inherits the mask, and only Go's threads may handle

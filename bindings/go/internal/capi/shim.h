@@ -1,9 +1,10 @@
 /*
- * The C part of the Go module.
+ * The C helper functions of the Go module.
  *
- * Each node has a box, C memory to which calls write their results. Go reads them there without
- * another call. So C stores no pointer into Go memory, and a call allocates nothing. C reads the
- * bytes that are passed to a call only until it returns.
+ * Each node has an rc_box, a block of C memory to which calls write their results. Go reads the
+ * results from there without another cgo call. As a result, C stores no pointer into Go memory, and
+ * a call allocates nothing. C reads the bytes that are passed to a call only until that call
+ * returns.
  */
 #ifndef RAFTCORE_GO_SHIM_H
 #define RAFTCORE_GO_SHIM_H
@@ -18,12 +19,13 @@ typedef struct rc_box {
     /* The Ready that is outstanding, or NULL. */
     const raftcore_ready *ready;
     uint64_t id;
-    /* The RAFTCORE_PERSIST_ parts of the Ready that the application has stored. The next call puts
-       them into the memory storage. */
+    /* RAFTCORE_PERSIST_ flags for the parts of the Ready that the application has stored. Those
+       parts reach the memory storage in the next rc_persist, rc_advance or rc_node_close call. */
     uint32_t stored;
     /* Whether there was a Ready when the last call returned. */
     int32_t has_ready;
-    /* Whether the log ends with the entries of the last rc_step_kept. */
+    /* The result of the last rc_step_kept call, which steps a MsgApp. 1 means that the log has
+     * taken the message's entries and now ends with the last of them. Otherwise the value is 0. */
     int32_t taken;
     /* The message for rc_step_plain and rc_step_kept. Go writes only its numeric fields. */
     raftcore_message head;
@@ -35,11 +37,12 @@ typedef struct rc_box {
     raftcore_error error;
 } rc_box;
 
-/* The address of a box and its node. It is a number because cgo checks each pointer argument for
-   pointers into Go memory, at each call. */
+/* A pointer to a node and its rc_box, stored as an integer. If it had a pointer type, cgo would
+   check on every call whether the memory behind it contains Go pointers. */
 typedef uintptr_t rc_node;
 
-/* The header of an entry in a packed array. Its data follows, len bytes, then the next header. */
+/* The header of an entry in a packed array. It is followed by len bytes of entry data, and then by
+ * the next header. */
 typedef struct rc_head {
     uint64_t term;
     uint64_t index;
@@ -51,7 +54,8 @@ typedef struct rc_head {
 /* A number that identifies this thread as long as it lives. */
 uintptr_t rc_thread(void);
 
-/* A raftcore_log_fn and a raftcore_finalizer_fn. user_data is a cgo handle. */
+/* Callbacks of the types raftcore_log_fn and raftcore_finalizer_fn, for a logger written in Go.
+ * user_data is a cgo handle. */
 void rc_log_line(void *user_data, raftcore_log_level level, const char *text, size_t len);
 void rc_release_handle(void *user_data);
 
@@ -60,9 +64,9 @@ rc_node rc_node_new(void);
 rc_box *rc_box_of(rc_node ref);
 raftcore_node *rc_core(rc_node ref);
 int32_t rc_create(rc_node ref, raftcore_config *config, raftcore_storage *storage);
-/* Frees the node but not the box, which then reports that there is no Ready. */
+/* Frees the node but keeps its rc_box. The box's has_ready field stays zero afterwards. */
 void rc_node_close(rc_node ref);
-/* Frees the node and the box. */
+/* Frees the node and its rc_box. */
 void rc_node_free(rc_node ref);
 /* Frees a storage, a folder and a node on another thread. Each may be null. */
 void rc_free_later(raftcore_storage *storage, raftcore_folder *folder, rc_node node);
@@ -74,9 +78,11 @@ int32_t rc_tick(rc_node ref);
 int32_t rc_tick_quiesced(rc_node ref);
 int32_t rc_campaign(rc_node ref);
 int32_t rc_step(rc_node ref, const uint8_t *data, size_t len);
-/* Steps the box's head: a message without entries, context and snapshot. */
+/* Steps a message that has no entries, context or snapshot. The caller must first write the message
+ * into the head field of the node's rc_box. */
 int32_t rc_step_plain(rc_node ref);
-/* Steps the box's head, an append. words has the terms of its entries and then the lengths of their
+/* Steps the MsgApp in rc_box.head. The payloads of its entries stay in Go memory and are not
+   passed. The array `words` holds the terms of the entries, followed by the lengths of their
    payloads. */
 int32_t rc_step_kept(rc_node ref, const uint64_t *words, size_t count);
 int32_t rc_step_many(rc_node ref, const uint8_t *data, size_t len, const uint64_t *lengths,
@@ -100,11 +106,12 @@ int32_t rc_persist(rc_node ref);
 int32_t rc_state(rc_node ref);
 int32_t rc_advance(rc_node ref);
 int32_t rc_release(rc_node ref, const raftcore_ready *ready);
-/* Writes a Ready into a folder. Other calls on the node may run meanwhile. */
+/* Writes parts of a Ready to the node's data folder. Other calls on the node may run
+ * concurrently. */
 int32_t rc_persist_parts(rc_node ref, const raftcore_ready *ready, uint32_t parts,
                          raftcore_error *error);
-/* words has the records' keys and then the lengths of their values. values has the concatenated
- * values. */
+/* Writes a Ready together with `count` key-value records. The array `words` holds all the keys,
+ * followed by the length of each value. The array `values` holds the concatenated values. */
 int32_t rc_write(rc_node ref, const raftcore_ready *ready, const uint64_t *words,
                  const uint8_t *values, size_t count, raftcore_error *error);
 int32_t rc_storage_response(rc_node ref, uint64_t number);
@@ -116,7 +123,8 @@ int32_t rc_storage_callbacks(uint64_t handle, raftcore_storage **out, raftcore_e
 int32_t rc_storage_append(raftcore_storage *storage, const uint8_t *packed, size_t count,
                           raftcore_error *error);
 
-/* The lengths of the four lists of a ConfState. The ids are one array, in the same order. */
+/* The lengths of the four id lists of a ConfState. The ids themselves are passed as one
+ * concatenated array, in the same order. */
 typedef struct rc_members {
     uint64_t counts[4];
     uint32_t auto_leave;

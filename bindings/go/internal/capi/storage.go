@@ -17,11 +17,12 @@ import (
 // Storage is a raftcore_storage.
 type Storage struct {
 	*owned[*C.raftcore_storage]
-	// The thread that runs a method of a storage written in Go.
+	// The thread that is currently running a method of this storage, if the storage is implemented
+	// in Go.
 	inside *callbackThread
-	// The entries of a memory storage whose payloads are in Go.
+	// For a memory storage: the entries whose payloads stay in Go memory and are not copied to C.
 	kept *mirror
-	// Whether it is in a folder.
+	// Whether the storage is on disk, in a data folder.
 	durable bool
 }
 
@@ -35,8 +36,8 @@ func NewMemory() (*Storage, error) {
 	}
 	s := ownStorage(pointer, nil)
 	s.kept = new(mirror)
-	// Upstream has no Close, so a program may create a node on a storage whose previous node is not
-	// garbage collected yet.
+	// Allow several nodes on this storage. etcd's raft has no Close, so an application may create a
+	// new node before the storage's previous node is garbage collected.
 	return s, s.call(func(pointer *C.raftcore_storage, e *C.raftcore_error) C.int32_t {
 		return C.raftcore_storage_set_shared(pointer, 1, e)
 	})
@@ -76,7 +77,8 @@ func (s *Storage) Append(entries []*pb.Entry) error {
 	if err != nil || len(entries) == 0 {
 		return err
 	}
-	// Appending only compacted entries changes nothing, so the mirror must keep its payloads.
+	// The append may have overwritten entries, so drop them from the Go-side copy of the log. Skip
+	// this if all appended entries are below the first index: such an append changes nothing.
 	first, err := s.FirstIndex()
 	if err == nil && entries[len(entries)-1].GetIndex() >= first {
 		s.kept.change(func(m *mirror) { m.cut(entries[0].GetIndex()) })
@@ -116,7 +118,8 @@ func (s *Storage) SetHardState(h *pb.HardState) error {
 	})
 }
 
-// members returns a membership as arguments for C.
+// members converts a ConfState to two arguments for C: a struct with the length of each id list,
+// and all the lists concatenated.
 func members(cs *pb.ConfState) (C.rc_members, []uint64) {
 	var m C.rc_members
 	if cs == nil {
@@ -209,7 +212,7 @@ func (s *Storage) Term(index uint64) (uint64, error) {
 	return uint64(out), err
 }
 
-// Entries returns entries.
+// Entries returns the log entries in the range [low, high), limited in size by maxBytes.
 func (s *Storage) Entries(low, high, maxBytes uint64) ([]*pb.Entry, error) {
 	var out *C.raftcore_entries
 	err := s.call(func(pointer *C.raftcore_storage, e *C.raftcore_error) C.int32_t {

@@ -21,7 +21,8 @@ type SnapshotReader struct {
 	*owned[*C.raftcore_snapshot_reader]
 }
 
-// IsReference reports whether the data of a snapshot is a reference to its contents.
+// IsReference reports whether a snapshot's data is only a reference to contents stored on disk,
+// rather than the contents themselves.
 func IsReference(data []byte) bool {
 	return C.rc_snapshot_is_reference(bytes(data), C.size_t(len(data))) == 1
 }
@@ -35,7 +36,7 @@ func about(snap *pb.Snapshot) (C.rc_about, []uint64) {
 	}, ids
 }
 
-// WriteSnapshot begins a snapshot.
+// WriteSnapshot returns a writer for the contents of a new snapshot with snap's metadata.
 func (s *Storage) WriteSnapshot(snap *pb.Snapshot) (*SnapshotWriter, error) {
 	var out *C.raftcore_snapshot_writer
 	head, ids := about(snap)
@@ -51,8 +52,9 @@ func (s *Storage) WriteSnapshot(snap *pb.Snapshot) (*SnapshotWriter, error) {
 	return &SnapshotWriter{own(out, destroy, destroy)}, nil
 }
 
-// Write writes the next chunk. The slice expression, here and in Read, keeps cgo from checking the
-// whole object around the bytes: it would panic if that object has pointers.
+// Write writes the next chunk of the snapshot. Both Write and Read use the seemingly redundant
+// expression data[:] when they pass the bytes to C. Without that expression, cgo would check the
+// whole Go object that contains the bytes, and panic if that object has pointers.
 func (w *SnapshotWriter) Write(data []byte) error {
 	return w.call(func(pointer *C.raftcore_snapshot_writer, e *C.raftcore_error) C.int32_t {
 		return C.raftcore_snapshot_writer_write(pointer,
@@ -73,7 +75,8 @@ func (w *SnapshotWriter) Finish() (*pb.Snapshot, error) {
 	return snapshot(out), nil
 }
 
-// StoreSnapshot makes a snapshot of the application's state the latest one.
+// StoreSnapshot stores snap, a snapshot of the application's state, as the storage's latest
+// snapshot.
 func (s *Storage) StoreSnapshot(snap *pb.Snapshot) error {
 	head, ids := about(snap)
 	data := snap.GetData()

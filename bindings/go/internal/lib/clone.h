@@ -1,4 +1,5 @@
-/* The library of the clone that this module is part of, when no other is installed. */
+/* Used when libraftcore is not installed: selects the library built in the raftcore checkout that
+ * contains this module. */
 #if __has_include("libraftcore-clone.a")
 #include "../../../../include/raftcore.h"
 #include "../../../../include/raftcore_host.h"

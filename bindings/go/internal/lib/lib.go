@@ -1,9 +1,13 @@
 // Package lib holds the files that locate libraftcore. It has no code.
 //
-// pkg-config looks for an installed library first. Reading here.pc adds this folder to the end of
-// its search path, if it is pkgconf, as on most systems. So without an installed library it finds
-// raftcore.pc here: the library that `make lib` has built in the clone that this module is part of.
-// If there is none, clone.h ends the build with an error that says what to run.
+// pkg-config looks for an installed libraftcore first. Failing that, the build uses the library
+// that `make lib` built in the surrounding raftcore checkout. If that library was not built, the
+// build fails with an error that names the command to run (see clone.h).
+//
+// The fallback needs pkgconf, which is the pkg-config of most systems. When pkgconf is given the
+// path of a .pc file, it appends that file's folder to its search path. The cgo directives pass it
+// the placeholder here.pc for this purpose. pkgconf then finds this folder's raftcore.pc, which
+// points to the checkout's library.
 //
 // A published module has the library itself in this folder: see tools/dist/go.
 package lib

@@ -1,7 +1,7 @@
 package raft
 
-// Conversions between the values of 3.6 (outer) and the pointers of 3.7 (inner). Payloads are
-// shared, not copied.
+// Conversions between the types of etcd raft 3.6 (called outer), which are passed by value, and
+// those of 3.7 (called inner), which are passed by pointer. Payloads are shared, not copied.
 
 import (
 	inner "go.etcd.io/raft/v3/internal/v37"
@@ -40,8 +40,9 @@ func innerConfig(c *Config) *inner.Config {
 	}
 }
 
-// keepDefaults copies the defaults that the inner package has set. Upstream sets them in the
-// caller's Config too.
+// keepDefaults copies default settings from set to the caller's Config c. Callers can expect this,
+// because etcd's raft writes its defaults into the Config that it is given. Here the wrapped
+// package (the version 3.7 API) wrote them only into set, a converted copy of c.
 func keepDefaults(c *Config, set *inner.Config) {
 	c.MaxUncommittedEntriesSize = set.MaxUncommittedEntriesSize
 	c.MaxCommittedSizePerReady = set.MaxCommittedSizePerReady
@@ -68,7 +69,8 @@ func innerConfState(cs *pb.ConfState) *ipb.ConfState {
 	}
 }
 
-// outerConfState returns an empty membership for nil, as a stopped Node of 3.6 does.
+// outerConfState converts a ConfState to version 3.6. For nil it returns an empty ConfState, as a
+// stopped Node of 3.6 does.
 func outerConfState(cs *ipb.ConfState) *pb.ConfState {
 	return &pb.ConfState{
 		Voters: cs.GetVoters(), Learners: cs.GetLearners(), VotersOutgoing: cs.GetVotersOutgoing(),
@@ -91,7 +93,8 @@ func outerSnapshot(s *ipb.Snapshot) pb.Snapshot {
 	}}
 }
 
-// innerProposal returns the proposal of a membership change, with the bytes of version 3.6.
+// innerProposal returns a 3.7 message that proposes a membership change. The change is encoded as
+// version 3.6 encodes it.
 func innerProposal(cc pb.ConfChangeI) (*ipb.Message, error) {
 	kind, data, err := pb.MarshalConfChange(cc)
 	entries := []pb.Entry{{Type: kind, Data: data}}
@@ -171,7 +174,9 @@ func (l limits) outerProgress(p itracker.Progress) tracker.Progress {
 	if p.Inflights == nil {
 		return progress
 	}
-	// Inflights shows only its count and whether it is full. The last message makes it full.
+	// p.Inflights exposes only its message count and whether it is full. So add the same number of
+	// placeholder messages to progress.Inflights. If p.Inflights is full, give the last placeholder
+	// a size equal to the byte limit, which makes progress.Inflights full as well.
 	progress.Inflights = tracker.NewInflights(l.messages, l.bytes)
 	count := uint64(p.Inflights.Count())
 	for i := range count {

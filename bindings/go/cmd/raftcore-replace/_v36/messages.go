@@ -1,7 +1,8 @@
 package raft
 
-// Conversions of messages and entries. Every proposal passes through them several times, so they
-// allocate once per list, and not at all for arguments that the inner package only reads.
+// Conversions of messages and entries between versions 3.6 and 3.7 of etcd's raft API. Every
+// proposal is converted several times, so allocations are kept to one per list. Converting an
+// argument allocates nothing if the wrapped 3.7 package only reads that argument.
 
 import (
 	"sync"
@@ -10,23 +11,24 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// entrySlot holds an inner entry and the values that its pointer fields point to.
+// entrySlot holds an entry of version 3.7 and the values that its pointer fields point to.
 type entrySlot struct {
 	entry       ipb.Entry
 	term, index uint64
 	kind        ipb.EntryType
 }
 
-// entrySlots is the memory for a list of inner entries.
+// entrySlots is reusable memory for a list of version 3.7 entries.
 type entrySlots struct {
 	slots []entrySlot
-	// The address of each slot's entry.
+	// list[i] points to slots[i].entry. Version 3.7 takes entries as a slice of pointers.
 	list []*ipb.Entry
-	// The length of the last result.
+	// The number of entries that the last call of set returned.
 	used int
 }
 
-// set converts entries. It overwrites its last result.
+// set converts entries to version 3.7. It reuses the memory of s, so it overwrites the result of
+// the previous call.
 func (s *entrySlots) set(entries []pb.Entry) []*ipb.Entry {
 	if len(entries) == 0 {
 		return nil
@@ -50,7 +52,8 @@ func (s *entrySlots) set(entries []pb.Entry) []*ipb.Entry {
 
 func innerEntries(entries []pb.Entry) []*ipb.Entry { return new(entrySlots).set(entries) }
 
-// messageSlot holds an inner message and the values that its pointer fields point to.
+// messageSlot holds a message in the type of etcd's raft 3.7, whose scalar fields are pointers. It
+// also holds the values that those fields point to.
 type messageSlot struct {
 	message                                                  ipb.Message
 	kind                                                     ipb.MessageType
@@ -67,14 +70,16 @@ func newMessageSlot() *messageSlot {
 	return s
 }
 
-// set converts a message, whose entries are converted already. It overwrites its last result, and
-// leaves out Responses: a node does not read them.
+// set converts m to a message of etcd's raft 3.7. The caller has already converted m's entries, and
+// passes them as entries. The result is stored in s, so it overwrites the result of the previous
+// call. The field Responses is not converted, because a node does not read it.
 func (s *messageSlot) set(m *pb.Message, entries []*ipb.Entry) *ipb.Message {
 	s.kind, s.to, s.from, s.term = ipb.MessageType(m.Type), m.To, m.From, m.Term
 	s.logTerm, s.index, s.commit, s.vote = m.LogTerm, m.Index, m.Commit, m.Vote
 	s.reject, s.rejectHint = m.Reject, m.RejectHint
 	s.message.Entries, s.message.Context, s.message.Snapshot = entries, m.Context, nil
-	// Members of version 3.5 send an empty snapshot with every message.
+	// Ignore an empty snapshot outside MsgSnap: members that run etcd raft 3.5 send one with every
+	// message.
 	if m.Snapshot != nil && (m.Type == pb.MsgSnap || !IsEmptySnap(*m.Snapshot)) {
 		s.message.Snapshot = innerSnapshot(*m.Snapshot)
 	}
@@ -85,7 +90,8 @@ func innerMessage(m *pb.Message) *ipb.Message {
 	return newMessageSlot().set(m, innerEntries(m.Entries))
 }
 
-// scratch is the memory for the arguments of one call that does not keep them.
+// scratch is pooled memory for the converted arguments of one call. It is used only for arguments
+// that the callee does not retain.
 type scratch struct {
 	message *messageSlot
 	entries entrySlots
@@ -93,11 +99,13 @@ type scratch struct {
 
 var scratches = sync.Pool{New: func() any { return &scratch{message: newMessageSlot()} }}
 
-// The most entries that a scratch in the pool has room for. A restart appends a whole log at once.
+// A scratch buffer with room for more entries than this is not returned to the pool. Such buffers
+// arise when a restart appends a whole log at once.
 const scratchEntriesMax = 4096
 
-// release clears the scratch and returns it to the pool. In a busy program the pool never drops a
-// scratch, so an uncleared one would keep payloads alive.
+// release clears the scratch buffer and returns it to the pool. A busy program may keep the buffer
+// in the pool indefinitely. If the buffer were not cleared, its payloads could not be garbage
+// collected.
 func (s *scratch) release() {
 	if len(s.entries.slots) > scratchEntriesMax {
 		return
@@ -124,8 +132,9 @@ func outerEntries(entries []*ipb.Entry) []pb.Entry {
 	return converted
 }
 
-// entryLists converts the lists of entries of one Ready. A leader stores the same entries that it
-// sends to each follower. They share one list, as in upstream.
+// entryLists converts the entry lists of one Ready, and caches the last conversion. A leader stores
+// the same entries that it sends to each follower, so the Ready and its messages share one
+// converted list, as in etcd's raft.
 type entryLists struct {
 	last      []*ipb.Entry
 	converted []pb.Entry

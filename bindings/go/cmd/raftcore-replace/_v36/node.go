@@ -8,13 +8,13 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// node embeds the inner node for the methods whose types are the same in both versions. The
-// remaining methods convert their arguments and results.
+// node adapts a Node of version 3.7 to the API of 3.6. Methods whose types are the same in both
+// versions come from the embedded Node. The remaining methods convert their arguments and results.
 type node struct {
 	inner.Node
 	limits  limits
 	readies chan Ready
-	// Stop closes stop, and forward closes done when it ends.
+	// The method Stop closes the channel stop. The goroutine forward closes done when it exits.
 	stop, done chan struct{}
 	once       sync.Once
 }
@@ -39,7 +39,8 @@ func start(c *Config, newInner func(*inner.Config) inner.Node) Node {
 	return n
 }
 
-// forward converts each Ready of the inner node and sends it on the outer Ready channel.
+// forward converts each Ready of the wrapped 3.7 node to version 3.6, and sends it on this node's
+// Ready channel.
 func (n *node) forward() {
 	defer close(n.done)
 	for {

@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// RawNode is a member of a group without goroutines.
+// RawNode is a Raft node that starts no goroutines: the caller drives it.
 type RawNode struct {
 	inner  *inner.RawNode
 	limits limits
@@ -36,15 +36,17 @@ func (rn *RawNode) Status() Status              { return rn.limits.outerStatus(r
 func (rn *RawNode) Tick()                       { rn.inner.Tick() }
 func (rn *RawNode) TransferLeader(to uint64)    { rn.inner.TransferLeader(to) }
 
-// TickQuiesced reports that one tick has passed, without heartbeats and elections.
+// TickQuiesced advances the logical clock by one tick, without triggering heartbeats or elections.
 //
-// Deprecated: upstream will remove it.
+// Deprecated: etcd's raft will remove TickQuiesced.
 func (rn *RawNode) TickQuiesced() { rn.inner.TickQuiesced() }
 
 func (rn *RawNode) Step(m pb.Message) error {
 	s := scratches.Get().(*scratch)
 	defer s.release()
-	if m.Type == pb.MsgApp { // The node keeps the entries of an append, and nothing else.
+	// The node retains a MsgApp's entries, so they cannot use pooled memory. It retains no other
+	// part of a converted message.
+	if m.Type == pb.MsgApp {
 		return rn.inner.Step(s.message.set(&m, innerEntries(m.Entries)))
 	}
 	return rn.inner.Step(s.message.set(&m, s.entries.set(m.Entries)))

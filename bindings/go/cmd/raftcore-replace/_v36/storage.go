@@ -8,7 +8,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// MemoryStorage is a Storage in memory. Only the application uses the embedded mutex.
+// MemoryStorage is a Storage in memory. Its methods do not lock the embedded mutex, which exists
+// only for applications that use it.
 type MemoryStorage struct {
 	sync.Mutex
 	inner inner.MemoryStorage
@@ -33,7 +34,8 @@ func (ms *MemoryStorage) SetHardState(h pb.HardState) error {
 func (ms *MemoryStorage) Entries(lo, hi, maxSize uint64) ([]pb.Entry, error) {
 	found, err := ms.inner.Entries(lo, hi, maxSize)
 	entries := outerEntries(found)
-	// A 3.6 entry encodes to more bytes than the library counts, so fewer entries may fit.
+	// Apply maxSize again: an entry's 3.6 encoding is larger than the size that raftcore counts, so
+	// fewer entries may fit.
 	var size uint64
 	for i := range entries {
 		if size += uint64(entries[i].Size()); size > maxSize && i > 0 {
@@ -47,7 +49,9 @@ func (ms *MemoryStorage) Append(entries []pb.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	// The storage reuses the node's own entries if they equal these, and otherwise copies these.
+	// It is safe to reuse the scratch memory afterwards, because ms.inner.Append keeps no pointer
+	// to it. If the entries match the node's outstanding Ready, Append stores that Ready's own
+	// entries. Otherwise it makes a copy.
 	s := scratches.Get().(*scratch)
 	defer s.release()
 	return ms.inner.Append(s.entries.set(entries))
@@ -59,7 +63,8 @@ func (ms *MemoryStorage) Snapshot() (pb.Snapshot, error) {
 }
 
 func (ms *MemoryStorage) ApplySnapshot(snap pb.Snapshot) error {
-	if IsEmptySnap(snap) { // Only 3.7 takes a membership in this way.
+	// Version 3.7 accepts an empty snapshot as a way to set the membership. Version 3.6 refuses it.
+	if IsEmptySnap(snap) {
 		return ErrSnapOutOfDate
 	}
 	return ms.inner.ApplySnapshot(innerSnapshot(snap))
@@ -81,7 +86,7 @@ func innerStorage(storage Storage) inner.Storage {
 	return ownStorage{storage}
 }
 
-// ownStorage lets the inner package read a storage of the application.
+// ownStorage adapts the application's own Storage of version 3.6 to the Storage interface of 3.7.
 type ownStorage struct{ Storage }
 
 func (s ownStorage) InitialState() (*ipb.HardState, *ipb.ConfState, error) {

@@ -1,7 +1,8 @@
 // Package raft has the API of go.etcd.io/raft/v3, version 3.6, and is implemented by raftcore.
 //
-// Raftcore's package has the API of version 3.7, whose messages are pointers. This package converts
-// between the two. It compiles only in the module that raftcore-replace writes.
+// Raftcore's own Go package has the API of version 3.7, which passes messages by pointer. This
+// package wraps it, and converts between the types of 3.6 and 3.7. It compiles only in the module
+// that raftcore-replace generates.
 package raft
 
 import (
@@ -10,7 +11,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Plain data and interfaces are those of version 3.6.
+// Plain data types and interfaces are aliases of those in etcd's raft 3.6.
 type (
 	BasicStatus    = upstream.BasicStatus
 	CampaignType   = upstream.CampaignType
@@ -32,7 +33,8 @@ type (
 	TracingEvent   = upstream.TracingEvent
 )
 
-// DefaultLogger is the inner package's type, for which that package skips formatting debug lines.
+// DefaultLogger is an alias of the type in the wrapped 3.7 package, not a separate type. That
+// package checks for this exact type, and skips formatting debug lines when it is used.
 type DefaultLogger = inner.DefaultLogger
 
 // The constants of version 3.6.
@@ -53,7 +55,8 @@ const (
 	StateTraceDeployed  = upstream.StateTraceDeployed
 )
 
-// The errors are the inner package's values, so they need no conversion in either direction.
+// These errors are the same values as in the wrapped 3.7 package, so they need no conversion in
+// either direction.
 var (
 	ErrCompacted                      = inner.ErrCompacted
 	ErrProposalDropped                = inner.ErrProposalDropped

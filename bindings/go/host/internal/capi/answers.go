@@ -14,14 +14,14 @@ import (
 	"unsafe"
 )
 
-// slots tell C where to deliver the results of a host's calls. A slot is reused, by one call at a
-// time.
+// slots holds the host's result slots. Each pending call has a slot, which tells the C code where
+// to deliver the result. Slots are reused, by one call at a time.
 type slots struct {
 	queue *C.rh_queue
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// The call that each slot serves, by the slot's number; nil while it is free.
+	// The call that occupies each slot, indexed by slot number; nil for a free slot.
 	calls []*Call
 	all   []*C.rh_slot
 	free  []int
@@ -55,8 +55,9 @@ type answered struct {
 	session *C.raftcore_session
 }
 
-// deliver passes results to their calls until the queue is closed and empty. It is the host's only
-// goroutine. It waits in C and not on a pipe, because a busy Go program polls its file descriptors
+// deliver passes results to their calls until the result queue is closed and empty. Each host
+// starts just one goroutine, which runs deliver. That goroutine waits for results in a blocking C
+// call. Waiting on a pipe would be slower, because a busy Go program polls its file descriptors
 // only every 10 ms.
 func (h *Host) deliver() {
 	defer C.rh_queue_free(h.slots.queue)
@@ -97,8 +98,8 @@ func (h *Host) finishCall(one answered) {
 	one.call.finish()
 }
 
-// read stores the results of a batch in their calls, frees the slots, and appends the calls to
-// found.
+// read decodes a batch of results from C. For each result, it stores the result in the call that it
+// belongs to, frees that call's slot, and appends the call to found.
 func (s *slots) read(batch unsafe.Pointer, length int, found []answered) []answered {
 	copier := copier{left: length}
 	at := func(offset int) *C.uint8_t { return (*C.uint8_t)(unsafe.Add(batch, offset)) }

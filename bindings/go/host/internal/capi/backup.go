@@ -15,17 +15,18 @@ import (
 	"unsafe"
 )
 
-// stream wraps the program's writer or reader for a backup or a restore. It fails once its context
-// is done.
+// stream wraps the application's writer or reader for a backup or a restore. It fails once its
+// context is done.
 type stream struct {
 	ctx context.Context
-	// mu is held while the program's writer or reader runs.
+	// mu is held during each call of the application's writer or reader.
 	mu sync.Mutex
 	// err is the error that made the stream fail.
 	err error
 }
 
-// use calls the program's writer or reader, unless the context has ended.
+// use runs act, a function that calls the application's io.Writer or io.Reader. If s.ctx is done,
+// use fails without running act.
 func (s *stream) use(act func() error) (status C.int32_t) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -34,7 +35,8 @@ func (s *stream) use(act func() error) (status C.int32_t) {
 			s.err = fmt.Errorf("it panicked: %v", p)
 		}
 		if s.err != nil {
-			// Sprint survives an Error method that panics.
+			// Use Sprint instead of calling Error directly, because Sprint recovers if the Error
+			// method panics.
 			status = fail(fmt.Sprint(s.err))
 		}
 	}()
@@ -44,14 +46,15 @@ func (s *stream) use(act func() error) (status C.int32_t) {
 	return C.RAFTCORE_OK
 }
 
-// Wait blocks while the program's writer or reader is running. If the context was done before this
-// call, the writer or reader is never called again.
+// Wait blocks until any running call of the application's writer or reader has returned. If the
+// context was done before Wait was called, no further call of the writer or reader follows.
 func (s *stream) Wait() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 }
 
-// explain sets the stream's error as the cause of the library's error.
+// explain sets the Cause of err to the error that the stream has recorded, if err is an error of
+// the C library.
 func (s *stream) explain(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,11 +67,13 @@ func (s *stream) explain(err error) {
 type Sink struct {
 	stream
 	to io.Writer
-	// block has a copy of the bytes, so that the writer never sees C memory.
+	// block holds a Go copy of the bytes being written, so that the application's writer never sees
+	// C memory.
 	block []byte
 }
 
-// NewSink returns a sink that uses a writer until the context ends.
+// NewSink returns a Sink that writes a backup's bytes to the given writer. It stops writing when
+// ctx is done.
 func NewSink(ctx context.Context, to io.Writer) *Sink {
 	return &Sink{stream: stream{ctx: ctx}, to: to}
 }
@@ -82,8 +87,8 @@ func raftcoreHostSink(sink C.uint64_t, data *C.uint8_t, length C.size_t) C.int32
 		if err == nil && n != len(s.block) {
 			return io.ErrShortWrite
 		}
-		// Flush every block: the library does not mark the last one, and no error may follow the
-		// result.
+		// A flush error must be reported before the backup returns its result. The library does not
+		// say which block is the last, so flush after every block.
 		if buffered, ok := s.to.(interface{ Flush() error }); ok && err == nil {
 			return buffered.Flush()
 		}
@@ -121,7 +126,8 @@ func raftcoreHostSource(handle C.uint64_t, buffer *C.uint8_t, size C.size_t,
 	length *C.size_t) C.int32_t {
 	s := cgo.Handle(handle).Value().(*source)
 	return s.use(func() error {
-		// After Peek, Read only copies: the program's reader never sees C memory.
+		// Peek fills the bufio buffer, so the later Read only copies from it. That way the
+		// application's reader never sees C memory.
 		if _, err := s.from.Peek(1); err == io.EOF {
 			return nil
 		} else if err != nil {
@@ -136,7 +142,7 @@ func raftcoreHostSource(handle C.uint64_t, buffer *C.uint8_t, size C.size_t,
 // Restored has the fields of raftcore_restored.
 type Restored struct{ Group, Index uint64 }
 
-// RestoreBackup initializes a folder as the first member of a new cluster.
+// RestoreBackup initialises a folder as the first member of a new cluster.
 func RestoreBackup(ctx context.Context, from io.Reader, folder string, id uint64,
 	members map[uint64]string) (Restored, error) {
 	if err := checkPath(folder); err != nil {

@@ -2,10 +2,11 @@ package capi
 
 // This file submits many commands and queries with one call into C.
 //
-// Callers that get their results together tend to make their next calls together. If each called C
-// itself, they would contend for the library's locks from all processors. So for a moment after
-// many results their calls are queued, and the host's goroutine submits them. Every other call
-// submits the queue first, so calls reach the library in the order in which they were made.
+// Goroutines that receive their results at the same time tend to make their next calls at the same
+// time. If each goroutine called C itself, they would contend for the library's locks on all
+// processors. So after a burst of results, new commands and queries are queued for a short time.
+// The host's goroutine then submits the whole queue at once. Any call that bypasses the queue
+// flushes it first, so all calls reach the library in the order in which they were made.
 
 /*
 #cgo nocallback rh_submit
@@ -25,14 +26,18 @@ import (
 )
 
 const (
-	// minBatchAnswers is the number of results in one delivery from which calls are queued.
+	// minBatchAnswers is the number of results in one burst that turns batching on. The goroutines
+	// that receive these results will probably all make new calls at once. Those calls are queued,
+	// and the host's goroutine submits them together after it has yielded the processor.
 	minBatchAnswers = 16
-	// maxQueuedBytes limits the size of a queued request, which costs an extra copy and memory that
-	// the queue keeps.
+	// maxQueuedBytes is the size of the largest request that is queued. Queueing costs an extra
+	// copy, and the queue retains the memory.
 	maxQueuedBytes = 2 << 10
 	// maxBatchCalls limits the queue's length. A call that finds the queue full submits it.
 	maxBatchCalls = 256
-	// After a yield of slowYield or more, nothing is queued for pauseFactor times as long.
+	// Queued calls wait while the host's goroutine yields the processor (see yield). On a busy
+	// machine that takes long, so batching would delay them. A yield of slowYield or longer
+	// therefore pauses batching, for pauseFactor times the duration of that yield.
 	slowYield   = 5 * time.Millisecond
 	pauseFactor = 20
 )
@@ -53,21 +58,23 @@ type batch struct {
 	data     []byte
 }
 
-// batcher queues requests while it is open. The goroutine that opens it must keep submitting the
-// queue until the batcher is closed.
+// batcher collects requests so that they are submitted to the library together. It accepts requests
+// only while isOpen is set. The goroutine that sets isOpen must keep submitting the queued requests
+// until isOpen is cleared.
 type batcher struct {
 	// mu guards queued and pausedUntil, and is held for changes of isOpen.
 	mu          sync.Mutex
 	isOpen      atomic.Bool
 	queued      batch
 	pausedUntil time.Time
-	// The lock of the slots guards the fields below, which are kept to reuse their memory.
+	// The fields below are guarded by the host's slots.mu, not by mu. They are scratch buffers,
+	// which are kept only so that the next submission can reuse their memory.
 	taken batch
 	forC  []C.rh_request
 }
 
-// enqueue queues a request and returns its call, or nil if the caller must take the general path.
-// Only the general path returns errors.
+// enqueue queues a request for batching and returns its call. It returns nil if the request cannot
+// be queued; the caller must then use Host.start, which also reports any error.
 func (g *Group) enqueue(ctx context.Context, data []byte, isRead bool) *Call {
 	b := &g.host.batcher
 	if !b.isOpen.Load() || len(data) > maxQueuedBytes || ctx.Err() != nil {
@@ -91,8 +98,8 @@ func (g *Group) enqueue(ctx context.Context, data []byte, isRead bool) *Call {
 	return one.call
 }
 
-// markClosed sets the flag of a closed host or group, and submits what was queued before. It needs
-// the host's lock for writing.
+// markClosed sets the isClosed flag of a host or group, and submits the requests that were already
+// queued. The caller must hold h.mu for writing.
 func (h *Host) markClosed(isClosed *bool) {
 	h.batcher.mu.Lock()
 	*isClosed = true
@@ -101,9 +108,9 @@ func (h *Host) markClosed(isClosed *bool) {
 	h.submit()
 }
 
-// yield lets the callers that just got their results run, so that they queue their next calls. A
-// slow yield pauses batching: other goroutines keep the processors busy, and queued calls would
-// wait behind them each time.
+// yield gives up the processor, so that the goroutines that just received results can queue their
+// next calls. If getting the processor back takes long, other goroutines are keeping all processors
+// busy. Batching would then delay every queued call, so yield turns batching off for a while.
 func (b *batcher) yield() {
 	began := time.Now()
 	runtime.Gosched()
@@ -115,8 +122,9 @@ func (b *batcher) yield() {
 	}
 }
 
-// openBatcher opens the batcher and reports whether it succeeded. It always fails in a simulation,
-// which must not depend on timing.
+// openBatcher tries to turn batching on, so that new commands and queries are queued. It reports
+// whether batching is now on. Real time and goroutine scheduling decide which calls share a batch.
+// A simulation must be repeatable, so it never uses batching.
 func (h *Host) openBatcher() bool {
 	h.batcher.mu.Lock()
 	defer h.batcher.mu.Unlock()
@@ -125,7 +133,8 @@ func (h *Host) openBatcher() bool {
 	return mayOpen
 }
 
-// submitOrCloseBatcher submits the queued requests and returns true, or closes an empty batcher.
+// submitOrCloseBatcher submits the queued requests and returns true. If none are queued, it closes
+// the batcher and returns false.
 func (h *Host) submitOrCloseBatcher() bool {
 	h.batcher.mu.Lock()
 	if len(h.batcher.queued.requests) == 0 {
@@ -147,8 +156,10 @@ func (h *Host) submit() {
 	h.submitLocked()
 }
 
-// submitLocked is submit for a caller that also holds the lock of the slots. That lock orders later
-// calls after these, and delays their results until their call numbers are stored.
+// submitLocked passes the queued requests to the library. The caller must hold both the host's lock
+// and h.slots.mu. Every call needs h.slots.mu to reserve a slot for its result. So no later call
+// can reach the library before these requests. Handling a result needs that lock too. So no read
+// can finish before this function has stored the library's id for it in call.number.
 func (h *Host) submitLocked() {
 	b := &h.batcher
 	b.mu.Lock()

@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// echo returns the index and the bytes of a command, and the bytes of a query.
+// echo is a state machine that answers a command with its index and bytes, and a query with its
+// bytes.
 type echo struct{ Machine }
 
 func (echo) Apply(commands []Command, applied []Applied) error {
@@ -31,7 +32,8 @@ func (echo) HasTimers() bool               { return false }
 func (echo) HasStateDigest() bool          { return false }
 func (echo) MachineVersion() uint32        { return 1 }
 
-// The values of Options.FirstStart. A host that waits to be added completes no call.
+// auto and join are values of Options.FirstStart. A host opened with join waits to be added to a
+// group, so calls on that group stay pending.
 const auto, join = 0, 2
 
 func openEcho(t *testing.T, firstStart int32) (*Host, *Group) {
@@ -51,8 +53,9 @@ func openEcho(t *testing.T, firstStart int32) (*Host, *Group) {
 	return h, groups[0]
 }
 
-// queued starts a call that stays in the queue. The host's goroutine does not submit it, because it
-// has delivered too few results.
+// queued turns batching on, starts a call, and returns that call while it is still in the queue.
+// The host's goroutine does not watch the queue unless it turned batching on itself. It does so
+// only after a large burst of results, which these tests have not produced.
 func queued(t *testing.T, h *Host, begin func() *Call) *Call {
 	t.Helper()
 	h.openBatcher()
@@ -70,7 +73,8 @@ func outcome(call *Call) string {
 	return fmt.Sprintf("%q, %v", call.answer.Data, call.answer.Err)
 }
 
-// mixedCalls makes calls of all sorts from one buffer, and returns their outcomes.
+// mixedCalls makes calls of several kinds, reusing one buffer for their data, and returns their
+// outcomes.
 func mixedCalls(t *testing.T, g *Group, beforeEach func()) (outcomes []string) {
 	var calls []*Call
 	var buffer []byte
@@ -101,7 +105,8 @@ func TestQueuedCallsGetTheSameResultsAsUnqueuedCalls(t *testing.T) {
 	h, g := openEcho(t, auto)
 	batched := mixedCalls(t, g, func() { h.openBatcher() })
 	h, g = openEcho(t, auto)
-	// The batcher of a host without a pointer, such as a simulation's, never opens.
+	// Clear h.pointer to disable batching: only a host with a C pointer opens its batcher.
+	// Simulated hosts have no C pointer, so they always run without batching.
 	h.batcher.mu.Lock()
 	h.pointer = nil
 	h.batcher.mu.Unlock()

@@ -5,31 +5,36 @@ import "sync"
 // Answer is the result of a call.
 type Answer struct {
 	Data []byte
-	// Number is an index, a term, or the number of a member that was added.
+	// Number depends on the call: a command index, a term, or the member number (Raft node id) of
+	// an added member.
 	Number uint64
-	// Silent lists the hosts that returned no digest for a comparison of states.
+	// Silent lists the hosts that returned no digest when the members' states were compared.
 	Silent []uint64
 	// Session is the session that the call has opened.
 	Session *Session
 	Err     error
 }
 
-// Call is a call on a group or a session, from its start to its result. It exports no field,
-// because the public Pending is defined as a Call, so that a call needs only one allocation.
+// Call tracks one operation on a group or a session, from its start to its result. The public type
+// Pending has Call as its underlying type, so that an operation needs only one allocation. Call
+// exports no fields, because they would become public fields of Pending.
 type Call struct {
 	answer Answer
-	// Only the caller uses these four fields, except that submitting a queued read sets its number.
+	// The goroutine that makes the call sets converter, isReadOnly, group and number. These fields
+	// have no lock of their own. For a read that is queued for batching, number is instead set by
+	// the goroutine that submits the batch.
 	converter  any
 	isReadOnly bool
-	// group is nil unless the call can be cancelled. number is the library's id for the call.
+	// group is the call's group if the call can be cancelled, and nil otherwise. number is the C
+	// library's id for the call.
 	group  *Group
 	number uint64
-	// The session that the call opened, and whether the caller has stopped waiting for it. The
-	// host's lock guards both fields. The answer has no lock, and must not be read before the call
-	// is done.
+	// session is the session that the call opened. isAbandoned is set once the caller has stopped
+	// waiting for the call. Both are guarded by the host's lock. The field Call.answer has no lock:
+	// read it only after the call is done.
 	session     *Session
 	isAbandoned bool
-	// onAnswer, if any, runs before the call is done.
+	// onAnswer, if not nil, receives the answer before the call is marked as done.
 	onAnswer func(*Answer)
 
 	// mu guards the fields below.
@@ -37,21 +42,23 @@ type Call struct {
 	isDone bool
 	// done is created on demand, and closed by finish.
 	done chan struct{}
-	// wake signals the call's only owner, if hasWaiter is set. Unlike done it is reusable, so a
-	// blocking call allocates no channel.
+	// wake signals the goroutine in WaitAsOwner, if hasWaiter is set. Unlike the channel done, wake
+	// is reusable, so a blocking call allocates no channel.
 	wake      chan struct{}
 	hasWaiter bool
 }
 
 var unusedCalls = sync.Pool{New: func() any { return &Call{} }}
 
-// FailedCall returns a call that could not begin.
+// FailedCall returns a Call that is already done and has the error err. It stands for a call that
+// could not be started.
 func FailedCall(err error) *Call { return &Call{answer: Answer{Err: err}, isDone: true} }
 
 // Answer returns the answer of a call that is done.
 func (c *Call) Answer() *Answer { return &c.answer }
 
-// SetConverter stores the function that makes a result from the answer.
+// SetConverter stores the function that converts the call's raw Answer to the result that the
+// application gets.
 func (c *Call) SetConverter(converter any) { c.converter = converter }
 
 // Converter returns what SetConverter has stored.
@@ -74,7 +81,9 @@ func (c *Call) finish() {
 	}
 	hasWaiter := c.hasWaiter
 	c.mu.Unlock()
-	// If the owner is not waiting, it may already have recycled the call.
+	// Once the lock is released, the goroutine that owns the call may see isDone and recycle c. So
+	// touch c again only if hasWaiter is set: the owner then stays blocked in WaitAsOwner until it
+	// receives this signal.
 	if hasWaiter {
 		c.wake <- struct{}{}
 	}
@@ -100,8 +109,8 @@ func (c *Call) Done() <-chan struct{} {
 	return c.done
 }
 
-// WaitAsOwner waits for the result or for cancel, and reports whether the result arrived. Only the
-// sole owner of a call may use it, once.
+// WaitAsOwner waits until the result arrives or cancel is closed, and reports whether the result
+// arrived. It may be called only once, and only if no other goroutine uses this Call.
 func (c *Call) WaitAsOwner(cancel <-chan struct{}) bool {
 	c.mu.Lock()
 	if c.isDone {
@@ -129,7 +138,8 @@ func (c *Call) WaitAsOwner(cancel <-chan struct{}) bool {
 	}
 }
 
-// Recycle lets a later call use this one's memory, after WaitAsOwner has returned true.
+// Recycle returns c to a pool, so that a later call can reuse its memory. It may be called only
+// after WaitAsOwner has returned true.
 func (c *Call) Recycle() {
 	c.answer, c.converter, c.isReadOnly, c.onAnswer = Answer{}, nil, false, nil
 	c.isDone, c.hasWaiter, c.group, c.session = false, false, nil, nil

@@ -16,15 +16,15 @@ import (
 	"unsafe"
 )
 
-// Command is a command with its position in the group's log.
+// Command is a command with its position among the group's commands.
 type Command struct {
 	Index, TimeMicros uint64
 	// Data is owned by the receiver.
 	Data []byte
 }
 
-// Applied is the outcome of a command. The status is StatusOK, StatusRejected, or another status,
-// which stops this member. The data is the result or the error message.
+// Applied is the outcome of a command. Any Status other than StatusOK or StatusRejected stops this
+// member. Data is the command's result or the error message.
 type Applied struct {
 	Status int32
 	Data   []byte
@@ -32,7 +32,7 @@ type Applied struct {
 
 // Machine is the state machine that a host replicates.
 type Machine interface {
-	// Apply returns an error if the batch has failed as a whole: then no result counts.
+	// Apply returns an error if the whole batch failed. All results in applied are then ignored.
 	Apply(commands []Command, applied []Applied) error
 	Query(query []byte) []byte
 	Save(io.Writer) error
@@ -43,7 +43,8 @@ type Machine interface {
 	Persist(mark []byte) error
 	Persisted() ([]byte, error)
 	HasTimers() bool
-	// NextDeadline returns microseconds since 1970, or 0 for none.
+	// NextDeadline returns the time of the next timer in microseconds since 1970, or 0 if there is
+	// none.
 	NextDeadline() uint64
 	OnDeadline(at Command) error
 	MachineVersion() uint32
@@ -59,17 +60,20 @@ type replica struct {
 	capacity int
 	commands []Command
 	applied  []Applied
-	// fault records a panic in NextDeadline, whose C callback cannot report errors. The next batch
-	// fails with it.
+	// fault records a panic in NextDeadline, whose C callback cannot report errors. The next
+	// OnDeadline callback or batch of commands then fails with this error.
 	fault error
 }
 
 func replicaOf(handle C.uint64_t) *replica { return cgo.Handle(handle).Value().(*replica) }
 
-// Bytes are copied into blocks of this size, so that a small slice keeps no large allocation alive.
+// blockBytes limits the size of a block that several copied slices share. Retaining one slice keeps
+// its whole block alive. Without a limit, one small slice could keep the data of a whole batch
+// alive.
 const blockBytes = 16 << 10
 
-// copier copies chunks of C memory into Go memory, several into one block.
+// copier copies byte strings from C memory to Go memory. To save allocations, it packs small
+// strings into a shared Go buffer, called a block.
 type copier struct {
 	block []byte
 	// left is an upper bound on the bytes still to be copied, so that a small batch gets a small
@@ -100,7 +104,8 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 	applied *C.raftcore_applied) {
 	r := replicaOf(machine)
 	count := int(commands.count)
-	// The previous batch cleared both slices.
+	// r.commands and r.applied were cleared after the previous batch, so they can be resized
+	// without zeroing their elements.
 	r.commands = slices.Grow(r.commands[:0], count)[:count]
 	r.applied = slices.Grow(r.applied[:0], count)[:count]
 	copier := copier{}
@@ -163,8 +168,8 @@ func run(act func() error) (status C.int32_t) {
 	return C.RAFTCORE_OK
 }
 
-// fail reports the error of the running callback to the library. The library stores it per thread,
-// and Go keeps a callback on its C thread.
+// fail reports the error of the running callback to the C library. The library stores the error in
+// thread-local storage. That is safe, because a Go callback stays on the C thread that called it.
 func fail(reason string) C.int32_t {
 	text := C.CString(strings.ReplaceAll(reason, "\x00", `\x00`))
 	defer C.free(unsafe.Pointer(text))
@@ -176,7 +181,8 @@ func save(to *C.raftcore_output, save func(io.Writer) error) C.int32_t {
 	return run(func() error { return withWriter(to, save) })
 }
 
-// raftcoreHostQuery returns a short result to the shim, which writes it. That saves a call into C.
+// raftcoreHostQuery runs a query. A large result is written directly to the output. A small result
+// is returned to shim.c, which writes it to the output; that saves a call from Go into C.
 //
 //export raftcoreHostQuery
 func raftcoreHostQuery(machine C.uint64_t, query *C.uint8_t, length C.size_t,
@@ -244,7 +250,8 @@ func raftcoreHostNextDeadline(machine C.uint64_t) (micros C.uint64_t) {
 	r := replicaOf(machine)
 	defer func() {
 		if p := recover(); p != nil {
-			// A deadline in the past makes the host call OnDeadline, which stops this member.
+			// Return a deadline in the past, so that the host calls OnDeadline, which reports the
+			// panic and stops this member.
 			r.fault, micros = fmt.Errorf("the state machine panicked in NextDeadline: %v", p), 1
 		}
 	}()
@@ -286,7 +293,7 @@ func raftcoreHostRead(reader C.uint64_t) {
 	})
 }
 
-// Event is a notification from a host to its program.
+// Event is a notification from a host to the application.
 type Event struct {
 	Kind                int32
 	Group, Host, Number uint64
@@ -296,7 +303,8 @@ type Event struct {
 
 //export raftcoreHostEvent
 func raftcoreHostEvent(events C.uint64_t, event *C.raftcore_event) {
-	// A panic must not unwind into C. The receiver has already logged any panic of the program.
+	// A panic must not unwind into C. It can be discarded here, because the event handler has
+	// already logged any panic in the application's code.
 	defer func() { _ = recover() }()
 	cgo.Handle(events).Value().(func(Event))(Event{
 		Kind: int32(event.kind), Group: uint64(event.group), Host: uint64(event.host),

@@ -20,8 +20,9 @@ func CheckMayWait() error {
 	return nil
 }
 
-// CheckMayWait is the same check before a call begins. A closed host returns ErrClosed even inside
-// a callback, so that a callback that retries calls can stop.
+// CheckMayWait returns an error if it is called inside a host's callback, where waiting would
+// deadlock. If the host is closed, that error is ErrClosed, so that a callback that retries calls
+// can stop.
 func (h *Host) CheckMayWait() error {
 	err := CheckMayWait()
 	if err != nil {
@@ -34,8 +35,9 @@ func (h *Host) CheckMayWait() error {
 	return err
 }
 
-// start is the general path for calls. begin calls a C function whose user_data is the slot. If
-// then is not nil, it receives the result of a started call before the caller does.
+// start starts a call without batching. The function begin must call the C API, passing its slot
+// argument as user_data. The callback `then` may be nil. If the call starts successfully, `then`
+// receives the result before the caller does.
 func (h *Host) start(ctx context.Context, then func(*Answer),
 	begin func(*C.rh_slot) C.int32_t) *Call {
 	if err := ctx.Err(); err != nil {
@@ -53,7 +55,8 @@ func (h *Host) start(ctx context.Context, then func(*Answer),
 	h.submitLocked()
 	number, slot := h.slots.take(call)
 	h.slots.mu.Unlock()
-	// The library stores the full error message and the call's number per thread.
+	// Stay on one OS thread. The C library returns the full error message and the id of the new
+	// call in thread-local storage, so they must be read on the thread that made the call.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if err := failure(begin(slot), &slot.error); err != nil {
@@ -74,7 +77,7 @@ func milliseconds(ctx context.Context) C.uint32_t {
 	return until(deadline)
 }
 
-// until returns the milliseconds until a deadline, and at least one.
+// until returns the number of milliseconds until a deadline. The result is at least 1.
 func until(deadline time.Time) C.uint32_t {
 	return saturated(max(time.Until(deadline), time.Millisecond))
 }

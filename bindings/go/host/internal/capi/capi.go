@@ -1,8 +1,9 @@
 // Package capi calls the host's part of the C library.
 //
-// C calls Go once for a batch of commands. Go fetches a batch of results with one call, and under
-// load starts a batch of calls with one call. All data is copied at the boundary: C keeps no
-// pointer into Go memory, and Go keeps none into C memory. C refers to a Go value by a cgo handle.
+// Calls across the cgo boundary are batched. C calls Go once per batch of commands. Go fetches a
+// batch of results with one call and, under load, also submits a batch of requests with one call.
+// All data is copied at the boundary: C keeps no pointer into Go memory, and Go keeps none into C
+// memory. C refers to a Go value by a cgo handle.
 package capi
 
 /*
@@ -40,11 +41,13 @@ const (
 // Error is the error of a call into the library.
 type Error struct {
 	Status int32
-	// Detail is set only in the result of a call that has started.
+	// Detail is an error code that refines Status. It is set only if the call started and then
+	// failed asynchronously, not if the call failed to start.
 	Detail int32
 	Text   string
 	Silent []uint64
-	// Cause is the error of a stream or a context that has ended the call.
+	// Cause is the error that ended the call, if it came from the context or from a backup's writer
+	// or reader.
 	Cause error
 }
 
@@ -53,8 +56,9 @@ func (e *Error) Error() string { return e.Text }
 // ErrClosed is returned by calls on a closed host.
 var ErrClosed = errors.New("the host is closed")
 
-// failure returns the error that a call reported, or nil. The goroutine must have been locked to
-// its thread since that call.
+// failure converts the status and error struct of a C call to a Go error, or to nil on success. It
+// may read the C library's thread-local last error, so the goroutine must have stayed locked to its
+// thread since the C call.
 func failure(status C.int32_t, e *C.raftcore_error) error {
 	if status == C.RAFTCORE_OK {
 		return nil
@@ -66,8 +70,8 @@ func failure(status C.int32_t, e *C.raftcore_error) error {
 	return &Error{Status: int32(status), Text: text}
 }
 
-// message returns the full message of an error. If the struct has a truncated message, the full one
-// comes from the library's thread-local last error.
+// message returns the full message of an error. e.message has a fixed size, so it may be truncated.
+// In that case the full text is fetched with raftcore_last_error, which is thread-local.
 func message(e *C.raftcore_error) string {
 	text := C.GoString(&e.message[0])
 	if beginning, isCut := strings.CutSuffix(text, "[...]"); isCut {
@@ -94,7 +98,7 @@ func do(act func(e *C.raftcore_error) C.int32_t) error {
 	return failure(act(&e), &e)
 }
 
-// bytes returns the address of the first byte. It is valid for one call.
+// bytes returns a C pointer to the first byte of data. The pointer is valid only for one C call.
 func bytes(data []byte) *C.uint8_t { return (*C.uint8_t)(unsafe.Pointer(unsafe.SliceData(data))) }
 
 func nativeEndian(number []byte) uint64 { return binary.NativeEndian.Uint64(number) }
@@ -138,7 +142,8 @@ func flag(isSet bool) C.uint32_t {
 	return 0
 }
 
-// roundedUp returns whole milliseconds. Rounding down could give zero, which means the default.
+// roundedUp converts a duration to milliseconds, rounding up. Rounding down could give zero, which
+// selects the default.
 func roundedUp(duration time.Duration) int64 {
 	if duration%time.Millisecond != 0 {
 		return duration.Milliseconds() + 1
@@ -151,8 +156,9 @@ func saturated(duration time.Duration) C.uint32_t {
 	return C.uint32_t(min(roundedUp(duration), math.MaxUint32))
 }
 
-// timeoutOption converts a timeout to milliseconds. Less than a millisecond selects the default,
-// because the caller has probably forgotten the unit.
+// timeoutOption converts a timeout to milliseconds. For less than a millisecond it returns 0, which
+// selects the default timeout. Such a short duration is probably a number whose unit was forgotten,
+// which Go reads as nanoseconds.
 func timeoutOption(duration time.Duration) C.uint32_t {
 	if duration < time.Millisecond {
 		return 0
@@ -215,13 +221,15 @@ func (a *arena) free() {
 
 // Host wraps a raftcore_host. Its groups do not outlive it.
 type Host struct {
-	// mu is held for reading while a call starts. Never wait for the library while holding it,
-	// because a callback may need it. Lock order: mu, slots.mu, batcher.mu.
+	// mu is held for reading while a call starts. Never block on the C library while holding mu,
+	// because a callback may need mu. Lock order: mu, slots.mu, batcher.mu.
 	mu       sync.RWMutex
 	isClosed bool
-	// Counts the groups that are being opened, which use pointer without the lock.
+	// opening counts the Open calls in progress. They use h.pointer without holding mu, so Close
+	// waits for them before it frees the host.
 	opening sync.WaitGroup
-	// Closed when the first Close has its result, which is closeErr.
+	// The first call of Close stores its result in closeErr when it finishes, and then closes this
+	// channel.
 	closed   chan struct{}
 	closeErr error
 	pointer  *C.raftcore_host
@@ -229,9 +237,9 @@ type Host struct {
 	batcher  batcher
 	groups   map[*Group]struct{}
 	sessions map[*Session]struct{}
-	// latest has the newest handle of each group that is not deleted.
+	// latest maps the id of each group that is not deleted to its newest handle.
 	latest map[uint64]*Group
-	// end closes the library's host, or the simulation that replaces it.
+	// end closes the C library's host or, for a simulated host, the simulation.
 	end func() error
 }
 
@@ -242,7 +250,8 @@ func newHost() *Host {
 	return h
 }
 
-// checkPath rejects a path that C would truncate or would receive as NULL.
+// checkPath rejects a path that cannot be passed to C. An empty path would arrive as NULL, and a
+// zero byte would truncate the path.
 func checkPath(path string) error {
 	if path == "" {
 		text := "the path of the host's folder is empty: name a folder"
@@ -288,14 +297,17 @@ func Open(path string, o Options) (*Host, error) {
 		allow_unencrypted_network: flag(o.AllowUnencryptedNetwork),
 		balance_leaders:           flag(o.BalanceLeaders),
 		disable_control:           flag(o.DisableControl),
-		single_thread:             2 * flag(o.SingleThread), // the callbacks are those of shim.c
-		metadata:                  memory.slice(o.Metadata),
-		persist_interval_ms:       saturated(o.PersistInterval),
-		request_window_ms:         C.uint64_t(roundedUp(o.RequestWindow)),
-		max_request_bytes:         C.uint64_t(o.MaxRequestBytes),
+		// With the value 2, the library runs all state machines and readers on one thread. It still
+		// uses its thread pool for the callbacks that deliver the results of calls. That is safe,
+		// because those callbacks (in shim.c) run no application code.
+		single_thread:       2 * flag(o.SingleThread),
+		metadata:            memory.slice(o.Metadata),
+		persist_interval_ms: saturated(o.PersistInterval),
+		request_window_ms:   C.uint64_t(roundedUp(o.RequestWindow)),
+		max_request_bytes:   C.uint64_t(o.MaxRequestBytes),
 	}
 	options.struct_size = C.size_t(unsafe.Sizeof(options))
-	// The library frees the handle, also when opening fails.
+	// The library frees the cgo handle of OnEvent, even if opening the host fails.
 	C.rh_set_events(&options, C.uint64_t(cgo.NewHandle(o.OnEvent)))
 	h := newHost()
 	name := C.CString(path)
@@ -320,12 +332,14 @@ func Open(path string, o Options) (*Host, error) {
 const openingTimeout = 5 * time.Second
 
 var errInside = &Error{
-	Status: StatusReentry, Text: "a callback of the host cannot wait for the host"}
+	Status: StatusReentry,
+	Text:   "a callback of the host cannot wait for the host: that would deadlock",
+}
 
 // Close hands leadership over and closes the host. It must not be called by a callback.
 func (h *Host) Close() error {
 	if C.rh_is_inside() != 0 {
-		return &Error{Status: StatusReentry, Text: "a callback of the host cannot close it"}
+		return &Error{Status: StatusReentry, Text: "a callback of the host cannot close the host"}
 	}
 	select {
 	case <-h.closed:
@@ -361,7 +375,8 @@ func (h *Host) freeAfterOpening() error {
 	}
 }
 
-// free closes the library's host, and frees its groups and sessions. No new call can start by then.
+// free closes the C library's host, and frees its groups and sessions. By the time free is called,
+// no new call can start.
 func (h *Host) free() error {
 	err := h.end()
 	h.mu.Lock()
@@ -372,7 +387,8 @@ func (h *Host) free() error {
 	for session := range h.sessions {
 		session.free()
 	}
-	// After a failure a thread of the host still runs, and may put results into the queue.
+	// Close the result queue only if the host closed successfully. After a failure, a thread of the
+	// host is still running and may add results to the queue.
 	if err == nil {
 		C.rh_queue_close(h.slots.queue)
 	}

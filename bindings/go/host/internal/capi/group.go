@@ -18,14 +18,15 @@ import (
 	"unsafe"
 )
 
-// Group wraps a raftcore_group. The handle lives until its group is deleted or reopened, or its
-// host is closed, because a closed group can still be deleted.
+// Group wraps a raftcore_group. The C handle outlives Close, because a closed group can still be
+// deleted. It is freed when the group is deleted or reopened, or when its host is closed.
 type Group struct {
 	host *Host
 	id   uint64
 	// The host's lock guards the fields below. pointer is nil when the handle is freed.
 	pointer *C.raftcore_group
-	// Only markClosed sets isClosed. isOutdated is true if the group has a newer handle.
+	// isClosed must be set only through Host.markClosed. isOutdated is true if a newer handle
+	// exists for the same group.
 	isClosed, isOutdated bool
 }
 
@@ -114,7 +115,8 @@ func (g *Group) refuse(e *C.raftcore_error) C.int32_t {
 	return setError(e, StatusCannotContinue, "the group is closed on this host: open it again")
 }
 
-// start is [Host.start] for a call that needs the group's handle.
+// start is like [Host.start], for a call that uses the group's C handle. The call fails if the
+// group is closed.
 func (g *Group) start(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *Call {
 	return g.host.start(ctx, nil, g.ifOpen(begin))
 }
@@ -134,15 +136,16 @@ func (g *Group) startCancellable(ctx context.Context, begin func(*C.rh_slot) C.i
 	return call
 }
 
-// Cancel frees the library's slot of a call that only reads or waits. It has no effect on other
-// calls.
+// Cancel aborts the call if it is a read or only waits for a condition. The library then stops
+// counting it as pending. Cancel has no effect on other kinds of calls.
 func (c *Call) Cancel() {
 	if c.group != nil && !c.IsDone() {
 		c.group.notify(func() { C.raftcore_binding_cancel(c.group.pointer, C.uint64_t(c.number)) })
 	}
 }
 
-// ReportFailedTask makes the host log a warning and end the term whose leader task has failed.
+// ReportFailedTask reports that the application's leader-only task failed in the given term. The
+// member emits a warning, and transfers leadership or starts a new term.
 func (g *Group) ReportFailedTask(term uint64) {
 	g.notify(func() { C.raftcore_binding_report_failed_task(g.pointer, C.uint64_t(term)) })
 }
@@ -171,7 +174,7 @@ func (g *Group) call(act func(e *C.raftcore_error) C.int32_t) error {
 	})
 }
 
-// The callbacks that put a result into the queue.
+// The C callbacks that put a call's result into the host's result queue.
 var (
 	onAnswer  = C.raftcore_answer_fn(C.rh_answered)
 	onNumber  = C.raftcore_number_fn(C.rh_number_answered)
@@ -189,7 +192,7 @@ func (g *Group) Propose(ctx context.Context, command []byte) *Call {
 	})
 }
 
-// ProposeOnce replicates a command once for its request id.
+// ProposeOnce replicates a command that is applied only once per request id.
 func (g *Group) ProposeOnce(ctx context.Context, id string, command []byte) *Call {
 	return g.proposeOnce(ctx, id, command, nil)
 }
@@ -202,13 +205,15 @@ func (g *Group) proposeOnce(ctx context.Context, id string, command []byte,
 	}))
 }
 
-// ProposeOnceInEitherForm is like ProposeOnce. If the id was already used with different bytes, it
-// retries with the encoding in other.
+// ProposeOnceInEitherForm is like ProposeOnce. If the request id was already used with different
+// bytes, it retries with `other`, an alternative encoding of the same command.
 func (g *Group) ProposeOnceInEitherForm(ctx context.Context, id string, command,
 	other []byte) *Call {
 	both := &Call{}
 	repeat := func() {
-		// A started call ends only at the context's deadline, and not on cancellation.
+		// Retry with the other encoding. To the caller, both attempts are one call that has already
+		// started. Cancelling ctx does not withdraw a started proposal, so it must not prevent the
+		// retry either. The deadline of ctx still applies.
 		later := context.WithoutCancel(ctx)
 		if deadline, ok := ctx.Deadline(); ok {
 			var cancel func()
@@ -235,7 +240,8 @@ func (g *Group) ProposeOnceInEitherForm(ctx context.Context, id string, command,
 	return both
 }
 
-// Locality has the fields of rh_locality.
+// Locality selects whether a read is local, and the minimum index for a local read. It mirrors the
+// C struct rh_locality.
 type Locality struct {
 	IsLocal  bool
 	MinIndex uint64
@@ -258,8 +264,8 @@ func (g *Group) Read(ctx context.Context, locality Locality, query []byte) *Call
 	})
 }
 
-// ReadFunc runs a function while no method of the state machine runs. If the call succeeds, the
-// function has returned. Otherwise it may still run.
+// ReadFunc runs the callback read while no method of the state machine is running. When the call
+// succeeds, the callback has finished. When the call fails, the callback may still run afterwards.
 func (g *Group) ReadFunc(ctx context.Context, locality Locality, read func()) *Call {
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.rh_read_fn(g.pointer, locality.toC(), C.uint64_t(cgo.NewHandle(read)),
@@ -267,7 +273,7 @@ func (g *Group) ReadFunc(ctx context.Context, locality Locality, read func()) *C
 	})
 }
 
-// Barrier waits until everything that was acknowledged is applied here.
+// Barrier waits until this member has applied every command that was acknowledged before the call.
 func (g *Group) Barrier(ctx context.Context) *Call {
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_barrier_async(g.pointer, milliseconds(ctx),
@@ -275,7 +281,7 @@ func (g *Group) Barrier(ctx context.Context) *Call {
 	})
 }
 
-// WaitForNewer waits until a command above index is applied here.
+// WaitForNewer waits until this member has applied a command with an index above the given one.
 func (g *Group) WaitForNewer(ctx context.Context, index uint64) *Call {
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_wait_for_newer_async(g.pointer, C.uint64_t(index),
@@ -323,7 +329,8 @@ func (g *Group) Snapshot(ctx context.Context) *Call {
 	})
 }
 
-// WaitUntilSafeToStop waits until the other voters are a live, current majority.
+// WaitUntilSafeToStop waits until the voters other than this member form a live, up-to-date
+// majority.
 func (g *Group) WaitUntilSafeToStop(ctx context.Context) *Call {
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_wait_until_safe_to_stop_async(g.pointer, milliseconds(ctx),

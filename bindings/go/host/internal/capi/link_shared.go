@@ -2,10 +2,13 @@
 
 package capi
 
-// This is a separate file because Go's build cache ignores the arguments to pkg-config.
+// A build tag selects this file for shared linking, or another file for static linking. One file
+// with varying pkg-config arguments would not work, because Go's build cache does not notice a
+// change in those arguments.
 
 // #cgo LDFLAGS: -L${SRCDIR}/../../../internal/lib
 // #cgo pkg-config: ../../../internal/lib/here.pc raftcore
 import "C"
 
-import _ "github.com/raftcore/raftcore/bindings/go/internal/lib" // here.pc, and where it leads to
+// Package lib has the pkg-config files that the cgo directives above refer to.
+import _ "github.com/raftcore/raftcore/bindings/go/internal/lib"

@@ -50,7 +50,7 @@ func (g *Group) RemoveMember(ctx context.Context, host uint64) *Call {
 	})
 }
 
-// WaitUntilVoter waits until a host votes.
+// WaitUntilVoter waits until the given host is a voter of the group.
 func (g *Group) WaitUntilVoter(ctx context.Context, host uint64) *Call {
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_wait_until_voter_async(g.pointer, C.uint64_t(host),

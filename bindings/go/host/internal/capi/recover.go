@@ -10,7 +10,8 @@ import "unsafe"
 // Recovered has the fields of raftcore_recovered.
 type Recovered struct{ Group, Folder, Last uint64 }
 
-// RecoverLostQuorum recovers groups from the survivors in these folders.
+// RecoverLostQuorum recovers groups that have lost their quorum, from the data folders of the
+// surviving hosts.
 func RecoverLostQuorum(folders []string) ([]Recovered, error) {
 	var memory arena
 	defer memory.free()
@@ -27,7 +28,8 @@ func RecoverLostQuorum(folders []string) ([]Recovered, error) {
 	})
 }
 
-// InspectSurvivor returns the report on a folder.
+// InspectSurvivor returns a report on the data folder of a host that survived a loss of quorum. The
+// report is an input to RecoverSurvivor.
 func InspectSurvivor(folder string) (string, error) {
 	if err := checkPath(folder); err != nil {
 		return "", err
@@ -42,7 +44,8 @@ func InspectSurvivor(folder string) (string, error) {
 	return text(&report), err
 }
 
-// RecoverSurvivor recovers the groups in one folder, given the reports of the other survivors.
+// RecoverSurvivor recovers the groups in one data folder after a loss of quorum, given the
+// InspectSurvivor reports of the other surviving hosts.
 func RecoverSurvivor(folder string, reports []string) ([]Recovered, error) {
 	if err := checkPath(folder); err != nil {
 		return nil, err
@@ -59,7 +62,8 @@ func RecoverSurvivor(folder string, reports []string) ([]Recovered, error) {
 	})
 }
 
-// recoveries calls C, and copies the list that it returns.
+// recoveries calls a C recovery function, and copies the list of recovered groups that it returns
+// into Go memory.
 func recoveries(
 	act func(out **C.raftcore_recoveries, e *C.raftcore_error) C.int32_t) ([]Recovered, error) {
 	var out *C.raftcore_recoveries

@@ -18,8 +18,9 @@ type Session struct {
 	pointer *C.raftcore_session
 }
 
-// adopt stores a new session as the result of its call. It frees the session instead if the host is
-// closed or the call was abandoned.
+// adopt wraps the newly opened C session at pointer in a Session, and makes that Session the result
+// of call. If the host is closed or the caller has abandoned the call, adopt frees the C session
+// instead.
 func (h *Host) adopt(call *Call, pointer *C.raftcore_session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -63,7 +64,7 @@ func (s *Session) Propose(ctx context.Context, command []byte) (uint64, *Call) {
 	return uint64(number), call
 }
 
-// Repeat sends a command again.
+// Repeat resends the session's command with the given number.
 func (s *Session) Repeat(ctx context.Context, number uint64, command []byte) *Call {
 	return s.start(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.rh_session_repeat(s.pointer, C.uint64_t(number), bytes(command),

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The functions of callbacks.go and backup.go. */
+/* Go functions that callbacks.go and backup.go export to C. */
 extern void raftcoreHostApply(uint64_t machine, raftcore_commands *commands,
                               raftcore_applied *applied);
 extern raftcore_slice raftcoreHostQuery(uint64_t machine, uint8_t *query, size_t len,
@@ -81,7 +81,7 @@ static void push(const rh_slot *slot, const raftcore_answer *answer, uint64_t va
     if (next->len + len > next->capacity) {
         next->capacity = 2 * (next->len + len) + 4096;
         next->data = realloc(next->data, next->capacity);
-        if (next->data == NULL) abort(); /* as the library does */
+        if (next->data == NULL) abort(); /* out of memory: abort, like the Rust library */
     }
     uint8_t *to = put(next->data + next->len, &head, sizeof head);
     to = put(to, answer->data.data, head.data_len);
@@ -140,7 +140,8 @@ void rh_queue_close(rh_queue *queue)
 {
     pthread_mutex_lock(&queue->lock);
     queue->is_closed = 1;
-    /* Signal under the lock: the reader frees the queue as soon as it sees the flag. */
+    /* Signal while holding the lock, because the Go side frees the queue as soon as it sees
+     * is_closed. */
     pthread_cond_signal(&queue->changed);
     pthread_mutex_unlock(&queue->lock);
 }
@@ -327,7 +328,7 @@ static raftcore_status state_digest(void *user_data, raftcore_output *output)
     return status;
 }
 
-/* The result of a read function stays in Go. */
+/* The answer parameter is unused: a Go read function keeps its result in Go memory. */
 static void run_reader(void *user_data, raftcore_output *answer)
 {
     (void)answer;

@@ -1,8 +1,8 @@
 /*
- * The C part of the host for Go.
+ * The C helper functions of the Go host package.
  *
- * Answers to calls come on threads of the host. They gather in a queue, from which Go takes all of
- * them with one call. C keeps no pointer into Go memory.
+ * The results of asynchronous calls arrive on the host's threads and are collected in a queue. Go
+ * fetches all queued results with one cgo call. C keeps no pointer into Go memory.
  */
 #ifndef RAFTCORE_GO_HOST_SHIM_H
 #define RAFTCORE_GO_HOST_SHIM_H
@@ -15,17 +15,20 @@
 
 typedef struct rh_queue rh_queue;
 
-/* The destination of a call's result. A slot is reused, by one call at a time. */
+/* Identifies the asynchronous call that a result belongs to. Slots are reused, but each serves only
+ * one call at a time. */
 typedef struct rh_slot {
     /* The error of the last call that could not start. */
     raftcore_error error;
-    /* These never change, so all processors can keep them in their caches. */
+    /* The next two fields, `queue` and `number`, never change, so every CPU can keep them in its
+     * cache. */
     rh_queue *queue;
     uint64_t number;
 } rh_slot;
 
-/* A result in a batch. Its data, its message and the ids of the silent hosts follow, and up to
-   seven bytes of padding before the next result. */
+/* The header of one call result in a batch of results. The header is followed by the data, the
+   message and the ids of the hosts that did not respond. Up to seven bytes of padding precede the
+   next header. */
 typedef struct rh_answer {
     uint64_t slot;
     /* The call's return value: a number, or a session that Go must take ownership of. */
@@ -38,7 +41,8 @@ typedef struct rh_answer {
     int32_t detail;
 } rh_answer;
 
-/* Whether a read is local, and the index that it then waits for. */
+/* Whether a read is local (needs no quorum) and, if so, the command index that must be applied
+ * before it runs. */
 typedef struct rh_locality {
     uint64_t min_index;
     int32_t is_local;
@@ -46,43 +50,48 @@ typedef struct rh_locality {
 
 /* A command or a linearizable query in a batch. */
 typedef struct rh_request {
-    /* A raftcore_group and an rh_slot, as integers: cgo would check each pointer of a batch. */
+    /* Pointers to a raftcore_group and an rh_slot. They are stored as integers because cgo would
+     * otherwise check every pointer in a batch. */
     uintptr_t group, slot;
     /* The position of the request's data in the bytes of the batch. */
     size_t offset, len;
     uint32_t timeout_ms, is_read;
-    /* Output, for a query: the library's id for the call. */
+    /* Set by rh_submit for a query: the id that the library assigned to the call. */
     uint64_t number;
 } rh_request;
 
 /* Returns NULL if memory runs out. */
 rh_queue *rh_queue_new(void);
 rh_slot *rh_slot_new(rh_queue *queue, uint64_t number);
-/* Returns the length of the batch of results, which is valid until the next call. If it waits, 0
-   means that the queue is closed and empty. */
+/* Points *batch to the queued results and returns their length in bytes. The batch is valid until
+   the next rh_queue_take. If `waits` is nonzero, the call blocks until there are results, and
+   returns 0 only if the queue is closed and empty. */
 size_t rh_queue_take(rh_queue *queue, int32_t waits, const uint8_t **batch);
 void rh_queue_close(rh_queue *queue);
-/* Also frees the slots. */
+/* Frees the queue and all its slots. */
 void rh_queue_free(rh_queue *queue);
 
-/* Whether this thread is in a callback into Go: then it must not wait for the host. */
+/* Returns nonzero if this thread is running a callback into Go. Such a thread must not wait for the
+ * host. */
 int32_t rh_is_inside(void);
-/* A callback adds 1 at its start and -1 at its end. */
+/* Changes the thread-local counter that rh_is_inside returns. A callback into Go adds 1 when it
+ * starts and -1 when it ends. */
 void rh_add_inside(int32_t change);
 
-/* The callbacks of all calls: a raftcore_answer_fn, a raftcore_number_fn and a raftcore_session_fn.
-   Their user_data is a slot. */
+/* The completion callbacks of asynchronous calls, of the types raftcore_answer_fn,
+   raftcore_number_fn and raftcore_session_fn. Their user_data is an rh_slot. */
 void rh_answered(void *slot, const raftcore_answer *answer);
 void rh_number_answered(void *slot, const raftcore_answer *answer, uint64_t number);
 void rh_session_opened(void *slot, const raftcore_answer *answer, raftcore_session *session);
-/* A raftcore_verification_fn. The result's value is the index, and its data is the list of hosts
-   whose state differs. */
+/* The completion callback of a verification (a raftcore_verification_fn). It queues an rh_answer
+   whose value is the verified index, and whose data lists the hosts with a differing state. */
 void rh_verified(void *slot, const raftcore_answer *answer, const raftcore_verification *found);
 
-/* Wrappers for the calls that take bytes from Go. Go calls all other functions directly.
+/* Wrappers for the library functions that take bytes from Go. All other library functions need no
+ * wrapper, and Go calls them directly.
 
-   Bytes from Go are passed as uint8_t *, never as void *: for the latter cgo checks the whole
-   object around them, which may hold pointers. */
+   Bytes from Go are passed as uint8_t *, never as void *. For a void * argument, cgo checks the
+   whole Go object that contains the bytes, and that object may hold pointers. */
 int32_t rh_propose(raftcore_group *group, const uint8_t *data, size_t len, uint32_t timeout_ms,
                    rh_slot *slot);
 /* Starts requests in order. Each request gets a result, even if it cannot start. */
@@ -91,7 +100,8 @@ int32_t rh_propose_once(raftcore_group *group, const uint8_t *id, size_t id_len,
                         const uint8_t *data, size_t len, uint32_t timeout_ms, rh_slot *slot);
 int32_t rh_read(raftcore_group *group, rh_locality locality, const uint8_t *data, size_t len,
                 uint32_t timeout_ms, rh_slot *slot);
-/* reader is a cgo handle, which is freed also when this fails. */
+/* Starts a read that runs a Go function. reader is the function's cgo handle, which is freed even
+ * if this call fails. */
 int32_t rh_read_fn(raftcore_group *group, rh_locality locality, uint64_t reader,
                    uint32_t timeout_ms, rh_slot *slot);
 int32_t rh_session_propose(raftcore_session *session, const uint8_t *data, size_t len,
@@ -99,14 +109,15 @@ int32_t rh_session_propose(raftcore_session *session, const uint8_t *data, size_
 int32_t rh_session_repeat(raftcore_session *session, uint64_t number, const uint8_t *data,
                           size_t len, rh_slot *slot);
 
-/* sink and source are cgo handles, which the caller still owns. */
+/* The sink of rh_backup and the source of rh_restore_backup are cgo handles. The caller keeps
+ * ownership of them. */
 int32_t rh_backup(raftcore_group *group, rh_locality locality, uint64_t sink, uint32_t timeout_ms,
                   rh_slot *slot);
 int32_t rh_restore_backup(uint64_t source, const char *path, uint64_t id,
                           const raftcore_address *members, size_t count, raftcore_restored *out,
                           raftcore_error *error);
 
-/* raftcore_output_write and raftcore_input_read, for bytes from Go. */
+/* Wrappers of raftcore_output_write and raftcore_input_read that accept Go byte slices. */
 int32_t rh_output_write(raftcore_output *output, const uint8_t *data, size_t len,
                         raftcore_error *error);
 int32_t rh_input_read(raftcore_input *input, uint8_t *buffer, size_t size, size_t *len,
@@ -114,7 +125,7 @@ int32_t rh_input_read(raftcore_input *input, uint8_t *buffer, size_t size, size_
 
 /* Sets the event callback in the options. events is a cgo handle. */
 void rh_set_events(raftcore_host_options *options, uint64_t events);
-/* Fills the table of a state machine that is behind a cgo handle. */
+/* Fills a callback table for a Go state machine. machine is the state machine's cgo handle. */
 void rh_set_machine(raftcore_state_machine *table, uint64_t machine, int32_t is_durable,
                     int32_t has_timers, int32_t has_digest);
 

@@ -1,6 +1,6 @@
 #include "simulation.h"
 
-/* The functions of simulation.go. */
+/* Go functions that simulation.go exports to C. */
 extern raftcore_state_machine *raftcoreHostMakeMachine(uint64_t simulation, uint64_t member);
 extern int32_t raftcoreHostDigest(uint64_t machine, raftcore_output *output);
 

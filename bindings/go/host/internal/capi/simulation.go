@@ -29,16 +29,17 @@ type Tested struct {
 
 // Simulation wraps a raftcore_simulation. It rejects concurrent and reentrant calls.
 type Simulation struct {
-	// Host has no raftcore_host. It delivers the results of all members, and owns their handles.
+	// Host is a placeholder with no raftcore_host behind it. One such Host serves all simulated
+	// members: it delivers the results of their calls, and owns their group handles.
 	Host *Host
-	// mu is held while C uses pointer.
+	// mu is held during every C call on the raftcore_simulation.
 	mu      sync.Mutex
 	pointer *C.raftcore_simulation
 	handle  cgo.Handle
 	make    func(member uint64) Tested
-	// table owns the callback table of the last state machine that make created.
+	// table owns the C callback table of the newest state machine that the make function returned.
 	table arena
-	// panicked describes the first panic of make.
+	// panicked describes the first panic in s.make, the function that creates state machines.
 	panicked string
 }
 
@@ -70,7 +71,8 @@ func (s *Simulation) free() {
 	s.handle.Delete()
 }
 
-// explain replaces an error by the panic that has caused it.
+// explain returns the real cause of a failed call. If err is not nil and the state machine factory
+// s.make has panicked, it returns an error with the panic's text. Otherwise it returns err.
 func (s *Simulation) explain(err error) error {
 	if err != nil && s.panicked != "" {
 		return &Error{Status: StatusCannotContinue, Text: s.panicked}
@@ -95,7 +97,8 @@ func raftcoreHostMakeMachine(simulation, member C.uint64_t) *C.raftcore_state_ma
 	s := cgo.Handle(simulation).Value().(*Simulation)
 	defer func() {
 		if p := recover(); p != nil && s.panicked == "" {
-			s.panicked = fmt.Sprintf("making a state machine panicked: %v\n%s", p, debug.Stack())
+			s.panicked = fmt.Sprintf("the function that creates a state machine panicked: %v\n%s",
+				p, debug.Stack())
 		}
 	}()
 	s.table.free()
@@ -108,7 +111,7 @@ func raftcoreHostDigest(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
 	return run(func() error { return write(to, replicaOf(machine).Machine.(Tested).Digest()) })
 }
 
-// Group returns a new handle of the group on a member.
+// Group returns a new handle for calling the group through the given member.
 func (s *Simulation) Group(member uint64) (*Group, error) {
 	var pointer *C.raftcore_group
 	err := s.call(func(e *C.raftcore_error) C.int32_t {
@@ -171,7 +174,8 @@ func (s *Simulation) Restart(member uint64) error {
 	})
 }
 
-// Step may inject a fault, chosen by the seed. It returns a running member and a random number.
+// Step runs one simulation step, in which the seed may select a fault to inject. It returns the id
+// of a running member, and a random number.
 func (s *Simulation) Step() (uint64, uint64, error) {
 	var member, number C.uint64_t
 	err := s.call(func(e *C.raftcore_error) C.int32_t {
@@ -180,7 +184,7 @@ func (s *Simulation) Step() (uint64, uint64, error) {
 	return uint64(member), uint64(number), err
 }
 
-// Check runs the final comparison of the members.
+// Check compares the states of all members at the end of a simulation.
 func (s *Simulation) Check() error {
 	return s.call(func(e *C.raftcore_error) C.int32_t {
 		return C.raftcore_simulation_check(s.pointer, e)

@@ -95,7 +95,7 @@ func (g *Group) StatusJSON() (status string, err error) {
 	return status, err
 }
 
-// Index returns the index of the last command that was applied here.
+// Index returns the index of the last command that this member has applied.
 func (g *Group) Index() (uint64, error) {
 	var index C.uint64_t
 	err := g.call(func(e *C.raftcore_error) C.int32_t {

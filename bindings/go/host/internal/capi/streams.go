@@ -1,11 +1,13 @@
 package capi
 
-// This file has the writer for Save and the reader for Restore. A program can keep them, or pass
-// them to another goroutine, so they must stay safe to use after the underlying C streams are gone.
+// This file implements the writer that is passed to Save and the reader that is passed to Restore.
+// An application can keep either one, or pass it to another goroutine. Both must therefore stay
+// safe to use after the underlying C streams are freed.
 //
-// They are a *bufio.Writer and a *bufio.Reader, which bufio.NewWriter and bufio.NewReader return
-// unchanged. With another type, a program that wraps the writer and does not flush would lose the
-// end of its snapshots.
+// The writer is a *bufio.Writer and the reader is a *bufio.Reader. If an application wraps them
+// with bufio.NewWriter or bufio.NewReader, those functions return their argument unchanged.
+// Wrapping any other type would add a second buffer, and forgetting to flush that buffer would
+// truncate the snapshot.
 
 /*
 #include "shim.h"
@@ -21,8 +23,8 @@ import (
 
 const streamBufferBytes = 64 << 10
 
-// endedError is the error of a stream that is used after Save or Restore has returned. Its only
-// value is a nil pointer.
+// endedError reports that a snapshot stream was used after Save or Restore returned. Its only value
+// is errEnded, a nil *endedError. The comment on seal explains why that pointer must be nil.
 type endedError struct{}
 
 func (*endedError) Error() string {
@@ -39,7 +41,8 @@ func write(to *C.raftcore_output, data []byte) error {
 	})
 }
 
-// output wraps a raftcore_output until end is called. mu is held while C uses the output.
+// output is an io.Writer that writes to a raftcore_output until [output.end] is called. The mutex
+// is held during each C call on the raftcore_output.
 type output struct {
 	mu sync.Mutex
 	to *C.raftcore_output
@@ -64,7 +67,8 @@ func (o *output) end() {
 	o.to = nil
 }
 
-// withWriter lends a writer to save.
+// withWriter calls save with a buffered writer on the C output. The writer is valid only until save
+// returns.
 func withWriter(to *C.raftcore_output, save func(io.Writer) error) error {
 	out := &output{to: to}
 	writer := bufio.NewWriterSize(out, streamBufferBytes)
@@ -80,15 +84,18 @@ func withWriter(to *C.raftcore_output, save func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	// The library remembers an earlier write that has failed.
+	// Flush the remaining bytes. This also reports an earlier failed write, because the library
+	// remembers the failure.
 	return write(to, buffer[:buffered])
 }
 
 // seal makes all later calls on a writer fail, and returns the number of bytes in its buffer.
 //
-// Another goroutine may be inside the writer, and would panic if Flush or Reset moved its position.
-// So seal only sets the writer's error, for which bufio has no method. That changes one word,
-// because errEnded is a nil pointer.
+// Another goroutine may still be using the writer. Flush or Reset would move the buffer position
+// and make that goroutine panic. So seal only sets the writer's unexported error field. It uses
+// reflection, because bufio has no method for that. The other goroutine cannot see a torn write:
+// errEnded wraps a nil pointer, so the assignment changes only one word (the type) of the interface
+// value.
 //
 //go:norace
 func seal(writer *bufio.Writer) int {
@@ -130,8 +137,8 @@ func (i *input) end() {
 	i.from = nil
 }
 
-// withReader lends a reader to restore. Afterwards the reader returns its buffered bytes, and then
-// fails.
+// withReader calls restore with a buffered reader on the C input. After restore returns, the reader
+// yields the bytes still in its buffer, and then fails.
 func withReader(from *C.raftcore_input, restore func(io.Reader) error) error {
 	in := &input{from: from}
 	defer in.end()
