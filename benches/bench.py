@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Runs the contenders of the core and of the services side by side, and prints tables.
+"""Benchmarks raftcore's core and example services against other implementations (the contenders),
+and prints the results as tables.
 
     benches/bench.py                all workloads
     benches/bench.py W1 W4          only these
@@ -27,7 +28,7 @@ SMOKE_OF_LARGE_ENTRIES = ["entries=20"]
 
 
 def figures_of(command):
-    """Runs a program and reads its figures."""
+    """Runs a benchmark program and returns the measurements that it prints, by name."""
     done = subprocess.run([str(word) for word in command], capture_output=True, text=True,
                           timeout=600, check=False)
     if done.returncode != 0:
@@ -38,14 +39,16 @@ def figures_of(command):
 
 
 def call(program, workload, variant, contender, smoke):
-    # If an argument is given twice, the first value is used.
+    # The benchmark programs use the first value of a repeated argument. So the smoke test's small
+    # sizes come first, to override the workload's sizes.
     small = SMOKE_OF_LARGE_ENTRIES if workload.command == "large" else SMOKE
     return [*program[:1], workload.command, *(small if smoke else []), *variant.split(),
             *workload.fixed.split(), *contender.args, *program[1:]]
 
 
 def play(workload, variant, contenders, rounds, smoke):
-    """Runs one variant of a workload: alternating rounds, then one run that counts allocations."""
+    """Runs one variant of a workload. In each round, every contender runs once. A contender that
+    can count allocations then runs once more to count them, except in the W9 workloads."""
     seen = {contender.name: [] for contender in contenders}
     for _ in range(rounds):
         for contender in contenders:
@@ -55,7 +58,8 @@ def play(workload, variant, contenders, rounds, smoke):
     for contender in contenders:
         runs = seen[contender.name]
         if len({figures.get(CHECKED) for figures in runs}) != 1:
-            raise SystemExit(f"bench: {contender.name} applied other entries in another round")
+            raise SystemExit(f"bench: the checksum of the entries that {contender.name} applied "
+                             "differs between rounds")
         values = {name: [figures[name] for figures in runs] for name in runs[0]}
         by_round = {name: times_ours(runs, seen.get(report.OURS), name) for name in values}
         if contender.build.counted and not workload.name.startswith("W9"):
@@ -72,8 +76,9 @@ def play(workload, variant, contenders, rounds, smoke):
 
 
 def times_ours(runs, ours, metric):
-    """The median over all rounds of the ratio to raftcore. A temporary slowdown affects both
-    contenders of a round, so this ratio is more stable than the ratio of the medians."""
+    """Divides a contender's result by raftcore's in each round, and returns the median of these
+    ratios. A temporary slowdown affects both contenders of a round, so this is more stable than the
+    ratio of the medians."""
     pairs = [(one[metric], our[metric]) for one, our in zip(runs, ours or []) if metric in our]
     if not pairs or not all(our for _, our in pairs):
         return None
@@ -84,7 +89,8 @@ def chosen(names, only, needs_all):
     """Returns the requested workloads and contenders that this machine can run."""
     known = {workload.name for workload in WORKLOADS} | {"W9"}
     for name in set(names) - known:
-        raise SystemExit(f"bench: no workload {name}; there are {', '.join(sorted(known))}")
+        raise SystemExit(f"bench: unknown workload {name}; the workloads are "
+                         f"{', '.join(sorted(known))}")
     for name in set(only) - {contender.name for contender in CONTENDERS}:
         raise SystemExit(f"bench: no contender {name}")
     workloads = [workload for workload in WORKLOADS if not names or workload.name in names
@@ -107,7 +113,7 @@ def chosen(names, only, needs_all):
 def main():
     parser = parser_of(__doc__)
     parser.add_argument("workloads", nargs="*")
-    parser.add_argument("--rounds", type=int, help="instead of those in workloads.py")
+    parser.add_argument("--rounds", type=int, help="number of rounds; overrides workloads.py")
     parser.add_argument("--only", default="")
     options = parser.parse_args()
     only = [name for name in options.only.split(",") if name]
@@ -129,7 +135,7 @@ def main():
         if not options.smoke:
             print(f"\n{report.heading(workload)}\n\n{report.table(workload, rows)}", flush=True)
     if options.smoke:
-        print(f"{len(contenders)} contenders ran {len(workloads)} workloads, small, and agree")
+        print(f"smoke test passed: {len(contenders)} contenders ran {len(workloads)} workloads")
     if options.json:
         options.json.write_text(json.dumps({"settings": settings, "rows": rows}))
     return 0

@@ -1,7 +1,8 @@
-"""The table of contenders. To add one, add its line here and its build steps to `Build`.
+"""The table of contenders (the implementations that are benchmarked). To add a contender, add a
+line to the table and its build steps to `Build`.
 
-A contender is a program that is called as `program WORKLOAD name=value...` and prints its figures
-as lines `name value`. README.md lists the workloads and their figures.
+A contender is a benchmark program that is run as `program WORKLOAD name=value...` and prints each
+result as a line `name value`. README.md lists the workloads and their results.
 """
 
 import os
@@ -35,13 +36,13 @@ def compile_c(path: Path, *arguments: str) -> None:
 
 @dataclass(frozen=True)
 class Build:
-    """Builds a contender: the timed program is `path`, the one that counts allocations is
-    `counted`."""
+    """Builds the two programs of a benchmarked library: `path` measures time, and `counted` counts
+    allocations."""
     path: Path
-    counted: list = field(hash=False)  # the command that counts allocations, empty for none
+    counted: list = field(hash=False)  # the command that counts allocations; empty if there is none
 
     def make(self):
-        raise NotImplementedError(self)  # each language has its own
+        raise NotImplementedError(self)  # each language's subclass implements this method
 
 
 class Cargo(Build):
@@ -83,11 +84,12 @@ class Go(Build):
     def make(self):
         tags, environment = [], {}
         if self.path.name == "raftcore":
-            # The library of this tree, installed where pkg-config finds it.
+            # Build the C library from this checkout, and install it where pkg-config finds it.
             prefix = ROOT / "target/go/prefix"
             run("make", "--silent", "lib")
             run("tools/install", PREFIX=str(prefix))
-            self.path.unlink(missing_ok=True)  # the library may be new, which Go does not notice
+            # force a relink: Go does not notice a changed C library
+            self.path.unlink(missing_ok=True)
             tags = ["-tags", "raftcore_static"]
             environment["PKG_CONFIG_PATH"] = f"{prefix}/lib/pkgconfig"
         run("go", "build", *tags, "-o", str(self.path), ".", cwd=HERE / "go" / self.path.name,
@@ -95,7 +97,8 @@ class Go(Build):
 
 
 class Python(Build):
-    """A contender in `python/`. It runs with this tree's package and the Python peers installed."""
+    """A benchmark program in `python/`. Its environment has the raftcore package from this checkout
+    and the other Python Raft libraries."""
 
     @classmethod
     def of(cls, name):

@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-"""Measures the core's share of a service's CPU time, by sampling W7's writes with Linux's perf.
+"""Measures the share of a service's CPU time that is spent in the Raft core. It profiles the writes
+of workload W7 (three-node services) with Linux's perf.
 
     benches/core_share.py                 kv-c and kv-go, 64 clients, synced and not
     benches/core_share.py --seconds 20    longer, on a busy machine
 
-A sample belongs to the core if any function on its stack is in the library, so the library's
-allocations and copies are included. The rest belongs to the service: HTTP, the disk, the kernel.
-Run `make bench WORKLOAD=W7` first, which builds the programs.
+A perf sample counts as core time if any function on its stack belongs to raftcore, so raftcore's
+allocations and copies are included. All other samples count as service time: HTTP, the disk, the
+kernel. Run `make bench WORKLOAD=W7` first, which builds the programs.
 """
 
 import argparse
@@ -26,7 +27,7 @@ PARTS = [
     ("core", OURS),
     ("SQLite or etcd's wal", re.compile(r"sqlite3|/storage/wal|/api/snap")),
 ]
-REST = "HTTP, the loop, the kernel"
+REST = "HTTP, the event loop and the kernel"
 
 
 def samples(system, store, seconds):
@@ -48,7 +49,7 @@ def samples(system, store, seconds):
 
 
 def shares(stacks):
-    """Counts the samples of each component. The core is the first."""
+    """Returns each component's share of the samples, starting with the Raft core."""
     counts = collections.Counter()
     for stack in stacks:
         counts[next((name for name, pattern in PARTS if pattern.search(stack)), REST)] += 1

@@ -1,17 +1,18 @@
 #!/usr/bin/env python3
-"""Counts the instructions of core and host per unit of work, and compares with a baseline.
+"""Counts the CPU instructions that the core and the host execute per unit of work, and compares the
+counts with a baseline.
 
     benches/instructions.py            compare; fails when something got 3 % dearer
     benches/instructions.py --write    write benches/baseline.json
 
-Instruction counts do not depend on the machine's load. A figure of the core is the difference
-between a long and a short run under callgrind, so that startup and shutdown cancel out. A figure of
-the host is the sum of three hosts that run in lockstep (c/host_calls.c).
+Instruction counts do not depend on the machine's load. For the core, each count is the difference
+between a long and a short run under callgrind, so that startup and shutdown cancel out. For the
+host, each count is the sum over three hosts that run in lockstep (c/host_calls.c).
 
-The counts depend on the compiler, glibc and valgrind, whose versions are in the baseline. With the
-same versions the tolerance is 3 %. With other versions it is 15 %, and the output says so. An
-improvement beyond the tolerance does not fail, but asks for a new baseline, because it would hide
-the next regression.
+Instruction counts depend on the compiler, glibc and valgrind, so the baseline records their
+versions. With the same versions the tolerance is 3 %. With other versions it is 15 %, and a notice
+is printed. An improvement beyond the tolerance passes, but prints a request to update the baseline,
+because the old baseline would hide the next regression.
 """
 
 import json
@@ -32,10 +33,13 @@ BASELINE = HERE / "baseline.json"
 HOST_CALLS = OUT / "c" / "host-calls"
 TOLERANCE = 0.03
 TOLERANCE_OTHER_TOOLS = 0.15
-# Valgrind exposes the machine's vector extensions, and glibc chooses its memcpy by them.
+# Make glibc ignore the CPU's newer extensions. Valgrind exposes them, so glibc would otherwise
+# choose a different memcpy on different machines.
 PLAIN_CPU = "glibc.cpu.hwcaps=-AVX2,-AVX512F,-AVX512VL,-AVX512BW,-ERMS,-FSRM"
 
-# name: the arguments, the unit of work, and the number of units in the short and the long run
+# Each value in FIGURES below is a tuple: (command line, size of the short run, size of the long
+# run). The last word of the command line is the unit of both sizes, such as "entries". COMMIT is
+# the ending that several of these command lines share.
 COMMIT = "commit compact=512 entries"
 FIGURES = {
     "W1 batch=1, an entry": (f"batch=1 {COMMIT}", 1024, 3072),
@@ -50,7 +54,8 @@ FIGURES = {
     "W8 batch=1, a read": ("batch=1 reads reads", 1024, 3072),
     "W8 batch=16, a read": ("batch=16 reads reads", 1024, 3072),
 }
-# name: the kind of call, the groups, the calls in flight, and the calls that are counted
+# Maps each name to: the kind of call, the number of groups, the number of calls in flight, and the
+# number of calls to count.
 HOST_FIGURES = {
     "host, a write alone": ("write", 1, 1, 200),
     "host, a write of 256": ("write", 1, 256, 10_240),
@@ -76,7 +81,7 @@ def figure(definition):
     arguments, low, high = definition
 
     def count_of(number):
-        # The workload comes first on the command line.
+        # Sort the workload name, the only word without "=", to the front of the command line.
         return count(CORE.path, *sorted(f"{arguments}={number}".split(), key=lambda w: "=" in w))
     return (count_of(high) - count_of(low)) / (high - low)
 
@@ -109,8 +114,8 @@ def compare(now, baseline):
     tolerance = TOLERANCE
     if here != there:
         tolerance = TOLERANCE_OTHER_TOOLS
-        print(f"OTHER TOOLS than the baseline's, so the tolerance is {tolerance:.0%}, not "
-              f"{TOLERANCE:.0%}:")
+        print(f"TOOL VERSIONS DIFFER from the baseline's, so the tolerance is {tolerance:.0%}, "
+              f"not {TOLERANCE:.0%}:")
         for name in there:
             if here[name] != there[name]:
                 print(f"  {name}: {here[name]}; the baseline's: {there[name]}")
@@ -125,9 +130,9 @@ def compare(now, baseline):
         cheaper += verdict == "cheaper"
         print(f"  {name:<40} {before:10.1f} {value:10.1f} {change:+7.1%} {verdict}")
     if dearer or cheaper:
-        print("if this is intended, run `make bench-baseline` and commit with the reason")
-    print(f"{len(now) - dearer} figures within {tolerance:.0%} of the baseline or better, "
-          f"{dearer} dearer")
+        print("if the change is intended, run `make bench-baseline` and commit with the reason")
+    print(f"{len(now) - dearer} instruction counts are within {tolerance:.0%} of the baseline or "
+          f"lower, {dearer} are higher")
     return dearer
 
 

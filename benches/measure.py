@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""One run of all benchmarks, for `make bench`. It builds everything, measures one part after the
-other, and saves the raw figures in target/bench-runs for publish.py.
+"""Runs all benchmarks, for `make bench`. It builds everything, runs the benchmark suites (called
+parts) one after the other, and saves the raw results in target/bench-runs for publish.py.
 
     benches/measure.py             a new run
     benches/measure.py --resume    the parts that the last run lacks: same commit, same machine
@@ -37,16 +37,17 @@ def call(run: Run, part: str, step: str, results: Path) -> bool:
 
 
 def cpu_of_others() -> float:
-    """The machine's CPU seconds, without those of this process and of its ended children."""
+    """The CPU seconds used by other processes: the machine's total, minus the time of this process
+    and its terminated children."""
     user, nice, system = map(int, Path("/proc/stat").read_text().split()[1:4])
     return (user + nice + system) / os.sysconf("SC_CLK_TCK") - sum(os.times()[:4])
 
 
 def measure(run: Run, part: str, results: Path) -> None:
-    """Measures a part and adds its results to the run, or records its failure."""
+    """Runs the benchmark suite `part`, and records its results or its failure in `run`."""
     print(f"\n== measuring {part}", flush=True)
-    # Flush dirty pages of builds and earlier parts, so that the kernel does not write them during
-    # the measurement.
+    # Flush the dirty pages left by builds and earlier benchmarks, so that the kernel does not write
+    # them during the measurement.
     os.sync()
     began, others = time.monotonic(), cpu_of_others()
     if not call(run, part, "--built", results):
@@ -92,9 +93,10 @@ def main() -> int:
     )
     parser.add_argument("--resume", action="store_true")
     parser.add_argument("--smoke", action="store_true")
-    parser.add_argument("--built", action="store_true", help="build nothing; is not published")
+    parser.add_argument("--built", action="store_true",
+                        help="skip the build; the results cannot be published")
     parser.add_argument(
-        "--without", choices=["dragonboat"], help="the pages say that it is missing"
+        "--without", choices=["dragonboat"], help="leave out this library; the result pages say so"
     )
     options = parser.parse_args()
     run, path = begin(options)
@@ -105,8 +107,8 @@ def main() -> int:
         print(f"== building {part}", flush=True)
         if not call(run, part, "--build", results):
             raise SystemExit(
-                f"bench: {part} cannot be built, so nothing was measured. "
-                "If the cause is dragonboat, WITHOUT=dragonboat leaves it out."
+                f"bench: building the {part} benchmark failed, so nothing was measured. If "
+                "dragonboat caused the failure, set WITHOUT=dragonboat to leave it out."
             )
     for part in parts:
         measure(run, part, results)
@@ -115,7 +117,7 @@ def main() -> int:
     if missing := record.unfinished(run):
         for part, reason in missing.items():
             print(f"bench: the part {part} {reason}", file=sys.stderr)
-        raise SystemExit("bench: `make bench RESUME=1` measures only these again")
+        raise SystemExit("bench: run `make bench RESUME=1` to repeat only the parts listed above")
     text = summary.text(run)
     path.with_suffix(".md").write_text(text)
     print(f"\n{text}\nThis table: {path.with_suffix('.md')}. To publish: make bench-publish")

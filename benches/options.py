@@ -1,4 +1,5 @@
-"""The options that all benchmarks have. measure.py calls each of them with these."""
+"""The command-line options that all benchmark scripts share. measure.py passes these options to
+each script."""
 
 import argparse
 from pathlib import Path
@@ -12,6 +13,6 @@ def parser_of(description: str | None) -> argparse.ArgumentParser:
     building.add_argument("--build", action="store_true", help="only build")
     building.add_argument("--built", action="store_true", help="build nothing")
     parser.add_argument("--smoke", action="store_true", help="one small run, as a smoke test")
-    parser.add_argument("--without", choices=["dragonboat"], help="leave out this peer")
+    parser.add_argument("--without", choices=["dragonboat"], help="do not benchmark this library")
     parser.add_argument("--json", type=Path, help="where to save the figures if nothing fails")
     return parser

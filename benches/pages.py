@@ -1,4 +1,5 @@
-"""The text of the published pages. Every figure and every setting in braces comes from the run."""
+"""The text of the published pages of benchmark results. Each placeholder in braces is filled with a
+result or setting of the benchmark run."""
 
 import textwrap
 from collections.abc import Iterator
@@ -65,7 +66,7 @@ log Pebble: Tan allocates 64 MiB for each group. It runs alone, because its idle
 the others' CPU time. Its groups count as resting after {settle_dragonboat} s. Writes wake them
 before the kill, because quiesced groups do not notice a dead leader. It has no callbacks of writes.
 Its writes over many groups have 3 rounds of 2 s."""
-# The title and the method of each table.
+# For each table of the groups benchmark: its title, and a description of how it was measured.
 GROUPS_SECTIONS = {
     "groups": (
         "Start, rest and kill",
@@ -134,7 +135,7 @@ README_CORE = """**The core**, three members in one process without disk and net
 of 128 bytes ([all figures](benches/RESULTS.md)). The peers are {peers}:"""
 README_HOST = """**The host**, three processes on one machine, with synced writes of 16 bytes
 ([one group](benches/RESULTS-host.md), [many](benches/RESULTS-groups.md)):"""
-# The lines of README's table of the core: title, workload, variant.
+# The rows of the core's benchmark table in README.md. Each row is (title, workload, variant).
 SHORT_CORE = [
     ("commit an entry, 1 at a time", "W1", "batch=1"),
     ("16 in one call", "W1", "batch=16"),
@@ -143,7 +144,8 @@ SHORT_CORE = [
     ("a linearizable read, 16 at a time", "W8", "batch=16"),
 ]
 SHORT_CORE_NAMES = ["raftcore", "c-raft", "raft-rs", "etcd-raft"]
-# The lines of README's table of the host: title, part, table, figure.
+# The rows of the host's benchmark table in README.md. Each row is (title, benchmark suite, result
+# table, metric).
 SHORT_HOST = [
     ("one writer: median latency, ms", "host", "one writer, 16 bytes", "p50"),
     ("256 reads in flight: reads/s", "host", "256 reads in flight", "rate"),
@@ -166,7 +168,7 @@ def listed(abouts: dict[str, str]) -> str:
 
 
 def origin(run: Run) -> str:
-    """The sentence that names the date, commit and machine of the run."""
+    """Returns the sentence that names the date, commit and machine of the benchmark run."""
     found = run["origin"]
     return (
         f"One run of `make bench` on {run['date']}, at commit {found['commit'][:7]}: "
@@ -202,8 +204,9 @@ def of_workloads(method: str, results: dict) -> Iterator[str]:
 def of_contenders(
     method: str, abouts: dict[str, str], results: dict, sections: dict
 ) -> Iterator[str]:
-    """Renders the tables that `sections` does not describe, with one row for each contender in
-    `abouts`."""
+    """Renders a page of benchmark results. Each table has one row per contender (compared
+    implementation) in `abouts`. The tables named in `sections` are an exception: `of_sections`
+    renders them at the end of the page."""
     tables = {title: lines for title, lines in results["tables"].items() if title not in sections}
     names = {name for lines in tables.values() for name in lines}
     yield prose(method, **results["settings"])
@@ -227,7 +230,7 @@ def of_groups(results: dict, has_dragonboat: bool) -> Iterator[str]:
 
 
 def every(run: Run) -> Iterator[tuple[str, str]]:
-    """The name and the text of each page."""
+    """Yields the file name and the text of each page of benchmark results."""
     results = {name: part["results"] for name, part in run["parts"].items()}
     for name, title, body in (
         ("RESULTS.md", "The core beside others", of_workloads(CORE, results["core"])),

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Writes everything that the repository publishes from one run of `make bench`: the pages
-benches/RESULTS*.md, the plots in docs/src/plots, and the tables in README.md. It measures nothing,
-so it can be repeated after a change of the wording in pages.py. `make bench-publish` calls it.
+"""Writes all published results from one run of `make bench`: the pages benches/RESULTS*.md, the
+plots in docs/src/plots, and the tables in README.md. This script measures nothing, so it can be
+rerun after the wording in pages.py changes. `make bench-publish` calls it.
 
     benches/publish.py [RUN]                  the last run, or this file of target/bench-runs
     benches/publish.py RUN --draft FOLDER     elsewhere, also a run that must not be published
@@ -22,12 +22,12 @@ MARKS = re.compile(r"(<!-- bench -->\n).*?(<!-- end of bench -->\n)", re.DOTALL)
 
 
 def texts(run: Run) -> dict[str, str]:
-    """The pages and README.md, by path."""
+    """Returns the new text of README.md and of each page of benchmark results, by path."""
     readme, count = MARKS.subn(
         lambda found: found[1] + pages.readme(run) + found[2], (ROOT / "README.md").read_text()
     )
     if count != 1:
-        raise SystemExit("publish: README.md has no marks for the tables")
+        raise SystemExit("publish: README.md needs exactly one pair of bench markers")
     return {"README.md": readme, **{f"benches/{name}": text for name, text in pages.every(run)}}
 
 
@@ -45,7 +45,7 @@ def objections(run: Run, is_draft: bool) -> list[str]:
         return [f"the part {name} is missing" for name in record.PARTS if name not in run["parts"]]
     found = record.objections(run)
     if changes := record.uncommitted_sources():
-        found.append(f"the tree has uncommitted changes of sources: {', '.join(changes)}")
+        found.append(f"the working tree has uncommitted changes of sources: {', '.join(changes)}")
     return found
 
 
@@ -57,19 +57,19 @@ def main() -> None:
     parser.add_argument("--draft", type=Path, metavar="FOLDER")
     options = parser.parse_args()
     if options.draft and options.draft.resolve() == ROOT:
-        parser.error("a draft needs another folder than the repository's")
+        parser.error("--draft must name a folder other than the repository's root")
     path = options.run or record.latest()
     run = record.load(path)
     if found := objections(run, is_draft=bool(options.draft)):
         raise SystemExit(
-            "\n  ".join([f"publish: {path.name} is refused, nothing was written:", *found])
+            "\n  ".join([f"publish: {path.name} cannot be published; nothing was written:", *found])
         )
     for name, text in {**texts(run), **plots(run)}.items():
         target = (options.draft or ROOT) / name
         target.parent.mkdir(parents=True, exist_ok=True)
         target.write_text(text)
         print(f"wrote {target}")
-    print(f"All of it is from {path.name}, commit {run['origin']['commit'][:7]}.")
+    print(f"All files were generated from {path.name}, commit {run['origin']['commit'][:7]}.")
 
 
 if __name__ == "__main__":

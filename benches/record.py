@@ -1,7 +1,9 @@
-"""The record of a run of `make bench`: origin, raw figures, and whether it may be published.
+"""The saved results of one run of `make bench`: its origin (commit, machine and tools), its raw
+measurements, and whether it may be published.
 
-A run is one JSON file. It has the origin (commit, machine and tools) at its start, and for each
-finished part the results and the origin at that part's end.
+Each benchmark run is saved as one JSON file. The commit, machine and tools are recorded when the
+run starts. Whenever one of the benchmark suites in `PARTS` finishes, they are recorded again with
+that suite's results.
 """
 
 import json
@@ -16,7 +18,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parent.parent
 RUNS = ROOT / "target" / "bench-runs"
 PARTS = ["core", "services", "host", "groups", "log"]
-# A change of these files changes no figure.
+# Files that affect only the presentation. Changing them cannot change a benchmark result.
 WORDING = ["*.md", "docs/src/plots/*", "benches/pages.py", "benches/publish.py"]
 
 Run = dict[str, Any]
@@ -37,7 +39,8 @@ def uncommitted_sources() -> list[str]:
 
 
 def origin() -> dict[str, Any]:
-    """The commit, machine and tool versions, which must be the same for all parts of a run."""
+    """Returns the current commit, machine and tool versions. They must stay the same throughout a
+    benchmark run."""
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
     disk = output("findmnt", "--noheadings", "--output", "FSTYPE", "--target", RUNS.parent)
     return {
@@ -45,7 +48,7 @@ def origin() -> dict[str, Any]:
         "changes": uncommitted_sources(),
         "machine": f"{model[1] if model else platform.machine()}, "
         f"{len(os.sched_getaffinity(0))} cores, Linux {platform.release()}, {disk.split()[-1]}",
-        # The boot id tells apart virtual machines that have the same description.
+        # The boot id distinguishes virtual machines that have the same description.
         "boot": Path("/proc/sys/kernel/random/boot_id").read_text().strip(),
         "tools": [
             output("rustc", "--version").partition(" (")[0],
@@ -62,7 +65,7 @@ def differences(one: dict[str, Any], other: dict[str, Any]) -> str:
 
 def latest(folder: Path = RUNS) -> Path:
     if not (paths := sorted(folder.glob("*.json"))):
-        raise SystemExit(f"there is no run in {folder}: make bench")
+        raise SystemExit(f"there are no saved benchmark results in {folder}: run `make bench`")
     return paths[-1]
 
 
@@ -70,7 +73,7 @@ def load(path: Path) -> Run:
     try:
         run: Run = json.loads(path.read_text())
     except (OSError, ValueError) as error:
-        raise SystemExit(f"{path} is no run of make bench: {error}") from None
+        raise SystemExit(f"cannot read {path} as the results of `make bench`: {error}") from None
     return run
 
 
@@ -81,7 +84,7 @@ def save(run: Run, path: Path) -> None:
 
 
 def unfinished(run: Run) -> dict[str, str]:
-    """The parts that must still be measured, each with the reason."""
+    """Returns the benchmark suites (parts) that must still be run, each with the reason."""
     reasons = {}
     for name in PARTS:
         if name not in run["parts"]:
@@ -92,12 +95,12 @@ def unfinished(run: Run) -> dict[str, str]:
 
 
 def objections(run: Run) -> list[str]:
-    """The reasons why the run must not be published."""
+    """Returns the reasons, if any, why the results of a benchmark run must not be published."""
     found = [f"the part {name} {reason}" for name, reason in unfinished(run).items()]
     if run["smoke"]:
-        found.append("it is a smoke run")
+        found.append("the results are from a smoke run")
     if run["built"]:
-        found.append("it built nothing, so its programs may be of another commit")
+        found.append("the benchmark run built nothing, so its programs may be from another commit")
     if changes := run["origin"]["changes"]:
-        found.append(f"it measured uncommitted changes: {', '.join(changes)}")
+        found.append(f"the benchmark run measured uncommitted changes: {', '.join(changes)}")
     return found

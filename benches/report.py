@@ -26,7 +26,8 @@ def cell(row):
 
 
 def ratio(row, ours):
-    """The ratio of the medians, and the median of the per-round ratios."""
+    """Formats a contender's result relative to raftcore's: the ratio of the medians, followed in
+    parentheses by the median of the per-round ratios."""
     if not row or not ours or not ours["median"]:
         return ""
     of_medians, by_round = row["median"] / ours["median"], row.get("by_round")
@@ -34,7 +35,7 @@ def ratio(row, ours):
 
 
 def lines_of(workload):
-    """The lines of a workload's tables: title, variant, metric."""
+    """Returns the rows of a workload's table, each as (title, variant, metric)."""
     if workload.name in METRICS:
         return [(metric, workload.variants[0], metric) for metric in METRICS[workload.name]]
     return [(variant, variant, workload.metric) for variant in workload.variants]
@@ -76,7 +77,7 @@ def allocation_lines(workload, rows):
 
 def plot(workload, rows) -> str:
     """A workload as a bar chart in SVG."""
-    import matplotlib  # only where benches/venv has installed it
+    import matplotlib  # imported here, because only benches/venv has matplotlib
     matplotlib.use("svg")
     matplotlib.rcParams.update({"svg.hashsalt": "raftcore", "svg.fonttype": "none"})
     from matplotlib import pyplot

@@ -1,4 +1,5 @@
-"""The ratios that matter most for tuning. A run prints them at its end; they are not published."""
+"""The ratios of benchmark results that matter most for tuning. `make bench` prints them at the end;
+they are not published."""
 
 from collections.abc import Iterator
 
@@ -10,11 +11,13 @@ from workloads import WORKLOADS
 
 SMALL, LARGE = "256 writes in flight, 16 bytes", "256 writes in flight, 1 KiB"
 READS = "256 reads in flight"
-# The table, the figure, and the two contenders whose figures are divided.
+# Each item names a result table, a metric, and the two contenders whose values are the numerator
+# and the denominator.
 OF_HOST = [
     (LARGE, "p99", "raftcore", "floor"),
     (LARGE, "rate", "raftcore", "floor"),
-    # The ratio of the times is the inverse ratio of the rates.
+    # The next row compares times: raftcore's time divided by the earlier release's time. The
+    # measurements are rates, the inverse of times, so the earlier release is the numerator.
     (READS, "rate", RELEASE, "raftcore"),
     (SMALL, "rate", "raftcore-go", "raftcore"),
     (SMALL, "rate", "raftcore-go, asynchronous", "raftcore"),

@@ -1,4 +1,5 @@
-"""The figures of the benchmarks of host and log, round by round, and their Markdown tables."""
+"""Collects the results of the host and log benchmarks, round by round, and renders them as Markdown
+tables."""
 
 import json
 import statistics
@@ -44,13 +45,13 @@ HIDDEN_IF_ZERO = {"fails", "awake", "workers"}
 
 @dataclass
 class Results:
-    """The results of a benchmark: all rounds for each line of each table."""
+    """The results of a benchmark. For each table row, it keeps the measurements of all rounds."""
 
     settings: dict[str, float]
     tables: dict[str, dict[str, Rounds]] = field(default_factory=dict)
 
     def add(self, section: str, label: str, rounds: Rounds) -> None:
-        """Adds figures to a line of a table."""
+        """Adds the measurements in `rounds` to the row `label` of the table `section`."""
         line = self.tables.setdefault(section, {}).setdefault(label, [{} for _ in rounds])
         for figures, more in zip(line, rounds, strict=True):
             figures.update(more)
@@ -59,7 +60,8 @@ class Results:
         print(f"\n{section}\n\n{table(self.tables[section])}", flush=True)
 
     def finish(self, path: Path | None) -> None:
-        """Saves the results. Failed calls of a peer are a result, but ours are an error."""
+        """Saves the results, or exits with an error if any raftcore call failed. Failed calls of
+        other libraries are saved as part of the results."""
         for section, lines in self.tables.items():
             for label, rounds in lines.items():
                 if label.startswith("raftcore") and medians(rounds).get("fails"):
@@ -69,7 +71,7 @@ class Results:
 
 
 def medians(rounds: Rounds) -> Figures:
-    """The median of each figure, and the sum of the failed calls."""
+    """Returns the median of each metric over all rounds. Failed calls are summed instead."""
     return {
         key: (sum if key == "fails" else statistics.median)([one[key] for one in rounds])
         for key in rounds[0]
@@ -77,8 +79,8 @@ def medians(rounds: Rounds) -> Figures:
 
 
 def ratios(figure: str, above: Rounds, below: Rounds) -> list[float]:
-    """The ratio in each round. Rounds are compared separately because a shared machine's speed
-    drifts."""
+    """Returns `above` divided by `below` for the metric `figure`, one ratio per round. Rounds are
+    compared separately because a shared machine's speed drifts."""
     pairs = zip(above, below, strict=True)
     return [a[figure] / b[figure] if b[figure] else float("inf") for a, b in pairs]
 

@@ -15,7 +15,7 @@ HERE = instructions.tools()
 
 
 def compare(now, before, tools=HERE):
-    """Returns the number of regressed figures, and the output."""
+    """Runs the baseline comparison. Returns the number of regressions and the printed output."""
     out = io.StringIO()
     with contextlib.redirect_stdout(out):
         dearer = instructions.compare({"a tick": now},
@@ -28,11 +28,11 @@ class Instructions(unittest.TestCase):
         self.assertEqual(compare(102.9, 100.0)[0], 0)
         self.assertEqual(compare(104.0, 100.0)[0], 1)
 
-    def test_other_tool_versions_are_reported_and_still_compared(self):
+    def test_a_baseline_from_other_tool_versions_is_compared_with_a_warning(self):
         other = dict(HERE, rustc="rustc 1.0.0")
         dearer, text = compare(110.0, 100.0, other)
         self.assertEqual(dearer, 0)
-        self.assertIn("OTHER TOOLS", text)
+        self.assertIn("TOOL VERSIONS DIFFER", text)
         self.assertIn("rustc 1.0.0", text)
         self.assertEqual(compare(116.0, 100.0, other)[0], 1)
 
@@ -47,7 +47,7 @@ class Instructions(unittest.TestCase):
 
 
 class Report(unittest.TestCase):
-    def test_ratios_are_those_of_the_medians(self):
+    def test_the_report_shows_the_ratio_of_the_medians(self):
         def row(contender, median):
             return {"workload": "W4", "variant": "batch=1", "contender": contender,
                     "metric": "cpu_ns_per_entry", "unit": "ns", "median": median,
@@ -57,7 +57,7 @@ class Report(unittest.TestCase):
         self.assertIn("| batch=1 | 50.0 (49.0–51.0) | 400 (399–401) |", text)
         self.assertIn("| batch=1 | 8.00 |", text)
 
-    def test_a_machine_slowdown_does_not_change_the_per_round_ratio(self):
+    def test_per_round_time_ratio_is_unaffected_by_a_machine_slowdown_midway(self):
         ours = [{"ns": ns} for ns in (10.0, 10.0, 30.0, 30.0, 30.0)]
         other = [{"ns": ns} for ns in (11.0, 11.0, 11.0, 33.0, 33.0)]
         self.assertAlmostEqual(bench.times_ours(other, ours, "ns"), 1.1)
@@ -66,7 +66,7 @@ class Report(unittest.TestCase):
         row = {"median": 11.0, "by_round": 1.1}
         self.assertEqual(report.ratio(row, {"median": 30.0}), "0.37 (1.10)")
 
-    def test_a_program_that_fails_ends_the_bench(self):
+    def test_a_failing_program_aborts_the_benchmark(self):
         with self.assertRaises(SystemExit):
             bench.figures_of(["false"])
 

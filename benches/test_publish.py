@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Tests that only a complete run of one commit is published, and that the pages have its
-figures."""
+"""Tests that benchmark results are published only if they are complete and from a single commit,
+and that the published pages contain those results."""
 
 import argparse
 import contextlib
@@ -105,27 +105,27 @@ class Refusals(unittest.TestCase):
         with mock.patch("record.uncommitted_sources", return_value=changes):
             return "\n".join(publish.objections(run, is_draft=False))
 
-    def test_a_whole_run_is_published(self) -> None:
+    def test_a_complete_benchmark_run_can_be_published(self) -> None:
         self.assertEqual(self.objections(whole_run()), "")
 
-    def test_a_missing_part_and_a_failed_one_are_named(self) -> None:
+    def test_refusal_to_publish_names_the_missing_and_the_failed_benchmark(self) -> None:
         run = whole_run() | {"failures": ["host"]}
         del run["parts"]["host"], run["parts"]["log"]
         self.assertEqual(
             self.objections(run), "the part host has failed\nthe part log was not measured"
         )
 
-    def test_a_part_of_another_commit_or_machine_is_refused(self) -> None:
+    def test_results_from_another_commit_or_machine_are_refused(self) -> None:
         for key in ("commit", "boot", "changes"):
             run = whole_run()
             run["parts"]["log"]["origin"] = ORIGIN | {key: "other"}
             self.assertRegex(self.objections(run), f"log has another origin.*{key} other")
 
-    def test_smoke_runs_and_programs_of_unknown_origin_are_refused(self) -> None:
+    def test_publishing_refuses_smoke_runs_and_runs_that_skipped_the_build(self) -> None:
         self.assertIn("smoke", self.objections(whole_run() | {"smoke": True}))
         self.assertIn("built nothing", self.objections(whole_run() | {"built": True}))
 
-    def test_uncommitted_sources_are_refused_and_wording_is_not(self) -> None:
+    def test_uncommitted_code_blocks_publishing_but_uncommitted_docs_do_not(self) -> None:
         changed = whole_run() | {"origin": ORIGIN | {"changes": ["a.rs"]}}
         self.assertIn("measured uncommitted changes: a.rs", self.objections(changed))
         self.assertIn("changes of sources: b.rs", self.objections(whole_run(), ("b.rs",)))
@@ -144,7 +144,7 @@ class Resuming(unittest.TestCase):
             record.save(run, Path(folder) / "run.json")
             return measure.begin(options)[0]
 
-    def test_a_resumed_run_repeats_only_the_failed_part(self) -> None:
+    def test_a_resumed_run_repeats_only_the_failed_benchmark(self) -> None:
         run = whole_run()
         del run["parts"]["host"]
         with (
@@ -155,13 +155,13 @@ class Resuming(unittest.TestCase):
             measure.measure(run, "host", Path("unused"))
         self.assertEqual(record.unfinished(self.resume(run, ORIGIN)), {"host": "has failed"})
 
-    def test_another_commit_cannot_resume(self) -> None:
+    def test_a_benchmark_run_cannot_be_resumed_at_another_commit(self) -> None:
         with self.assertRaisesRegex(SystemExit, "cannot be resumed with commit other"):
             self.resume(whole_run(), ORIGIN | {"commit": "other"})
 
 
 class Pages(unittest.TestCase):
-    def test_each_page_has_the_origin_and_none_an_earlier_release(self) -> None:
+    def test_each_page_names_the_commit_and_machine_but_not_the_baseline_release(self) -> None:
         texts = publish.texts(whole_run())
         self.assertEqual(len(texts), 1 + len(record.PARTS))
         for name, text in texts.items():
@@ -172,7 +172,7 @@ class Pages(unittest.TestCase):
             )
             self.assertNotIn(RELEASE, text, name)
 
-    def test_the_readme_names_its_peers_and_has_the_figures_of_the_pages(self) -> None:
+    def test_the_readme_names_the_other_libraries_and_matches_the_result_pages(self) -> None:
         texts = publish.texts(whole_run())
         readme = " ".join(texts["README.md"].split())
         peers = "c-raft (libraft 0.15), raft-rs (raft 0.7.0), etcd-raft (go.etcd.io/raft/v3 3.7.0)"
@@ -180,11 +180,11 @@ class Pages(unittest.TestCase):
         self.assertIn("| 256 writes in flight: writes/s | 4,000 |", readme)
         self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
 
-    def test_a_repeated_part_and_a_missing_peer_are_stated(self) -> None:
+    def test_result_pages_name_rerun_benchmarks_and_omitted_libraries(self) -> None:
         text = pages.circumstances(whole_run() | {"failures": ["log"], "without": "dragonboat"})
         self.assertIn("after a failure: log. The run left out dragonboat.", text)
 
-    def test_the_summary_divides_in_the_right_direction(self) -> None:
+    def test_summary_ratios_have_the_right_numerator_and_denominator(self) -> None:
         text = summary.text(whole_run())
         for line in (
             "W2 batch=1: CPU of raftcore-go / etcd-raft-3.6 | 0.75 |",

@@ -1,4 +1,5 @@
-"""The workloads of the report, with the arguments for each program."""
+"""The benchmark workloads, with the command-line arguments that each passes to the benchmark
+programs."""
 
 from dataclasses import dataclass
 
@@ -15,9 +16,9 @@ class Workload:
     name: str
     title: str
     command: str
-    metric: str  # the one that the tables show
-    variants: tuple  # each a string of name=value, which is also its name in the report
-    fixed: str = ""  # what all variants are called with besides
+    metric: str  # the metric that the result tables show
+    variants: tuple  # strings of name=value arguments, which also label the report's rows
+    fixed: str = ""  # arguments that are passed with every variant
     rounds: int = 3
 
 
@@ -26,8 +27,8 @@ def unit(metric):
 
 
 def growth(metric="cpu_ns_per_entry"):
-    """W9: one workload for each parameter that is scaled. W1 has no batches of 8, so no point here
-    duplicates a row of W1."""
+    """Yields the scaling workloads (W9), each of which varies one parameter. Most use a batch size
+    of 8, to avoid measuring the same case as the commit workload W1."""
     def one(what, title, variants, fixed):
         return Workload(f"W9-{what}", title, "commit", metric, variants, fixed)
     yield one("log", "W9 a log that is never compacted",

@@ -1,5 +1,6 @@
-/* Helpers for the contenders in C. With -DCOUNT, a malloc on top of glibc's __libc_malloc counts
- * every allocation of the process, including the library's. */
+/* Helpers for the benchmark programs in C. With -DCOUNT, this file defines a malloc that wraps
+ * glibc's __libc_malloc and counts every allocation of the process, including those of the Raft
+ * library. */
 #define _GNU_SOURCE
 #include "bench.h"
 

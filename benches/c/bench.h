@@ -1,4 +1,5 @@
-/* Helpers for the contenders in C: arguments, clocks, memory and the output of figures. */
+/* Helpers for the benchmark programs in C: argument parsing, clocks, memory use and the printing of
+ * results. */
 #ifndef BENCH_H
 #define BENCH_H
 
@@ -17,7 +18,7 @@
         }                                                                                    \
     } while (0)
 
-/* The arguments: a workload, then name=value. */
+/* Takes the command line: a workload name, followed by name=value pairs. */
 void bench_args(int argc, char **argv);
 uint64_t bench_number(const char *name, uint64_t otherwise);
 int bench_is(const char *name, const char *value);
@@ -31,13 +32,14 @@ struct applied {
 static inline void bench_apply(struct applied *applied, uint64_t index, const void *data,
                                size_t len) {
     applied->index = index;
-    if (len == 0) return; /* a new leader's first entry */
+    if (len == 0) return; /* skip a new leader's empty first entry */
     applied->count++;
     applied->sum += index ^ *(const unsigned char *)data;
 }
 void bench_check(const struct applied *members, size_t stride, unsigned count, uint64_t entries);
 
-/* The counters at the start of a measurement. */
+/* Time and allocation counters. bench_start returns their current values, and bench_stop returns
+ * how much they have grown since then. */
 struct meter {
     uint64_t cpu_ns;
     uint64_t wall_ns;
@@ -51,8 +53,8 @@ void bench_add(struct meter *sum, const struct meter *more);
 void bench_report(const char *unit, const struct meter *taken, uint64_t units);
 void bench_figure(const char *name, double value);
 uint64_t bench_resident_bytes(void);
-/* Keeps freed memory in the allocator, as the contenders in Rust do, so that it is not returned to
- * the kernel. */
+/* Makes the allocator keep freed memory instead of returning it to the kernel. The benchmark
+ * programs in Rust use the same setting. */
 void bench_keep_freed_memory(void);
 /* Whether this build counts allocations. Such a build is never timed. */
 int bench_counts(void);

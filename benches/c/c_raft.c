@@ -1,18 +1,18 @@
-/* The C raft of canonical and cowsql (Debian's libraft-dev) in the benchmarks.
+/* The benchmark program for the C Raft library of Canonical and cowsql (Debian's libraft-dev).
  *
- * This library has no Ready: it calls an I/O interface, which reports completions by callback. Here
- * sends and appends complete at once, and the driver loop reports them. The library's log cache
- * serves as memory storage, so append stores nothing. Messages own their entries, so send copies
- * them into one batch. Followers learn the commit index with the next append, which halves the
- * number of messages. With flush=1 the leader sends a heartbeat after each batch, so that all
- * members apply every batch, as with the other contenders. */
+ * libraft has no Ready: it calls an I/O interface, which reports completions by callback. In this
+ * benchmark, sends and appends complete immediately, and the driver loop runs their callbacks.
+ * libraft's log cache serves as the in-memory storage, so append stores nothing. Messages own their
+ * entries, so send copies the entries into one batch. Followers learn the commit index only with
+ * the next append, which halves the number of messages. With flush=1 the leader sends a heartbeat
+ * after each batch, so that all members apply every batch, as they do with the other libraries. */
 #include "bench.h"
 
 #include <raft.h>
 
 enum { VOTERS_MAX = 9, HEARTBEAT_MS = 100, ELECTION_MS = 1000 };
 
-/* A completed request whose callback is pending. This struct is stored inside the request. */
+/* A completed request whose callback is pending. The callback is stored in the request. */
 struct done {
     enum { SENT, APPENDED, PUT } what;
     void *req;
@@ -110,7 +110,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     *voted_for = 0;
     *snapshot = NULL;
     *start_index = 1;
-    /* The configuration is the first entry. */
+    /* The cluster configuration is the first entry of the log. */
     struct raft_configuration conf;
     raft_configuration_init(&conf);
     for (unsigned i = 0; i < voters; i++) {
@@ -152,7 +152,8 @@ static int io_set_vote(struct raft_io *io, raft_id id) {
     return 0;
 }
 
-/* The receiver owns the entries of an append, in one batch. */
+/* Copies the entries of an append message into one batch, because the receiver takes ownership of
+ * them. */
 static void copy_entries(struct raft_append_entries *args) {
     if (args->n_entries == 0) return;
     size_t size = 0;
@@ -209,7 +210,7 @@ static int io_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io
 static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *req,
                            raft_io_snapshot_get_cb cb) {
     (void)io, (void)req, (void)cb;
-    CHECK(!"no member needs a snapshot here");
+    CHECK(!"no member should need a snapshot in this benchmark");
     return RAFT_IOERR;
 }
 
@@ -277,7 +278,9 @@ static void member_start(struct group *group, unsigned place) {
     raft_set_heartbeat_timeout(&m->raft, heartbeat_ms);
     uint64_t compact = bench_number("compact", 4096);
     raft_set_snapshot_threshold(&m->raft, compact == 0 ? 1u << 30 : (unsigned)compact);
-    raft_set_snapshot_trailing(&m->raft, 4); /* a follower hears of a commit late */
+    /* Keep a few entries after a snapshot. A follower that lags slightly can then catch up from the
+     * log, and needs no snapshot. */
+    raft_set_snapshot_trailing(&m->raft, 4);
     raft_set_pre_vote(&m->raft, false);
     CHECK(raft_start(&m->raft) == 0);
 }

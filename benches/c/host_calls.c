@@ -1,10 +1,11 @@
-/* The program in which instructions.py counts the host's work for a call:
+/* The program that instructions.py runs to count the host's instructions per write or read:
  *
  *     host-calls FOLDER PORT write|read GROUPS FLIGHT CALLS
  *
- * Three hosts run in lockstep, with a counter as state machine. Host N listens at PORT + N. FLIGHT
- * calls are in flight on the leaders. The callback of each call starts the next one, in the next
- * group. A write has 16 bytes. */
+ * Three hosts run in lockstep, each with a counter as its state machine. Host N listens on port
+ * PORT + N. FLIGHT is the number of calls that are in flight at a time, all made on group leaders.
+ * When a call completes, its callback starts a new call in the next group. Each write has 16
+ * bytes. */
 #define _GNU_SOURCE
 #include <pthread.h>
 #include <raftcore_host.h>
@@ -17,8 +18,8 @@
 #include "lockstep.h"
 
 enum { HOSTS = 3, MAX_GROUPS = 1000 };
-/* How long to wait for the hosts' other threads before the virtual clock advances, in real
- * milliseconds. */
+/* How many real milliseconds to wait for input from the hosts' background threads before advancing
+ * the virtual clock. */
 enum { PATIENCE_AT_START = 2, PATIENCE_UNDER_LOAD = 1000 };
 
 static char **arguments;
@@ -83,7 +84,8 @@ static void open_host(int at, const raftcore_address *members) {
     check(raftcore_group_open_many(host, &all, groups[at], &error) == RAFTCORE_OK, error.message);
 }
 
-/* Opening waits for the engines, so it needs a thread of its own. */
+/* Opens the hosts. This needs a separate thread: opening blocks until the hosts' event loops have
+ * run, and the main thread schedules those loops. */
 static void *open_hosts(void *unused) {
     char addresses[HOSTS][32];
     raftcore_address members[HOSTS];
@@ -96,8 +98,8 @@ static void *open_hosts(void *unused) {
     return unused;
 }
 
-/* Whether all members of the group are at rest, which means that it is founded. Records its
- * leader. */
+/* Whether the group has finished bootstrapping. It counts as finished once all its members are
+ * resting (idle, not ticked). Also records the group's leader in `leaders`. */
 static bool is_founded(size_t group) {
     bool rests = true;
     for (int at = 0; at < HOSTS && rests; at++) {
@@ -123,7 +125,7 @@ static void start_call(void) {
     raftcore_status status =
         is_reading ? raftcore_group_read_async(group, NULL, 0, 0, on_answer, NULL, NULL)
                    : raftcore_group_propose_async(group, command, 16, 0, on_answer, NULL, NULL);
-    check(status == RAFTCORE_OK, "a call was refused");
+    check(status == RAFTCORE_OK, "the host refused a write or read");
 }
 
 static void on_answer(void *unused, const raftcore_answer *answer) {
@@ -148,7 +150,7 @@ int main(int argc, char **argv) {
     group_count = strtoul(argv[4], NULL, 10);
     size_t flight = strtoul(argv[5], NULL, 10), calls = strtoul(argv[6], NULL, 10);
     check(group_count > 0 && group_count <= MAX_GROUPS, "GROUPS is from 1 to 1000");
-    check(flight > 0 && flight <= calls / 2, "FLIGHT is from 1 to half of CALLS");
+    check(flight > 0 && flight <= calls / 2, "FLIGHT must be between 1 and CALLS / 2");
 
     pthread_t opener;
     check(pthread_create(&opener, NULL, open_hosts, NULL) == 0, "no thread");
@@ -158,9 +160,9 @@ int main(int argc, char **argv) {
     for (size_t group = 0; group < group_count; group++)
         while (!is_founded(group)) step(PATIENCE_AT_START);
 
-    run_calls(flight, calls / 2); /* the groups wake up, and buffers reach their size */
+    run_calls(flight, calls / 2); /* warm-up: wakes the groups and grows the buffers */
     lockstep_start_counting();
     run_calls(flight, calls);
     lockstep_stop_counting();
-    _exit(0); /* closing a host would wait for its engine */
+    _exit(0); /* skip closing the hosts, which would block on their paused event loops */
 }

@@ -1,5 +1,6 @@
-/* Implements lockstep.h by replacing two functions of libc. An engine calls epoll_wait before each
- * turn, and is held there until it may run. clock_gettime tells the virtual time. */
+/* Implements lockstep.h by replacing two functions of libc. Each host's event loop (its engine)
+ * calls epoll_wait before every iteration, and the replacement blocks until that host is scheduled.
+ * clock_gettime returns the virtual time. */
 #define _GNU_SOURCE
 #include "lockstep.h"
 
@@ -14,8 +15,10 @@
 
 enum { MAX_ENGINES = 3 };
 
-/* The virtual clocks start far ahead of the real ones. The host passes absolute times to the
- * kernel, so no timed wait expires, and no second thread takes over from a slow task. */
+/* The virtual time, which starts far ahead of the real clocks. The host computes absolute deadlines
+ * from the virtual time, but the kernel compares them with a real clock. So the host's timed waits
+ * never expire. In particular, the host never detects a slow task, which would make it move its
+ * engine to another thread. */
 static _Atomic int64_t now_ms = INT64_C(4000000000000);
 
 static struct engine {
@@ -23,7 +26,8 @@ static struct engine {
     int64_t due_ms;
     sem_t may_run, has_run;
 } engines[MAX_ENGINES];
-/* Hosts are opened one after the other, so one thread at a time adds an engine. */
+/* Hosts are opened one after the other, so only one thread at a time adds an element to
+ * `engines`. */
 static _Atomic int engine_count;
 static bool is_counting;
 
@@ -33,7 +37,7 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
     return 0;
 }
 
-/* Switches instruction counting for this thread off or on. */
+/* If `counts` is true, toggles Callgrind's instruction counting for this thread. */
 static void toggle(bool counts) {
     if (counts) CALLGRIND_TOGGLE_COLLECT;
 }

@@ -1,28 +1,28 @@
-/* Runs the hosts of one process in turns and in virtual time, so that their work does not depend on
- * the speed of the machine or on its scheduler. The hosts are the real ones, with their threads,
+/* Runs the hosts of one process one at a time and in virtual time, so that their work does not
+ * depend on the machine's speed or scheduler. The hosts are not mocked: they use real threads,
  * sockets and files. */
 #ifndef LOCKSTEP_H
 #define LOCKSTEP_H
 
 #include <stdbool.h>
 
-/* The number of hosts in lockstep. A host is counted once its engine has started; wait for that
- * before opening the next host. */
+/* The number of hosts that run in lockstep. A host is counted once its event loop has started. Wait
+ * until a host is counted before opening the next one. */
 int lockstep_engines(void);
 
 /* Runs one loop iteration of each host that has input or a due timer. Returns whether any host
  * ran. */
 bool lockstep_round(void);
 
-/* Waits up to this much real time for input from a host's other threads. Returns whether input
- * arrived. */
+/* Waits up to `milliseconds` of real time for input from any host's background threads. Returns
+ * whether input arrived. */
 bool lockstep_await_input(int milliseconds);
 
 /* Advances the virtual clock to the earliest timer of any host. Nothing else advances the clock. */
 void lockstep_advance(void);
 
-/* Callgrind counts the instructions of all threads between these two calls, except those of the
- * lockstep scheduler. */
+/* Between lockstep_start_counting and lockstep_stop_counting, Callgrind counts the instructions of
+ * all threads, except the instructions of the lockstep scheduler. */
 void lockstep_start_counting(void);
 void lockstep_stop_counting(void);
 

@@ -78,7 +78,8 @@ static int handle_ready(struct group *group, struct member *m) {
         send(group, &ready->messages);
         send(group, &ready->messages_after_sync);
     }
-    struct applied applied = m->applied; /* of its own: no entry can be the same memory */
+    /* a local copy, so the compiler knows that no entry aliases it */
+    struct applied applied = m->applied;
     for (size_t i = 0; i < ready->committed.count; i++) {
         const raftcore_entry *e = raftcore_entry_at(&ready->committed, i);
         bench_apply(&applied, e->index, e->data.data, e->data.len);

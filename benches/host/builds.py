@@ -8,12 +8,13 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-# Every script of this folder imports this module first.
+# Extend the import path for all scripts in this folder. Each of them imports this module first.
 sys.path += [str(ROOT / folder) for folder in ("benches", "tools", "tests/support/python")]
 
 BUILT = ROOT / "target" / "host-bench"
 RELEASE = "0.1.1"
-"""The release that the host is compared with. Its figures are not published."""
+"""The earlier raftcore release that the current host is compared with. The results for that release
+are not published."""
 PROGRAMS: dict[str, list[Path | str]] = {
     "floor": [BUILT / "floor"],
     "raftcore": [BUILT / "load"],
@@ -61,10 +62,12 @@ def release_sources() -> Path:
 
 
 def build_example(tree: Path, example: str, name: str) -> None:
-    """All trees share one target folder, so the program is copied to a name of its own."""
+    """Builds an example of the source tree `tree`, and copies the executable to `name`. The copy is
+    needed because all source trees share one cargo target folder."""
     target = ROOT / "target"
     options = ["--release", "--locked", "--quiet", "--workspace", "--target-dir", target]
-    # store-axum would enable optional features of the host. If a tree lacks it, cargo only warns.
+    # Exclude the package store-axum, which would enable optional features of the host. If the
+    # source tree has no such package, cargo only prints a warning.
     options += ["--exclude", "store-axum"]
     call("cargo", "build", *options, "--example", example, cwd=tree)
     shutil.copy(target / "release" / "examples" / example, BUILT / name)

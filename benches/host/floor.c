@@ -1,10 +1,12 @@
-// The lower bound for a replicated log, as a baseline for Raft libraries. There are no elections:
-// member 1 leads. It needs both followers to start, and one follower to continue.
+// A minimal replicated log, whose cost is a lower bound to compare Raft libraries with. There are
+// no elections: member 1 leads. The leader needs both followers at startup, and only one of them
+// afterwards.
 //
-// The log is a stream of bytes. Its last 64 MiB are in `ring`, and at the same offsets in the file.
-// The leader sends the stored bytes, and a follower acknowledges an offset. One thread does all of
-// the leader's work, and syncs in parallel with the followers: a disk thread or io_uring cost more
-// wake-ups than they saved.
+// The log is a stream of bytes. Its last 64 MiB are kept in the buffer `ring`, and the log file has
+// the same layout as `ring`. The leader sends the bytes as they are stored, and a follower
+// acknowledges an offset. One thread does all of the leader's work, including its disk sync, which
+// overlaps with the followers' syncs. A separate disk thread or io_uring would cost more in
+// wake-ups than it saves.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -22,20 +24,21 @@
 #include <unistd.h>
 
 enum { RING = 64 << 20, BLOCK = 4096, HUGE = 2 << 20, PORT = 21600 };
+// A batch header; its entries follow as (length, bytes). `before` is the previous batch's checksum.
 struct batch {
     uint64_t at, before, sum, size;
-}; // then entries: length, bytes. `before`: the last batch's sum
+};
 struct op {
     struct op *next;
     void (*done)(struct op *);
     uint64_t end, start;
 };
 
-static char *ring; // no batch crosses its end
+static char *ring; // ring buffer of the log; a batch never wraps around its end
 static uint64_t low, end, synced, sum, now;
 static int file, peer[2], asked[2];
 static uint64_t sent[2], acked[2];
-static struct batch *open_; // gathers what the next turn sends
+static struct batch *open_; // the batch being filled, which the next turn() sends
 static struct op *writes, **last = &writes, *reads;
 
 static void die(const char *what)
@@ -61,7 +64,7 @@ static size_t part(uint64_t from, uint64_t to)
 }
 
 static uint64_t hash(const struct batch *b)
-{ // finds torn writes; four lanes, for speed
+{ // checksum that detects torn writes; computed in four lanes, for speed
     uint64_t h[4] = {b->before, 1, 2, 3};
     const uint64_t *w = (void *)(b + 1), *to = (void *)((char *)b + b->size);
     for (; w < to; w += 4)
@@ -79,8 +82,11 @@ static int whole(uint64_t pos)
            b->size % 32 == 0 && hash(b) == b->sum;
 }
 
+// Scans the valid batches from position `low`, and stops early if it arrives exactly at position
+// `stop`. Returns the position after the last scanned batch, and stores that batch's checksum
+// in *s.
 static uint64_t walk(uint64_t stop, uint64_t *s)
-{ // where the chain of batches from `low` on ends, and its sum there
+{
     uint64_t pos = low;
     for (*s = at(low)->before; pos != stop && whole(pos) && at(pos)->before == *s;
          pos += at(pos)->size)
@@ -89,7 +95,7 @@ static uint64_t walk(uint64_t stop, uint64_t *s)
 }
 
 static void load_log(void)
-{ // the chain starts at the oldest batch that is still whole
+{ // reads the log file (a ring buffer); the log starts at the oldest intact batch
     if (pread(file, ring, RING, 0) != RING)
         die("read");
     low = -1;
@@ -102,7 +108,7 @@ static void load_log(void)
 }
 
 static void store(void)
-{ // returns once all is on the disk
+{ // writes the unsynced part of the log, and returns once it is durable
     for (uint64_t n; synced < end; synced = synced + n < end ? synced + n : end) {
         uint64_t place = synced % RING / BLOCK * BLOCK;
         n = part(synced - synced % BLOCK, end + -end % BLOCK);
@@ -144,10 +150,10 @@ static void follow(int fd)
         return;
     for (synced = next = end;;) {
         ssize_t n =
-            recv(fd, ring + end % RING, RING - end % RING, 0); // all that has arrived meanwhile
+            recv(fd, ring + end % RING, RING - end % RING, 0); // read all bytes that have arrived
         if (n <= 0)
             return;
-        for (end += n; next != end;) { // and the rest of its last batch
+        for (end += n; next != end;) { // keep reading until the last batch has fully arrived
             uint64_t want = next + sizeof(struct batch);
             if (want <= end)
                 want = next + at(next)->size;
@@ -186,7 +192,7 @@ static void lost(int i)
 {
     fprintf(stderr, "lost follower %d\n", i + 2);
     close(peer[i]);
-    peer[i] = -1; // poll passes over it
+    peer[i] = -1; // poll ignores a negative descriptor
     if (peer[!i] < 0)
         die("no majority");
 }
@@ -241,7 +247,7 @@ static void append(struct op *o, const void *p, uint32_t size)
 }
 
 static void turn(void)
-{ // sends and stores a batch; completes what the leader and a follower have synced
+{ // sends and stores a batch, then completes the writes that the leader and a follower have synced
     if (open_)
         seal(end + -end % 32);
     if (synced < end) {
@@ -280,7 +286,7 @@ static void confirm(struct op *o)
 }
 
 static void round_(void)
-{ // one request to one follower for all reads that wait
+{ // confirms all pending reads with one round trip to one follower
     struct op *o, *all = reads;
     static uint64_t n;
     uint64_t back;
@@ -308,7 +314,9 @@ static void lead(struct sockaddr_in to)
                 usleep(10000);
             }
         }
-        uint64_t has[2], s; // its end and sum; without a match it gets the whole log
+        // the follower sends its log end and checksum; if they do not match our log, resend the
+        // whole log
+        uint64_t has[2], s;
         if (!get(peer[i], has, 16))
             die("hello");
         acked[i] = sent[i] = walk(has[0], &s) == has[0] && s == has[1] ? has[0] : low;
@@ -322,7 +330,7 @@ static void lead(struct sockaddr_in to)
 // ---- the load: callbacks that start the next call; orders come from drive.py
 
 #define SAY(...) (printf("@" __VA_ARGS__), puts(""), fflush(stdout))
-static uint32_t took[1 << 22]; // how many took so many microseconds
+static uint32_t took[1 << 22]; // histogram: the number of calls for each latency in microseconds
 static uint64_t n, more;
 static unsigned size;
 static int on;
@@ -356,7 +364,7 @@ static unsigned rank(uint64_t k)
 static void load(unsigned flight, unsigned bytes, double secs, uint64_t total)
 {
     if (!flight || bytes > 1 << 16 || (uint64_t)flight * (bytes + 4) > RING / 4) {
-        fprintf(stderr, "load: nothing, or too much, in flight\n");
+        fprintf(stderr, "load: the number or size of the calls in flight is out of range\n");
         _exit(1);
     }
     struct op *all = calloc(flight, sizeof *all);
@@ -375,7 +383,7 @@ static void load(unsigned flight, unsigned bytes, double secs, uint64_t total)
             round_();
         if (total || !more)
             continue;
-        if (!on && now - t0 >= secs * 5e5) { // the warm-up
+        if (!on && now - t0 >= secs * 5e5) { // the warm-up has ended
             SAY("{\"begin\": true}");
             on = 1;
             t0 = now = clock_us();
@@ -401,7 +409,7 @@ int main(int c, char **v)
                                .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
                                .sin_port = htons(PORT + id)};
     struct stat st;
-    // huge pages: the disk takes a contiguous write of 256 KiB in a third of the time
+    // use huge pages: the disk writes 256 KiB of contiguous memory in a third of the usual time
     ring = mmap(0, RING + HUGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (ring == MAP_FAILED)
         die("memory");

@@ -1,9 +1,10 @@
-//! A host with many groups, for `benches/host/groups`: `groups ID FOLDER PORT`, three times. Host N
-//! listens at PORT + N.
+//! A host with many groups. The benchmark `benches/host/groups` starts three of these processes,
+//! each as `groups ID FOLDER PORT`. Host N listens at PORT + N.
 //!
-//! It reads commands from standard input, and responds as `examples/host/load.rs` does:
+//! The program reads these commands from standard input, and responds in the format of
+//! `examples/host/load.rs`:
 //!
-//! | order | what it does |
+//! | command | what it does |
 //! |---|---|
 //! | `open COUNT` | opens the groups 1 to COUNT |
 //! | `leaders DEAD` | waits until every group has a leader but DEAD; says how many it leads |
@@ -12,7 +13,7 @@
 //! | `write FLIGHT BYTES SECONDS` | writes to group 1 |
 //! | `spread FLIGHT BYTES SECONDS` | writes to the groups that it leads, each in turn |
 //! | `read FLIGHT SECONDS`, `local FLIGHT SECONDS` | reads group 1, with or without a quorum |
-//! | `beside KIND SECONDS` | writes to group 1 while group 2 is in an `apply`, `read` or `callback` |
+//! | `beside KIND SECONDS` | writes to group 1 while group 2 is in `apply`, `read` or `callback` |
 //! | `syncs` | says how often the log was synced |
 
 use std::error::Error;
@@ -27,9 +28,11 @@ use raftcore_host::{
     Answer, ApplyError, At, Callback, Group, Host, NewGroup, Options, StateMachine,
 };
 
-/// The prefix of a command or query that sleeps for the number of seconds after it.
+/// The prefix of a command or query that makes the state machine sleep. The number of seconds
+/// follows the prefix.
 const SLOW: &str = "sleep ";
-/// The pause between the writes of `beside`.
+/// The interval between writes in the function `beside`, which writes to one group while another
+/// group is slow.
 const PACE: Duration = Duration::from_millis(2);
 
 struct Counter(u64);
@@ -59,21 +62,23 @@ impl StateMachine for Counter {
     }
 }
 
-/// The settings that the callers of a measurement share. They are read-only, so callers do not
-/// contend.
+/// The settings that all `Caller`s of one measurement share. The callers only read them, so there
+/// is no contention.
 struct Load {
     groups: Vec<Group>,
-    /// The length of a command; `None` for reads.
+    /// The size of each written command in bytes, or `None` if the callers read.
     bytes: Option<usize>,
     is_counting: AtomicBool,
     has_ended: AtomicBool,
-    /// Each caller ends by sending its latencies, or the error that stopped it.
+    /// When a `Caller` finishes, it sends its latencies, or the error that stopped it, on this
+    /// channel.
     done: Sender<Outcome>,
 }
 
 type Outcome = Result<Vec<Duration>, raftcore_host::Error>;
 
-/// Starts each call from the callback of the previous call, in the next group.
+/// Makes a chain of writes or reads. The callback of each call starts the next call, on the next
+/// group.
 struct Caller {
     load: Arc<Load>,
     position: usize,
@@ -103,7 +108,8 @@ impl Caller {
     }
 }
 
-/// Keeps `flight` calls in flight, and measures them after a warm-up of half the measured time.
+/// Keeps `flight` calls in flight. Warms up for half of `time`, and then measures the calls for
+/// `time`.
 fn measure(groups: Vec<Group>, flight: usize, bytes: Option<usize>, time: Duration) {
     let (done, outcomes) = channel();
     let load =
@@ -121,8 +127,9 @@ fn measure(groups: Vec<Group>, flight: usize, bytes: Option<usize>, time: Durati
     report(began.elapsed(), outcomes.iter().take(flight));
 }
 
-/// Writes at a fixed pace while a call of another group is slow. A latency counts from the time at
-/// which the write was due, so a stall shows in every write that it delays.
+/// Writes to the group `fast` at a fixed rate while the group `slow` is blocked in a slow call.
+/// Each latency is measured from the write's scheduled time, so a stall shows in every write that
+/// it delays.
 fn beside(fast: &Group, slow: &Group, kind: &str, time: Duration) {
     let (slow_done, slow_outcome) = channel();
     let (order, began) = (format!("{SLOW}{}", time.as_secs_f64()), Instant::now());
@@ -173,7 +180,7 @@ fn leads(group: &Group) -> bool {
     status.leader == Some(status.host)
 }
 
-/// Returns after a pass over all groups in which each had a leader other than `dead`.
+/// Waits until, in a single pass over all groups, every group has a leader whose id is not `dead`.
 fn wait_for_leaders(groups: &[Group], dead: u64) {
     let mut has_waited = true;
     while std::mem::take(&mut has_waited) {
@@ -186,11 +193,13 @@ fn wait_for_leaders(groups: &[Group], dead: u64) {
     }
 }
 
-/// Waits until all groups are at rest. Returns how many are still awake when `limit` has passed.
+/// Waits until all groups are resting (idle, not ticked), for at most `limit`. Returns how many
+/// groups are still awake.
 fn wait_for_rest(groups: &[Group], limit: Duration) -> usize {
     let (began, is_awake) = (Instant::now(), |group: &&Group| !group.status().is_resting);
     loop {
-        // Poll one group at a time: polling very many groups would take CPU time away from them.
+        // Poll one group at a time, because repeatedly polling all groups would take CPU time away
+        // from the host.
         for group in groups {
             while is_awake(&group) && began.elapsed() < limit {
                 sleep(Duration::from_millis(10));

@@ -1,4 +1,5 @@
-"""Starts and times three processes of a contender, which read commands from standard input."""
+"""Starts and measures three processes of one benchmark program. Each process reads commands from
+standard input."""
 
 import contextlib
 import ctypes
@@ -18,7 +19,8 @@ from tables import Figures
 GOMAXPROCS = os.environ.get("GOMAXPROCS") or str(len(os.sched_getaffinity(0)))
 
 Turn = Callable[[float], Figures]
-"""A function that measures a contender for a given number of seconds."""
+"""A function that runs one benchmark measurement for a given number of seconds, and returns its
+results."""
 
 
 class MemberError(Exception):
@@ -26,18 +28,19 @@ class MemberError(Exception):
 
 
 def kernel_workers() -> dict[str, float]:
-    """The CPU time of each worker thread of the kernel, in seconds. A container sees none."""
+    """The CPU time of each kernel worker thread, in seconds. Inside a container, no such threads
+    are visible."""
     seconds = {}
     for thread in Path("/proc").glob("[0-9]*"):
-        with contextlib.suppress(OSError):  # it has ended
+        with contextlib.suppress(OSError):  # the thread may have exited
             if (thread / "comm").read_bytes().startswith(b"kworker/"):
                 seconds[thread.name] = int((thread / "schedstat").read_bytes().split()[0]) / 1e9
     return seconds
 
 
 class Member:
-    """A process that reads commands from standard input. Each response is a line of JSON after an
-    @."""
+    """A member's process, which reads commands from standard input. It responds with lines that
+    consist of `@` followed by JSON."""
 
     def __init__(self, name: str, number: int, folder: Path, port: int | None) -> None:
         self.number, self.folder, self.log = number, folder, folder.with_suffix(".txt")
@@ -61,26 +64,27 @@ class Member:
         return self.hear()
 
     def cpu(self) -> float:
-        """User and system time, in seconds."""
+        """The process's user and system CPU time, in seconds."""
         clock = ctypes.c_int()
         if ctypes.CDLL(None).clock_getcpuclockid(self.process.pid, ctypes.byref(clock)):
-            raise MemberError(f"a member ended: see {self.log.name}")
+            raise MemberError(f"a member's process exited: see {self.log.name}")
         return time.clock_gettime(clock.value)
 
     def memory(self) -> int:
-        """Resident bytes."""
+        """The process's resident memory, in bytes."""
         pages = Path(f"/proc/{self.process.pid}/statm").read_text().split()[1]
         return int(pages) * os.sysconf("SC_PAGE_SIZE")
 
     def stop(self) -> None:
-        """Kills the process and deletes its data. Its log stays."""
+        """Kills the process and deletes its data folder. The file with its output is kept."""
         with self.process:
             self.process.kill()
         shutil.rmtree(self.folder, ignore_errors=True)
 
 
 class Cluster:
-    """Three members of a contender. With a port, member N listens at that port + N."""
+    """Three member processes of one benchmark program. If `port` is given, member N listens at
+    `port` + N."""
 
     def __init__(self, name: str, folder: Path, port: int | None = None) -> None:
         self.began, self.port = time.monotonic(), port
@@ -116,11 +120,13 @@ class Cluster:
             raise MemberError(f"{error}: see {self.members[0].log.name}") from None
 
     def turn(self, order: str) -> Turn:
-        """Returns a measurement in which the leader executes this command."""
+        """Returns a function `f(seconds)` that runs the benchmark command `order` on the leader for
+        that many seconds, and returns the measurements."""
         return lambda seconds: self.measure({self.leader(): f"{order} {seconds}"})
 
     def measure(self, orders: Mapping[Member, str]) -> Figures:
-        """Each of these members reports its start, its end and its results."""
+        """Sends each member in `orders` its command, and returns the combined measurements. Each
+        member responds three times: when measuring starts, when it ends, and with the results."""
         for member, order in orders.items():
             member.tell(order)
         for member in orders:
@@ -142,26 +148,29 @@ class Cluster:
             "seconds": statistics.mean(one["secs"] for one in found),
             "cpu": cpu,
             "workers": workers,
-            # With several members, report the latencies of the slowest.
+            # If several members report latencies, take the highest value of each percentile.
             **{key: max(one.get(key, 0) for one in found) for key in ("p50", "p99")},
         }
 
 
 def turns_of(order: str) -> int:
-    """The number of alternating measurements in a round. With one writer, a shared machine's speed
-    drifts within seconds by more than the contenders differ."""
+    """Returns how many times the benchmarked programs alternate within one round. The speed of a
+    shared machine varies from second to second. In the single-writer workload, this noise is larger
+    than the difference between the programs, so they alternate more often to even it out."""
     return 10 if order.startswith("write 1 ") else 1
 
 
 def take_turns(
     contenders: Mapping[str, Turn], rounds: int, seconds: float, turns: int = 1
 ) -> dict[str, list[Figures]]:
-    """Returns the figures of each round. A round measures each contender for the given seconds."""
+    """Returns each contender's results, one per round. In each round, every contender is measured
+    for `seconds` in total."""
     results: dict[str, list[Figures]] = {name: [] for name in contenders}
     order = list(contenders)
     for _ in range(rounds):
         found = [{name: contenders[name](seconds / turns) for name in order} for _ in range(turns)]
-        # A measurement can leave disk writes pending, so vary which contender comes next.
+        # Reverse the order of the contenders after each round, because a measurement can leave disk
+        # writes pending that affect the next contender.
         order.reverse()
         for name in contenders:
             results[name].append(add_up([one[name] for one in found]))
@@ -169,8 +178,8 @@ def take_turns(
 
 
 def add_up(turns: list[Figures]) -> Figures:
-    """Returns calls per second, microseconds of CPU time per call, and latencies in
-    milliseconds."""
+    """Combines the figures of several measurements. Returns calls per second, the number of
+    failures, microseconds of CPU time per call, and latencies in milliseconds."""
     total = {key: sum(turn[key] for turn in turns) for key in turns[0]}
     calls = max(total["calls"], 1)
     return {

@@ -16,8 +16,9 @@ ROWS = ["start", "rest", "writer", "spread", "slow", "kill", "local", "large"]
 FLIGHT = 256
 WRITER = "write 1 16"
 REST_LIMIT_SECONDS = 60
-# The pause before an idle measurement. For raftcore it begins when all groups report that they are
-# at rest. dragonboat does not report that: it quiesces a group after 20 election timeouts.
+# Seconds to wait before measuring idle groups. For raftcore, the wait begins when all groups report
+# that they are resting (idle, not ticked). dragonboat has no such report, and quiesces a group
+# after 20 election timeouts.
 SETTLE_SECONDS = {OURS: 3, DRAGONBOAT: 22}
 
 
@@ -38,8 +39,8 @@ class Groups(Cluster):
         return {"opened": opened, "led": time.monotonic() - self.began, "start cpu": self.cpu()}
 
     def settle(self) -> Figures:
-        """Waits until the groups are at rest. The condition ignores CPU time, so it cannot bias the
-        CPU figure."""
+        """Waits until the groups are resting (idle, not ticked). Waiting for low CPU usage instead
+        would bias the measurement of idle CPU time that follows."""
         began, found = time.monotonic(), {}
         if self.name == OURS:
             awake = max(self.ask(f"rest {REST_LIMIT_SECONDS}"))
@@ -85,7 +86,8 @@ class Groups(Cluster):
 
 
 class Run:
-    """Measures the selected rows. They use `many` groups, a tenth of that, or ten times that."""
+    """Runs the measurements named in `rows`. `many` is the base number of groups: some measurements
+    use a tenth of that number, and some use ten times as many."""
 
     def __init__(
         self, rows: Collection[str], folder: Path, many: int, rounds: int, seconds: float
@@ -108,7 +110,8 @@ class Run:
         )
 
     def steps(self, has_dragonboat: bool) -> list[Callable[[], None]]:
-        """Each step starts and stops its own clusters."""
+        """Returns the measurement functions that the selected rows need. Each function starts and
+        stops its own clusters."""
         of_groups = set(ROWS) - {"local", "large"}
         steps = [
             (self.few_groups, of_groups - {"writer"}),
@@ -121,8 +124,9 @@ class Run:
 
     @contextlib.contextmanager
     def groups(self, name: str, count: int) -> Iterator[Groups]:
-        """Starts a cluster and waits for leaders. With several groups, records the time to start
-        and to come to rest."""
+        """Starts a cluster with `count` groups, and waits until every group has a leader. With
+        several groups, records their startup time. Also measures the idle groups if the result row
+        "rest" is selected, or if `count` exceeds `self.many`."""
         with Groups(name, self.folder, next(self.ports), count) as cluster:
             start = cluster.start()
             if count > 1:
@@ -132,8 +136,9 @@ class Run:
             yield cluster
 
     def compare(self, section: str, figure: str, both: Mapping[str, Turn], turns: int = 1) -> None:
-        """Compares with a second cluster that has one group, and keeps only the ratio: `run`
-        reports the figures of one group."""
+        """Compares a many-group cluster with a single-group cluster. Records the many-group
+        results, and their ratio to the single-group results. The single-group results themselves
+        are omitted, because `benches/host/run` reports them."""
         found = take_turns(both, self.rounds, self.seconds, turns)
         (label, many), (_, lone) = found.items()
         for own, other, ratio in zip(many, lone, ratios(figure, many, lone), strict=True):
@@ -181,12 +186,14 @@ class Run:
             cluster.settle()
             leader = cluster.leader()
             follower = next(member for member in cluster.members if member is not leader)
-            # The linearizable reads send packets, which proves that the packet count works.
+            # Local reads should send no packets. Linearizable reads do send packets, so they show
+            # that the packet counter works.
             for order, label in (("read", "linearizable"), ("local", "local")):
                 packets, syncs = cluster.packets(), sum(cluster.ask("syncs"))
                 turn = cluster.measure({follower: f"{order} 1 {self.seconds}"})
                 figures = add_up([turn])
-                # The warm-up adds 50 % to the number of reads.
+                # `turn["calls"]` omits the warm-up, which adds 50 % more reads. The packet count
+                # includes the warm-up.
                 reads = max(1.5 * turn["calls"], 1)
                 figures["packets"] = 1000 * (cluster.packets() - packets) / reads
                 figures["syncs"] = sum(cluster.ask("syncs")) - syncs
@@ -201,8 +208,8 @@ class Run:
                 self.results.add("writer", cluster.label, found[""])
             if "slow" in self.rows:
                 self.slow(cluster, ["apply", "read"])
-            # The writes also wake the groups before the kill. Each write takes hundreds of
-            # milliseconds.
+            # Run the "spread" workload even if only the "kill" row is selected: its writes wake the
+            # idle groups before a member is killed. Each write takes hundreds of milliseconds.
             if {"spread", "kill"} & self.rows:
                 found = take_turns({"": cluster.spread}, rounds=3, seconds=2)
                 self.results.add("spread", cluster.label, found[""])

@@ -27,7 +27,7 @@ def turn_with(**figures: float) -> Turn:
 class Figures(unittest.TestCase):
     """These tests start no process."""
 
-    def test_measurements_are_summed_and_ratios_are_per_round(self) -> None:
+    def test_measurements_are_combined_and_each_round_gets_a_ratio(self) -> None:
         found = add_up([TURN] * 2)
         self.assertEqual((found["rate"], found["cpu"], found["p50"]), (200, 10, 0.5))
         self.assertEqual(ratios("rate", [found, {"rate": 3}], [{"rate": 100}, {"rate": 1}]), [2, 3])
@@ -40,20 +40,20 @@ class Figures(unittest.TestCase):
                 results.finish(Path(folder) / "results")
             self.assertEqual(list(Path(folder).iterdir()), [])
 
-    def test_failed_calls_of_a_peer_are_shown(self) -> None:
+    def test_results_show_how_many_calls_to_a_competing_library_failed(self) -> None:
         results = Results({})
         results.add("reads", "dragonboat", [{"fails": 3}, {"fails": 0}, {"fails": 1}])
         results.finish(None)
         self.assertIn("| dragonboat | 4 |", table(results.tables["reads"]))
 
-    def test_the_single_group_baseline_keeps_only_its_ratio_and_failed_calls(self) -> None:
+    def test_baseline_is_reported_as_a_ratio_and_failure_count_not_as_its_own_row(self) -> None:
         run = Run([], Path(), many=20, rounds=3, seconds=1)
         run.compare("spread", "rate", {"many": turn_with(), "lone": turn_with(calls=400, fails=1)})
         [(label, rounds)] = run.results.tables["spread"].items()
         found = medians(rounds)
         self.assertEqual((label, found["rate of lone"], found["fails"]), ("many", 0.25, 3))
 
-    def test_groups_that_stay_awake_are_shown(self) -> None:
+    def test_the_table_reports_awake_groups_only_if_there_are_any(self) -> None:
         self.assertNotIn("awake", table({"ours": [{"rest cpu": 1, "awake": 0}]}))
         self.assertIn("groups still awake", table({"ours": [{"rest cpu": 70, "awake": 9}]}))
 

@@ -1,8 +1,8 @@
-"""Measures a group of three hosts: `host_load.py ID FOLDER`, three times.
+"""Benchmarks a group of three hosts. Start three processes, each as `host_load.py ID FOLDER`.
 
-Like `examples/host/load.rs`, it reads commands from standard input: `leader`,
-`write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS` and `quit`. FLIGHT tasks of one event loop call
-the group. A single caller uses the blocking API.
+Like `examples/host/load.rs`, this program reads commands from standard input: `leader`,
+`write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS` and `quit`. FLIGHT is the number of tasks that
+call the group from one event loop. If FLIGHT is 1, the blocking API is used.
 """
 
 import asyncio
@@ -15,7 +15,7 @@ from raftcore import aio
 
 
 class Counter(raftcore.StateMachine):
-    """Counts its commands."""
+    """A state machine that counts the commands applied to it."""
 
     def __init__(self):
         self.value = 0
@@ -36,7 +36,8 @@ def say(what):
 
 
 class Clock:
-    """Counts the calls between warm-up and end."""
+    """Counts the calls that complete between the end of the warm-up and the end of the
+    measurement."""
 
     def __init__(self, seconds):
         self.begin = time.perf_counter() + seconds / 2

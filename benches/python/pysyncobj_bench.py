@@ -1,7 +1,7 @@
 """The benchmark of PySyncObj: three instances in one thread, connected over the loopback.
 
-PySyncObj has no I/O-free node, so its figures include socket I/O. It gets a hundredth of the
-entries, at most 2,000.
+PySyncObj has no I/O-free node, so its results include socket I/O. This benchmark commits only a
+hundredth of the requested number of entries, and at most 2,000.
 """
 
 import socket
@@ -37,7 +37,8 @@ def main():
     addresses = [f"127.0.0.1:{one.getsockname()[1]}" for one in sockets]
     for one in sockets:
         one.close()
-    # Timeouts that never fire, and no waiting between one append and the next.
+    # Tick the members from the loop below instead of from background threads, and reduce the pause
+    # between appends to 1 ms.
     conf = SyncObjConf(autoTick=False, appendEntriesPeriod=0.001, commandsQueueSize=1 << 20)
     members = [Log(own, [o for o in addresses if o != own], conf) for own in addresses]
     end = time.monotonic() + LIMIT_SECONDS
@@ -59,7 +60,7 @@ def main():
         until(lambda: all(member.applied >= proposed + count for member in members))  # noqa: B023
     figures = meter.figures(entries)
     if {member.applied for member in members} != {entries}:
-        sys.exit("the members did not all apply what was proposed")
+        sys.exit("not every member applied all proposed entries")
     figures["check_sum"] = members[0].sum
     report(figures)
 

@@ -1,4 +1,5 @@
-"""Contender raftcore-python: the commit pipeline from Python, messages as bytes."""
+"""The benchmark of raftcore's Python package: proposes, commits and applies entries, with messages
+passed as bytes."""
 
 import sys
 
@@ -27,7 +28,7 @@ class Member:
 
 
 class Group:
-    """All members in one thread."""
+    """A Raft group whose members all run in one thread."""
 
     def __init__(self, count, inflight, max_message):
         voters = range(1, count + 1)
@@ -103,7 +104,7 @@ def main():
     figures = meter.figures(entries)
     sums = {(member.applied, member.sum) for member in group.members.values()}
     if len(sums) != 1 or sums.pop()[0] != entries:
-        sys.exit("the members did not all apply what was proposed")
+        sys.exit("not every member applied all proposed entries")
     figures["messages_per_entry"] = (group.messages - messages) / entries
     figures["wire_bytes_per_entry"] = (group.wire_bytes - wire_bytes) / entries
     figures["check_sum"] = group.members[1].sum

@@ -1,4 +1,5 @@
-//! The same calls through the C API and on a Rust node: the results are equal, and no memory leaks.
+//! Fuzzes the C API against a Rust node with the same calls. The results must be equal, and no
+//! memory may leak.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

@@ -1,4 +1,4 @@
-//! A sequence of valid and invalid calls on a group of three nodes.
+//! Fuzzes a group of three nodes with a sequence of valid and invalid calls.
 #![no_main]
 
 use arbitrary::Unstructured;

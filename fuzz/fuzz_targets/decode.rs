@@ -1,4 +1,4 @@
-//! Arbitrary bytes for every decoder, and for a group of nodes.
+//! Feeds arbitrary bytes to every decoder, and to a group of nodes.
 #![no_main]
 
 use bytes::Bytes;

@@ -3,7 +3,7 @@
 #![no_main]
 
 #[path = "../../raft-host/tests/it/pair.rs"]
-#[allow(dead_code, reason = "the tests of the host use all of it")]
+#[allow(dead_code, reason = "raft-host's tests use the rest of this module")]
 mod pair;
 
 use std::io::{self, Read, Write};
@@ -47,7 +47,7 @@ enum Step<'a> {
     Tick,
     Deliver,
     Call(Call),
-    /// Bytes in the first frame are replaced.
+    /// Overwrites bytes in the first frame that is waiting for delivery.
     Change {
         at: u8,
         bytes: &'a [u8],
@@ -118,6 +118,6 @@ libfuzzer_sys::fuzz_target!(|steps: Vec<(u8, Step<'_>)>| {
     pair.iter_mut().for_each(|side| side.outside.now += std::time::Duration::from_secs(60));
     run(&mut pair, 1);
     for (place, call) in calls {
-        assert!(pair[place].outside.answers.contains_key(&call), "call {call} has no answer");
+        assert!(pair[place].outside.answers.contains_key(&call), "call {call} never completed");
     }
 });

@@ -37,10 +37,12 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     for id in folder.groups() {
         let ready = Ready::default();
         let storage = folder.group(id).expect("it was listed");
-        storage.write_with(&ready, &[(1, b"record")]).expect("the log is open");
+        storage
+            .write_with(&ready, &[(1, b"record")])
+            .expect("a write to the open log should succeed");
     }
     folder.sync().expect("the disk works");
     drop(folder);
-    let folder = open(&disk).expect("what the log wrote itself");
+    let folder = open(&disk).expect("the log should reopen after its own writes");
     assert_eq!(read(&folder), before);
 });

@@ -1,4 +1,4 @@
-//! A node on a storage that returns wrong results.
+//! Fuzzes a node whose storage returns wrong results.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

@@ -1,6 +1,6 @@
-//! A node on a storage that returns wrong results: wrong ranges, wrong terms, gaps, errors. The
-//! node must not panic. If it cannot continue, it reports a fault, and from then on every call
-//! returns it and changes nothing.
+//! Fuzzes a node whose storage returns wrong results: wrong ranges, wrong terms, gaps and errors.
+//! The node must not panic. If it cannot continue, it must report a fault. Every later call must
+//! then return that fault and change nothing.
 
 use std::cell::RefCell;
 
@@ -23,30 +23,30 @@ enum Lie {
     Busy,
     /// Adds this offset to an index or term.
     Off(i8),
-    /// Returns no entries, or omits the first ones.
+    /// Omits this many entries from the start of the result. For a snapshot, clears its membership.
     Fewer(u8),
     /// Returns more entries than were requested.
     More,
     /// Returns only every second entry.
     Gaps,
-    /// Returns entries with a wrong term or wrong indexes.
+    /// Replaces the term in the result with this value.
     Renamed(u8),
 }
 
 #[derive(Arbitrary, Debug)]
 enum Step {
-    /// Sets the faults for the next storage calls, one per call.
+    /// Sets how the results of the next storage calls are corrupted, one `Lie` per call.
     Plan(Vec<Lie>),
     Tick(u8),
     Campaign,
     /// Steps a forged message from a peer.
     Take(Forged),
-    /// Delivers all vote responses that a candidate waits for.
+    /// Grants the node a vote from each of its two peers, in its current term.
     Votes,
     Propose(u8),
     Read,
     Work,
-    /// Compacts the underlying correct log.
+    /// Compacts the real log, which the faulty storage wraps.
     Compact(u8),
     Restart,
 }
@@ -54,7 +54,8 @@ enum Step {
 #[derive(Default)]
 struct Liar {
     truth: MemoryStorage,
-    /// The faults for the next calls, in reverse order.
+    /// The corruption to apply to each of the next storage calls. This is a stack: the last element
+    /// is used first.
     plan: RefCell<Vec<Lie>>,
 }
 
@@ -160,7 +161,8 @@ pub fn play(data: &[u8]) {
     let mut input = Unstructured::new(data);
     let truth = MemoryStorage::with_conf_state(ConfState::with_voters(1..=3));
     let storage = Liar { truth, ..Liar::default() };
-    let mut node = Node::new(&config(Index::ZERO), storage).expect("it has not lied yet");
+    let mut node = Node::new(&config(Index::ZERO), storage)
+        .expect("the storage is still correct, so the node should start");
     for _ in 0..200 {
         let Ok(step) = input.arbitrary::<Step>() else { break };
         let fault = node.fault().cloned();
@@ -171,7 +173,10 @@ pub fn play(data: &[u8]) {
             },
             step => {
                 act(&mut node, &step);
-                assert!(fault.is_none() || node.fault() == fault.as_ref(), "a fault is final");
+                assert!(
+                    fault.is_none() || node.fault() == fault.as_ref(),
+                    "a node's fault must never change or clear"
+                );
             }
         }
     }
@@ -209,14 +214,15 @@ fn act(node: &mut Node<Liar>, step: &Step) {
         Step::Restart => Ok(()),
     };
     if let (Err(Error::Faulted(_)), None) = (&outcome, node.fault()) {
-        panic!("a fault that is none: {outcome:?}");
+        panic!("a call returned Faulted, but the node reports no fault: {outcome:?}");
     }
 }
 
 fn work(node: &mut Node<Liar>) -> Result<(), Error> {
     let Some(ready) = node.ready()? else { return Ok(()) };
     assert!(!ready.describe().is_empty());
-    // If the underlying storage refuses the write, `advance` reports the missing entries.
+    // Ignore a failed write. The entries are then missing from the storage, so `advance` below
+    // returns an error.
     let _ = node.storage_mut().truth.persist(&ready);
     for entry in ready.committed.iter().filter(|entry| entry.is_conf_change()) {
         let _ = node.apply_conf_change_entry(entry);
@@ -224,7 +230,8 @@ fn work(node: &mut Node<Liar>) -> Result<(), Error> {
     node.advance(ready)
 }
 
-/// Restarts the node from its storage, which keeps its remaining faults.
+/// Restarts the node from its storage. The storage keeps its `plan`: the corrupt results that it
+/// will return from later calls.
 fn restart(node: Node<Liar>) -> Option<Node<Liar>> {
     let plan = node.storage().plan.take();
     let truth = node.storage().truth.clone();

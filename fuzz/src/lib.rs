@@ -1,9 +1,10 @@
 //! The common part of the fuzz targets: a group of three nodes in one thread, and the actions that
 //! an input consists of.
 //!
-//! An input can forge a valid message of a leader, so agreement between the nodes is not checked
-//! here (the simulator does that). These are the checks: no call panics, no assertion in the core
-//! fails, and a refused message does not change the term, the vote, the log or the commit index.
+//! A fuzzer input can forge a valid message from a leader, so the fuzz targets do not check
+//! agreement between the nodes (the simulator does). They check that no call panics and that no
+//! assertion in the core fails. They also check that a refused message does not change the term,
+//! the vote, the log or the commit index.
 
 pub mod changes;
 pub mod liar;
@@ -25,12 +26,12 @@ const NODES: u64 = 3;
 /// traffic.
 const MAX_IN_FLIGHT: usize = 256;
 
-/// One step of an input.
+/// One step of a fuzzer input.
 #[derive(Arbitrary, Debug)]
 pub enum Action {
     /// A node ticks.
     Tick { node: u8, times: u8 },
-    /// A message in flight is delivered, or dropped, or delivered and kept in flight.
+    /// A message in flight is delivered.
     Deliver { at: u8 },
     /// A message is dropped.
     Drop { at: u8 },
@@ -40,7 +41,7 @@ pub enum Action {
     Mutate { at: u8, field: Field, value: Value },
     /// A forged message is delivered.
     Forge { node: u8, message: Forged },
-    /// Bytes that may not be a message are delivered.
+    /// Arbitrary bytes are delivered, which need not be a valid message.
     Raw { node: u8, bytes: Vec<u8> },
     /// A node campaigns.
     Campaign { node: u8 },
@@ -60,7 +61,7 @@ pub enum Action {
     Snapshot { node: u8, member: u8, failed: bool },
     /// A node's Ready is handled.
     Work { node: u8 },
-    /// A response of a storage thread is delivered, not always in order.
+    /// A storage thread's response is delivered to a node, possibly out of order.
     Respond { node: u8, at: u8 },
     /// A snapshot of the applied state is made, and the log is compacted.
     Compact { node: u8 },
@@ -159,7 +160,7 @@ pub struct Group {
 }
 
 impl Group {
-    /// A new group.
+    /// Creates a group of `NODES` voters with empty logs and no leader.
     pub fn new(switches: Switches) -> Self {
         let conf_state = ConfState::with_voters(1..=NODES);
         let members = (1..=NODES)
@@ -218,13 +219,13 @@ impl Group {
         let node = &mut self.members[node % NODES as usize].node;
         let before = fingerprint(node);
         if let Err(Error::Refused(refusal)) = node.step_encoded(bytes) {
-            // A refused message may have two effects: a higher term is adopted, and a heartbeat
-            // resets the election timer.
+            // A refused message must not change the node, with two exceptions. The node may adopt
+            // the message's higher term, and a refused heartbeat may reset the election timer.
             let moved = fingerprint(node).0 != before.0;
             let heard = matches!(refusal, Refusal::CommitBeyondLog { .. });
             assert!(
                 moved || heard || fingerprint(node) == before,
-                "refused, but something changed"
+                "a refused message changed the node's state"
             );
         }
     }
@@ -342,7 +343,7 @@ impl Group {
             self.in_flight.append(&mut ready.messages);
             let storage = member.node.storage_mut();
             let mut fresh = ready.clone();
-            // Skip a snapshot that is not newer than the stored one: it is already stored.
+            // Store the Ready's snapshot only if it is newer than the snapshot in the storage.
             if fresh
                 .snapshot
                 .as_ref()
@@ -416,7 +417,8 @@ impl Member {
         config.applied = applied;
         // The application stores its membership together with its state.
         config.membership_index = (applied > Index::ZERO).then_some(applied);
-        let node = Node::new(&config, storage).expect("a node restarts from what it stored");
+        let node =
+            Node::new(&config, storage).expect("the node should restart from its own storage");
         let applied = config.applied.max(Index(node.status().applied.0));
         Self { node, responses: Vec::new(), applied, conf_state }
     }
@@ -471,8 +473,8 @@ impl Forged {
     }
 }
 
-/// Passes the bytes to every decoder. A decoded value must encode again, and a protobuf library
-/// must decode the same message, entry and snapshot.
+/// Passes the bytes to every decoder. A decoded value must encode again. For messages, entries and
+/// snapshots, the result must also match that of a standard protobuf library.
 pub fn decode_everything(bytes: &Bytes) {
     compare::<oracle::PeerMessage, schema::Message, Message>(bytes, wire::decode(bytes.clone()));
     compare::<oracle::Entry, schema::Entry, Entry>(bytes, wire::decode_entry(bytes.clone()));
@@ -480,7 +482,7 @@ pub fn decode_everything(bytes: &Bytes) {
     compare::<oracle::Snapshot, schema::Snapshot, Snapshot>(bytes, snapshot);
     if let Ok(message) = wire::decode(bytes.clone()) {
         let again = wire::decode(wire::encode(&message));
-        assert_eq!(again, Ok(message.clone()), "a message changed on its way");
+        assert_eq!(again, Ok(message.clone()), "the message changed after encoding and decoding");
         assert_eq!(wire::encoded_len(&message), wire::encode(&message).len());
         let _ = raftcore::describe::message(&schema::Message::from(&message));
     }
@@ -496,7 +498,8 @@ pub fn decode_everything(bytes: &Bytes) {
     }
 }
 
-/// Both decoders return the same value, or both refuse the bytes.
+/// Asserts that raftcore's decoder and the protobuf library `prost` return the same value, or both
+/// refuse the bytes.
 fn compare<O, F, T>(bytes: &Bytes, ours: Result<T, impl std::fmt::Debug>)
 where
     O: prost::Message + Default,
@@ -504,7 +507,7 @@ where
     T: TryFrom<F> + PartialEq + std::fmt::Debug,
 {
     let theirs = O::decode(bytes.clone()).ok().and_then(|flat| T::try_from(flat.into()).ok());
-    assert_eq!(ours.ok(), theirs, "by the library on the right");
+    assert_eq!(ours.ok(), theirs, "raftcore (left) and prost (right) decoded different values");
 }
 
 pub(crate) fn conf_change(transition: u8, steps: &[(u8, u8)]) -> ConfChangeV2 {
@@ -561,7 +564,8 @@ fn mutate(flat: &mut schema::Message, field: &Field, value: Value) {
     }
 }
 
-/// Term, vote, commit index, log end and membership.
+/// Summarises a node's term, vote, commit index, last index, membership and its peers' progress,
+/// for detecting changes.
 fn fingerprint(node: &Node<MemoryStorage>) -> (raftcore::Term, String) {
     let status = node.status();
     let text = format!(

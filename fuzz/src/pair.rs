@@ -36,7 +36,8 @@ use raftcore_capi::values::message::raftcore_messages;
 
 use crate::conf_change;
 
-/// Counts the allocations that are not freed. C programs use valgrind for that.
+/// An allocator that counts the allocations not yet freed, to detect leaks as valgrind does for C
+/// programs.
 struct Counting;
 
 static LIVE: AtomicI64 = AtomicI64::new(0);
@@ -114,7 +115,8 @@ enum Act {
     Compact {
         node: u8,
     },
-    /// Calls that are possible only in C: they are refused and change nothing.
+    /// Makes an invalid call that is possible only in C. The call must be refused and change
+    /// nothing.
     Misuse {
         node: u8,
         how: u8,
@@ -137,7 +139,7 @@ pub fn play(data: &[u8]) {
     }
     let before = LIVE.load(Ordering::Relaxed);
     play_once(data);
-    assert_eq!(LIVE.load(Ordering::Relaxed), before, "something was not freed");
+    assert_eq!(LIVE.load(Ordering::Relaxed), before, "the fuzzer input leaked memory");
 }
 
 fn play_once(data: &[u8]) {
@@ -259,7 +261,7 @@ impl Pair {
         self.check_state();
     }
 
-    /// Steps the same message twice in one packed call.
+    /// Steps two copies of a message in one call, packed back to back in one buffer.
     fn step_packed(&mut self, bytes: &Bytes) {
         let (packed, lengths) = ([&bytes[..], bytes].concat(), [bytes.len() as u64; 2]);
         let (mut statuses, mut error) = ([1; 2], no_error());
@@ -350,7 +352,9 @@ impl Pair {
         // SAFETY: the node is alive, and a Ready is valid until it is advanced.
         unsafe {
             assert_eq!(raftcore_node_ready(self.c, &mut other, &mut error), 0);
-            let Some(ready) = self.rust.ready().expect("memory can be read") else {
+            let Some(ready) =
+                self.rust.ready().expect("reading from the memory storage should not fail")
+            else {
                 assert!(other.is_null());
                 return;
             };
@@ -401,7 +405,8 @@ impl Pair {
         let rust = self.rust.storage_mut().create_snapshot(to, Some(state), "s");
         let rust_compacts = self.rust.storage_mut().compact(to);
         let mut error = no_error();
-        // SAFETY: the node is alive. Without a membership argument the storage uses its own.
+        // SAFETY: the storage is alive, and all pointers are valid or, for the snapshot output,
+        // NULL.
         unsafe {
             let (data, none) = (b"s".as_ptr().cast(), null_mut());
             let voters = self.rust.status().membership.to_conf_state();
@@ -433,12 +438,13 @@ impl Pair {
         }
     }
 
-    /// Wrong calls that are possible only in C: they are refused, and the node does not change.
+    /// Makes an invalid call that is possible only in C. The call must be refused and leave the
+    /// node unchanged.
     fn misuse(&mut self, how: u8) {
         let mut error = no_error();
         let text = self.describe();
-        // SAFETY: the header allows these invalid arguments: NULL, wrong sizes and values, and
-        // another node's Ready.
+        // SAFETY: raftcore.h allows passing these invalid arguments: NULL, wrong sizes and values,
+        // and a pointer that is not a Ready of this node.
         let status = unsafe {
             match how % 7 {
                 0 => raftcore_node_tick(null_mut(), &mut error),

@@ -14,7 +14,8 @@ use crate::observe::check_release;
 use crate::sabotage::Sabotage;
 
 impl World {
-    /// Runs the loop until there is no work, or until a step takes time.
+    /// Runs the application loop of the node in `slot` until it has no work, or until its next step
+    /// is scheduled for a later simulated time.
     pub(crate) fn run_loop(&mut self, slot: usize) {
         while self.violation.is_none() && self.hosts[slot].is_up() {
             match self.loop_action(slot) {
@@ -33,7 +34,7 @@ impl World {
         }
     }
 
-    /// One step of the loop.
+    /// Performs one step of the node's application loop, such as sending, writing or applying.
     fn loop_action(&mut self, slot: usize) -> Next {
         let sabotage = self.plan.sabotage;
         match self.hosts[slot].stage {
@@ -201,7 +202,8 @@ impl World {
         Ok(())
     }
 
-    /// Applies the entries of a Ready, or some of them. Returns whether all are applied.
+    /// Applies some or all of the committed entries of the current Ready. Returns whether all of
+    /// them have been applied.
     fn apply_ready(&mut self, slot: usize) -> bool {
         let snapshot = self.ready_of(slot, |ready| ready.snapshot.clone());
         if let Some(snapshot) = snapshot
@@ -241,7 +243,8 @@ impl World {
         self.answer_reads(slot);
     }
 
-    /// Applies these entries, at once or in several steps. Returns whether all are applied.
+    /// Applies `entries`, continuing where the previous call stopped. It may stop early at random,
+    /// so a batch can take several calls. Returns whether all entries are applied.
     pub(crate) fn apply_some(&mut self, slot: usize, entries: &Entries) -> bool {
         let at_once = self.plan.at_once;
         let mut at = self.hosts[slot].apply_at;
@@ -291,8 +294,9 @@ impl World {
             let input = Input::ApplyConfChange(entry);
             let applied = self.call(slot, input, |node| node.apply_conf_change_entry(entry));
             if overtaken {
-                // The node has received a later snapshot, so it returns that snapshot's membership
-                // instead of the membership at this index.
+                // The node has already received a snapshot that is newer than this entry, so
+                // `apply_conf_change_entry` returned the snapshot's membership. That is not the
+                // membership at this entry's index, so do not record it.
                 self.hosts[slot].overtaken = true;
                 self.summary.count("conf_change_overtaken");
             } else if let Some(Ok(applied)) = applied {
@@ -346,7 +350,8 @@ impl World {
         }
         let stored = host.disk().map_or(0, Disk::snapshot_index);
         if stored >= index || host.overtaken {
-            // A received snapshot is about to replace the state and the log.
+            // Take no snapshot: the disk already has one that is at least as new, or a received
+            // snapshot is about to replace the state and the log.
             return;
         }
         let host = &mut self.hosts[slot];
@@ -380,7 +385,7 @@ impl World {
     }
 }
 
-/// What the loop does next.
+/// What a node's application loop does after a step.
 enum Next {
     /// There is nothing to do.
     Rest,

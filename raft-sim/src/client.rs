@@ -1,7 +1,7 @@
 //! The replicated application (some registers and an append-only list) and its clients.
 //!
-//! A client does one operation at a time, at one node. `check::history` checks the results;
-//! `workload` decides when a client acts and at which node.
+//! A simulated client performs one operation at a time, at one node. The module `check::history`
+//! checks the results, and the module `workload` decides when a client acts and at which node.
 
 use bytes::Bytes;
 
@@ -17,7 +17,7 @@ const MACHINE_BYTES: usize = 4 * REGISTERS + 12 + 4 * CLIENTS;
 pub(crate) enum Change {
     /// Writes a value to a register. No value is written twice.
     Write { register: u8, value: u32 },
-    /// Adds to the list.
+    /// Appends a value to the replicated list.
     Append { value: u32 },
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct Command {
 }
 
 impl Command {
-    /// The payload of the entry, with this many bytes of padding.
+    /// Encodes the command as an entry's payload, with `padding` extra bytes.
     pub(crate) fn encode(&self, padding: usize) -> Bytes {
         let (kind, register, value) = match self.change {
             Change::Write { register, value } => (1, register, value),
@@ -72,7 +72,8 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    /// Applies an entry's payload. Returns the command unless it is a duplicate or not a client's.
+    /// Applies an entry's payload. Returns the applied command, or `None` if the payload is a
+    /// duplicate or is not a client command.
     pub(crate) fn apply(&mut self, payload: &[u8]) -> Option<Command> {
         let command = Command::decode(payload)?;
         let done = &mut self.done[usize::from(command.client)];
@@ -126,7 +127,7 @@ impl Machine {
         machine
     }
 
-    /// Two states with equal digests are equal.
+    /// A hash of the state machine. The checks treat two states with equal digests as equal.
     pub(crate) fn digest(&self) -> u64 {
         let mut hash = mix(u64::from(self.list_len), self.list_hash);
         for value in self.registers.iter().chain(&self.done) {
@@ -140,10 +141,11 @@ impl Machine {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Doing {
     Nothing,
-    /// The client waits until its node has applied this write.
+    /// The client has requested a write to a register or the list. It is waiting for its node to
+    /// apply that write.
     Changing(Change),
-    /// The client waits until its node may serve a read of this register, or of the list for
-    /// `None`.
+    /// The client waits until its node may serve a read. `Some` names the register to read, and
+    /// `None` means the replicated list.
     Reading(Option<u8>),
 }
 
@@ -153,12 +155,14 @@ pub(crate) struct Client {
     pub(crate) doing: Doing,
     /// The number of the current operation.
     pub(crate) number: u32,
-    /// The node that serves the operation: its slot and incarnation.
+    /// The node that serves the operation, as (slot, crash count). The slot is the node's position
+    /// in the simulation. The crash count is the node's `Host::life` when the operation began.
     pub(crate) at: (usize, u32),
     pub(crate) since: u64,
     /// How many times the read was requested.
     pub(crate) attempts: u32,
-    /// The length of the list that was known when the operation began.
+    /// The greatest length of the replicated list that any client had observed when this operation
+    /// began.
     pub(crate) list_seen: u32,
 }
 
@@ -167,7 +171,8 @@ impl Client {
         Self { doing: Doing::Nothing, number: 0, at: (0, 0), since: 0, attempts: 0, list_seen: 0 }
     }
 
-    /// The context of a read, which stays the same when the request is repeated.
+    /// Returns the context bytes that identify a client's read request. A retry of the request has
+    /// the same context.
     pub(crate) fn context(client: usize, number: u32) -> Bytes {
         let mut bytes = vec![client as u8];
         bytes.extend_from_slice(&number.to_le_bytes());

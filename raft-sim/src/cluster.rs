@@ -1,5 +1,5 @@
-//! The group in virtual time: one event queue, one thread, and a single place for every call on a
-//! node, where the call is counted, traced, recorded and checked.
+//! The simulated group, which runs in virtual time with one event queue and one thread. Every call
+//! on a node goes through one function, which counts, traces, records and checks the call.
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
@@ -56,7 +56,7 @@ pub(crate) enum Event {
     },
     Client(usize),
     Settle,
-    /// The end of a disk fault that has no end time of its own.
+    /// Ends the faults of a node's disk that do not expire by themselves.
     DiskWorks {
         slot: usize,
     },
@@ -192,7 +192,7 @@ impl World {
         self.push(self.plan.safety_ends, Event::Settle);
     }
 
-    /// Runs to the end, or to the first violation.
+    /// Runs the simulation until it ends or an invariant is violated.
     pub(crate) fn run(&mut self) {
         while self.violation.is_none() && !self.settle.is_done() {
             let Some(Queued { at, event, .. }) = self.queue.pop() else { break };
@@ -215,7 +215,7 @@ impl World {
         self.queue.push(Queued { at: self.now + delay, number: self.queued, event });
     }
 
-    /// Drops all packets that would arrive later than after this delay.
+    /// Drops all packets that would arrive more than `delay` from now.
     pub(crate) fn drop_packets_after(&mut self, delay: u64) {
         let last = self.now + delay;
         self.queue.retain(|queued| queued.at <= last || !matches!(queued.event, Event::Deliver(_)));
@@ -367,7 +367,8 @@ impl World {
     }
 
     pub(crate) fn note(&mut self, verdict: Verdict) {
-        // With hostile peers or unchecked membership changes, only these robustness checks apply.
+        // If the simulation has hostile peers or unvalidated membership changes, safety is not
+        // guaranteed. Only the following robustness checks are then enforced.
         let robust = [
             "no_node_faults",
             "storage_takes_what_ready_says",
@@ -393,8 +394,8 @@ impl World {
         let bytes = wire::encode(message);
         self.hash = mix_bytes(mix(self.hash, to as u64), &bytes);
         let mut fate = self.network.send(slot, to);
-        // Limit the network's capacity, or retransmitted windows would grow the queue without
-        // bound.
+        // Drop the message if the event queue is full. Without this limit, retransmitted appends
+        // would grow the queue without bound.
         if self.queue.len() >= MAX_QUEUED {
             fate = Fate { dropped: true, salt: fate.salt, ..Fate::default() };
             self.summary.count("drowned");

@@ -51,11 +51,12 @@ pub(crate) struct Disk {
     pub(crate) snapshot_busy: Cell<bool>,
     pub(crate) full_until: u64,
     pub(crate) stalled_until: u64,
-    /// An injected bug: when fewer entries overwrite the log's tail, a crash brings the old tail
-    /// back.
+    /// If true, injects a storage bug: when the log's tail is overwritten by fewer entries, a crash
+    /// brings the old tail back.
     pub(crate) keeps_tails: bool,
     tail: Vec<Entry>,
-    /// A real `raftcore-log` with the same contents, if the node reads from one.
+    /// `Some` if the node reads from a real `raftcore-log`. That log has the same contents as this
+    /// simulated disk.
     pub(crate) log: Option<DurableLog>,
 }
 
@@ -65,7 +66,8 @@ pub(crate) struct Lost {
     pub(crate) batches: usize,
 }
 
-/// Omits the contents to keep printing a node fast. A node never changes them anyway.
+/// Prints no contents. A node's `Debug` output includes its disk, and printing the whole log would
+/// be slow. Calls on the node never write to the disk, so this hides no change that they make.
 impl std::fmt::Debug for Disk {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Disk").finish_non_exhaustive()
@@ -73,13 +75,13 @@ impl std::fmt::Debug for Disk {
 }
 
 impl Disk {
-    /// Everything that is stored, as text. `Debug` leaves it out.
+    /// Returns the disk's whole contents as text. The `Debug` output omits the contents.
     pub(crate) fn content(&self) -> String {
         let Self { view, durable, unsynced, saved, conf_state, tail, .. } = self;
         format!("{view:?} {durable:?} {unsynced:?} {saved:?} {conf_state:?} {tail:?}")
     }
 
-    /// The disk of a member of a group that begins with this snapshot.
+    /// Creates the disk for an initial member of a group that starts from `snapshot`.
     pub(crate) fn with_snapshot(snapshot: &Snapshot) -> Self {
         let mut disk = Self::default();
         // An empty disk accepts any snapshot, so this cannot fail.
@@ -88,7 +90,8 @@ impl Disk {
         disk
     }
 
-    /// The disk of a member of a group that begins with these members and an empty log.
+    /// Creates the disk for a member of a group that starts with the membership `conf_state` and an
+    /// empty log.
     pub(crate) fn with_conf_state(conf_state: ConfState) -> Self {
         let log = MemoryStorage::with_conf_state(conf_state);
         Self { view: log.clone(), durable: log, ..Self::default() }
@@ -127,8 +130,9 @@ impl Disk {
         self.crash_keeping(kept)
     }
 
-    /// Crashes the real log too. Returns how many unsynced batches it kept: all or none, because
-    /// one sync writes them together.
+    /// Simulates a power loss in the `raftcore-log` instance that backs this disk, and returns how
+    /// many unsynced batches survived. One sync writes all those batches together, so either all
+    /// survive or none. If the disk is not backed by `raftcore-log`, returns `kept` unchanged.
     fn crash_log(&mut self, kept: usize) -> Result<usize, StorageError> {
         let Some(log) = &mut self.log else { return Ok(kept) };
         log.crash(kept > 0);
@@ -137,7 +141,10 @@ impl Disk {
         }
         let mut everything = self.durable.clone();
         self.unsynced.iter().try_for_each(|batch| put(&mut everything, batch))?;
-        assert!(log.equals(&everything)?, "the log matches neither synced nor written data");
+        assert!(
+            log.equals(&everything)?,
+            "after a crash, the log holds neither just the synced data nor all written data"
+        );
         Ok(self.unsynced.len())
     }
 
@@ -196,7 +203,8 @@ impl Disk {
         compact_to: u64,
     ) -> Result<(), StorageError> {
         if self.log.is_some() {
-            // The log writes all pending batches together with the snapshot.
+            // When the real `raftcore-log` stores a snapshot, it also makes all pending batches
+            // durable. Sync the simulated disk first, so that both have the same durable contents.
             self.sync()?;
         }
         for log in [&mut self.view, &mut self.durable] {
@@ -221,7 +229,8 @@ impl Disk {
         self.durable.last_index().map_or(0, |index| index.0)
     }
 
-    /// The durable state of this index: an entry's term, compacted, or absent.
+    /// Returns what the synced log holds at `index`: an entry's term, a compacted entry, or
+    /// nothing.
     pub(crate) fn durable_term(&self, index: u64) -> Durable {
         match self.durable.term(Index(index)) {
             Ok(term) => Durable::Entry(term.0),
@@ -266,11 +275,12 @@ impl Disk {
         }
     }
 
-    /// Makes the node read from a real `raftcore-log`.
+    /// Backs this simulated disk with a real `raftcore-log`. From now on, writes go to both, and
+    /// the node reads its stored data from the real log.
     pub(crate) fn use_log(&mut self, seed: u64) {
         if self.log.is_none() {
             self.log = DurableLog::of(&self.durable, seed).ok();
-            assert!(self.log.is_some(), "a new log accepts the model");
+            assert!(self.log.is_some(), "could not create a real log from the model's data");
         }
     }
 

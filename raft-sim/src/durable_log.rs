@@ -16,7 +16,8 @@ pub(crate) struct DurableLog {
     storage: GroupStorage,
 }
 
-/// Small files and little memory, so that files change often in a short run.
+/// Opens the log with small files and a small cache, so that it switches files often even in a
+/// short simulation.
 fn open(disk: &SimDisk) -> Result<Folder, raftcore_log::Error> {
     let mut options = Options::default();
     (options.segment_bytes, options.reserve_bytes, options.memory_bytes) = (32_768, 32_768, 4096);
@@ -24,7 +25,7 @@ fn open(disk: &SimDisk) -> Result<Folder, raftcore_log::Error> {
 }
 
 impl DurableLog {
-    /// A log with the contents of the model.
+    /// Creates a real log with the same contents as the in-memory `model`.
     pub(crate) fn of(model: &MemoryStorage, seed: u64) -> Result<Self, StorageError> {
         let disk = SimDisk::new(seed);
         let members = model.snapshot()?.conf_state;

@@ -1,4 +1,4 @@
-//! Executes the actions of a plan: faults of machines, disks and the network, and an operator's
+//! Executes the actions of a simulation's plan: machine, disk and network faults, and operator
 //! requests.
 
 use raftcore::{Error, Node, NodeId};

@@ -13,7 +13,9 @@ use crate::workload::draw_change;
 pub(crate) fn invalid(message: &Message, random: &mut Random) -> Vec<u8> {
     let mut flat = schema::Message::from(message);
     let has_no_term = matches!(message.body, Body::Propose(_) | Body::ReadIndex { .. });
-    // These messages may be forwarded, so their sender can equal their receiver.
+    // One way to make a message invalid is to set `from` equal to `to`. That does not work for a
+    // forwarded proposal, read request or transfer request, which may validly have the same sender
+    // and receiver.
     let is_forwarded = has_no_term || matches!(message.body, Body::TransferLeader);
     match random.below(6) {
         // Unknown message kinds, and local kinds that are never sent over the network.
@@ -84,7 +86,8 @@ fn alter(flat: &mut schema::Message, random: &mut Random) {
     }
 }
 
-/// An entry that follows the message's entries. Its kind need not match its data.
+/// Forges an entry whose index follows the last entry in the message `flat`. The entry's kind is
+/// random, and need not match its data.
 fn next_entry(flat: &schema::Message, random: &mut Random) -> schema::Entry {
     let data = match random.below(3) {
         0 => wire::encode_conf_change(&draw_change(random, &Membership::default())).1,
@@ -140,7 +143,7 @@ impl Fields {
     }
 }
 
-/// The tags are those of `raft-core/proto/raft.proto`.
+/// Encodes a message as protobuf, with the field tags of `raft-core/proto/raft.proto`.
 fn encode(flat: &schema::Message) -> Vec<u8> {
     let mut fields = Fields::default().number(1, flat.kind as u64);
     fields = fields.number(2, flat.to).number(3, flat.from).number(4, flat.term);
@@ -176,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn unchanged_message_is_encoded_as_the_core_encodes_it() {
+    fn the_forging_encoder_round_trips_an_unmodified_message() {
         let position = Position { term: Term(2), index: Index(300) };
         let entry =
             Entry { term: Term(3), index: Index(301), data: "x".into(), ..Entry::default() };

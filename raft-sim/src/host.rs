@@ -38,22 +38,24 @@ pub(crate) enum AppendStage {
     Reply(usize),
 }
 
-/// A member's slot in the simulation: its node, running or not, and its disk.
+/// One simulated machine: a member's node, which may be running or down, and its disk.
 pub(crate) struct Host {
     pub(crate) slot: usize,
     pub(crate) id: NodeId,
     pub(crate) config: Config,
     pub(crate) period: u64,
     pub(crate) random: Random,
-    /// The incarnation: how many times the node has started.
+    /// How many times the node has crashed. It distinguishes the node's events from those before a
+    /// restart.
     pub(crate) life: u32,
     pub(crate) node: Option<Node<Disk>>,
     /// The disk while the node is down. `None` before its first start.
     pub(crate) disk: Option<Disk>,
-    /// Whether the node is a founding member of the group.
+    /// Whether the node is one of the group's initial members.
     pub(crate) founds: bool,
     pub(crate) paused_until: u64,
-    /// The time at which the node was last restarted to rejoin after its removal.
+    /// A removed node can be added to the group again. This is the time of the latest proposal to
+    /// do so.
     pub(crate) back_since: u64,
     /// The number of ticks since the node's last start.
     pub(crate) ticks: u64,
@@ -63,8 +65,10 @@ pub(crate) struct Host {
     pub(crate) applied: u64,
     pub(crate) conf_state: ConfState,
     pub(crate) last_snapshot: u64,
-    /// Whether a membership change was skipped because a later snapshot is pending. The state is
-    /// incomplete until that snapshot is restored.
+    /// Whether `conf_state` is out of date until the application restores a received snapshot. The
+    /// node can receive a snapshot while an older membership change still waits to be applied.
+    /// Applying that change then returns the snapshot's membership, not the one at the change's
+    /// index. The application cannot record it, and must not save its state meanwhile.
     pub(crate) overtaken: bool,
     pub(crate) stage: Stage,
     pub(crate) ready: Option<Ready>,
@@ -76,7 +80,8 @@ pub(crate) struct Host {
     pub(crate) append_queued: bool,
     pub(crate) apply_work: VecDeque<StorageApply>,
     pub(crate) apply_queued: bool,
-    /// Reads that wait until their index is applied.
+    /// The reads that wait for this node to apply their read index, as (read index, client, request
+    /// number).
     pub(crate) waiting_reads: Vec<(u64, usize, u32)>,
 }
 
@@ -135,7 +140,9 @@ impl Host {
         self.status.as_ref().is_some_and(|s| s.soft_state.role == raftcore::RoleKind::Leader)
     }
 
-    /// The names of the steps that a crash would interrupt now, for the coverage counters.
+    /// Names the work that a crash would interrupt now, such as "crash_before_sync". The Ready
+    /// loop, the append thread and the apply thread each give at most one name. The simulation
+    /// counts these names, to show which crash points it has exercised.
     fn interrupted(&self) -> impl Iterator<Item = &'static str> + use<> {
         let in_loop = match self.stage {
             Stage::Idle => None,
@@ -231,8 +238,9 @@ impl World {
         }
         host.config.applied = Index(applied);
         host.config.seed = host.random.next();
-        // If the stored membership has no index, the node compares it with the changes in the log.
-        // That works only if all changes in the log took effect.
+        // If `membership_index` is not set, the node derives it by comparing the stored membership
+        // with the membership changes in the log. That works only if every such change took effect.
+        // So set `membership_index` whenever a change may have been rejected or skipped.
         let all_took_effect = self.plan.changes == Changes::ByCore && !self.plan.hostile;
         let names_index = !all_took_effect || host.config.seed.is_multiple_of(2);
         host.config.membership_index = names_index.then_some(Index(applied));
@@ -285,8 +293,8 @@ impl World {
         self.invariants.membership.on_state(id, applied, &membership)
     }
 
-    /// The disk of a node's first start: it may have the group's first snapshot, or the list of the
-    /// founders.
+    /// Creates the disk for a node's first start. Depending on the plan, the disk is empty, or has
+    /// the group's initial snapshot or the list of initial members.
     fn first_disk(&self, slot: usize) -> Disk {
         let founds = self.hosts[slot].founds;
         match self.plan.founding {
@@ -312,7 +320,7 @@ impl World {
     }
 }
 
-/// The list of founders, the same for each of them.
+/// Returns the list of the group's initial members. Every initial member uses the same list.
 pub(crate) fn founders(count: usize) -> Vec<Peer> {
     let id = |slot: usize| NodeId::new(slot as u64 + 1);
     (0..count).filter_map(id).map(|id| Peer { id, context: bytes::Bytes::new() }).collect()

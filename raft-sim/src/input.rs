@@ -1,9 +1,10 @@
-//! A call on a node, as a value.
+//! A value that describes one API call on a Raft node.
 
 use bytes::Bytes;
 use raftcore::{AnyConfChange, Entry, Message, NodeId, describe};
 
-/// A call on a node, for the trace, the recorded schedule and the invariant checks.
+/// Describes one API call on a Raft node. Used for tracing, for recording a simulation run, and by
+/// the invariant checks.
 #[derive(Clone, Copy, Debug)]
 pub enum Input<'a> {
     /// A call of `tick`.
@@ -30,7 +31,7 @@ pub enum Input<'a> {
     Campaign,
     /// A call of `ready`.
     Ready,
-    /// `ready` after an `advance` that failed.
+    /// A repeated call of `ready`, after `advance` has failed.
     ReadyAgain,
     /// A call of `apply_conf_change_entry`.
     ApplyConfChange(&'a Entry),
@@ -38,7 +39,7 @@ pub enum Input<'a> {
     Advance,
     /// `storage_response` with a response of the append thread.
     Appended,
-    /// `storage_response` with the response of the apply thread.
+    /// A call of `storage_response` that tells the node that the apply thread has applied entries.
     Applied,
 }
 

@@ -1,14 +1,16 @@
 //! Whole clusters of raftcore nodes in one thread, for tests.
 //!
-//! [`scenario`] plays text files: commands to a cluster, each followed by the expected output. They
-//! show that the core decides as etcd's raft does. The crate uses only raft-core's public API.
+//! [`scenario`] runs text files that contain commands to a cluster, each followed by the expected
+//! output. These scenarios show that the core makes the same decisions as etcd's raft. The crate
+//! uses only raft-core's public API.
 //!
-//! [`run`] runs a seed: a group in virtual time, under faults of machines, disks and the network,
-//! with every invariant checked after every step (`check`). `swarm` generates a seed's
-//! configuration and faults, and `cluster` has the clock and the event queue. `host` and `app` are
-//! a node with its application. `faults`, `noise` and `workload` inject faults, invalid input and
-//! load, and `settle` is the fault-free phase in which the group must recover. [`Referee`] offers
-//! only the invariant checks, for nodes that another program drives.
+//! [`run`] simulates a group for one random seed, in virtual time and under machine, disk and
+//! network faults. The module `check` checks every invariant after every step. The module `swarm`
+//! generates a seed's configuration and faults, and `cluster` contains the clock and the event
+//! queue. The modules `host` and `app` simulate a node with its application. The module `faults`
+//! injects faults, `noise` sends invalid input, and `workload` generates client load. The module
+//! `settle` runs the final fault-free phase, in which the group must recover. To apply only the
+//! invariant checks to nodes that another program drives, use [`Referee`].
 
 mod app;
 mod check;

@@ -1,8 +1,9 @@
 //! The simulated network: what happens to a message between two nodes.
 //!
-//! This module only decides; `cluster` queues the events. The random choices for a message depend
-//! only on the seed and on the number of earlier messages on the same link. So omitting a fault
-//! changes little elsewhere, which the minimiser relies on.
+//! This module only decides whether and when a message arrives; `cluster` queues the delivery
+//! events. The random choices for a message depend only on the seed and on the number of earlier
+//! messages on the same link. So omitting one fault changes little else in the simulation. The
+//! minimiser of failing runs relies on this stability.
 
 use crate::random::{Random, mix};
 
@@ -27,12 +28,13 @@ pub(crate) struct Conditions {
 /// The network's decision about one message: lost, delivered or duplicated.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Fate {
-    /// The delays of up to two delivered copies.
+    /// The delay of each delivery of the message. A lost message has no delivery, and a duplicated
+    /// message has two.
     pub(crate) copies: [Option<u64>; 2],
     pub(crate) corrupted: bool,
     pub(crate) dropped: bool,
     pub(crate) late: bool,
-    /// A random number for further decisions about this message.
+    /// A random number that seeds further decisions about the message, such as how to corrupt it.
     pub(crate) salt: u64,
 }
 
@@ -40,7 +42,7 @@ pub(crate) struct Fate {
 #[derive(Clone, Debug)]
 pub(crate) struct Network {
     seed: u64,
-    /// Whether this link is cut.
+    /// Whether each link is cut, indexed by sender and then by receiver.
     cut: [[bool; SLOTS]; SLOTS],
     sent: [[u64; SLOTS]; SLOTS],
     pub(crate) conditions: Conditions,
@@ -52,7 +54,7 @@ impl Network {
         Self { seed, cut: Default::default(), sent: Default::default(), conditions }
     }
 
-    /// Decides the loss, delay and duplication of the next message on this link.
+    /// Decides the loss, delay and duplication of the next message on the link from `from` to `to`.
     pub(crate) fn send(&mut self, from: usize, to: usize) -> Fate {
         let count = &mut self.sent[from][to];
         *count += 1;
@@ -81,7 +83,8 @@ impl Network {
         fate
     }
 
-    /// Whether this link is cut. A cut also drops the messages that are in flight.
+    /// Whether the link from `from` to `to` is cut. A cut also drops the messages that are in
+    /// flight.
     pub(crate) const fn is_cut(&self, from: usize, to: usize) -> bool {
         self.cut[from][to]
     }
@@ -140,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bridge_reaches_both_sides_and_a_ring_only_neighbours() {
+    fn bridge_node_reaches_both_sides_and_ring_nodes_reach_only_neighbours() {
         let mut network = quiet();
         network.bridge(0b00011, 4);
         assert!(network.is_cut(0, 2) && network.is_cut(3, 1));

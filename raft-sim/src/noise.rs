@@ -1,5 +1,5 @@
 //! Injects noise between a node's real messages: corrupted bytes, invalid and forged messages, and
-//! spurious calls about members.
+//! spurious API calls such as `report_unreachable`.
 
 use bytes::Bytes;
 use raftcore::{Error, Message, Node, SnapshotStatus, wire};
@@ -11,18 +11,21 @@ use crate::input::Input;
 use crate::network::SLOTS;
 use crate::random::Random;
 
-/// The probabilities, per mille, of each kind of noise before a message.
+/// The probabilities, per mille, that the simulator injects an invalid message, a forged message or
+/// a stray API call before it delivers a message.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Noise {
     pub(crate) invalid: u64,
-    /// Used only with hostile peers, because Raft's invariants cannot hold with a fake leader.
+    /// The probability of a forged message. Used only in simulations with hostile peers, because
+    /// Raft's invariants cannot hold with a fake leader.
     pub(crate) forged: u64,
     pub(crate) stray_calls: u64,
 }
 
 impl World {
-    /// Delivers a corrupted message. If it still decodes, it is dropped, as a transport with
-    /// checksums would do, unless the peers are hostile.
+    /// Corrupts a message and delivers it. A corrupted message that still decodes is dropped, as a
+    /// transport with checksums would drop it. Simulations with hostile peers deliver even such a
+    /// message.
     pub(crate) fn deliver_corrupted(&mut self, to: usize, bytes: &Bytes, salt: u64) {
         let mut random = Random::new(salt);
         let mut changed = bytes.to_vec();
@@ -42,7 +45,8 @@ impl World {
         self.deliver_bytes(to, &changed);
     }
 
-    /// Injects noise before this message, unless the fault phase has ended.
+    /// May inject noise, such as an invalid message, before `message` is delivered. Does nothing
+    /// after the simulation's fault phase has ended.
     pub(crate) fn make_noise(&mut self, to: usize, message: &Message, salt: u64) {
         if self.settle.has_begun() {
             return;

@@ -37,7 +37,7 @@ impl Random {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
-    /// Returns true with this probability, per mille.
+    /// Returns true with a probability of `per_mille` in 1000.
     pub(crate) fn chance(&mut self, per_mille: u64) -> bool {
         per_mille > 0 && self.below(1000) < per_mille
     }

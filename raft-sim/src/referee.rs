@@ -1,8 +1,8 @@
-//! The invariant checks for a group that another program drives: the same rules as in the
-//! simulator, for the clusters of the Python package's `raftcore.testing`.
+//! The simulator's invariant checks, for a group that is driven from outside the simulator. The
+//! Python package's `raftcore.testing` uses these checks for its test clusters.
 //!
-//! The program reports each call on a node, each Ready and each outgoing message, and passes a
-//! node's disk contents after each change.
+//! The code that drives the group reports each call on a node, each Ready and each outgoing message
+//! to the `Referee`. It also passes a node's disk contents after each change.
 
 use raftcore::{
     ConfState, Config, Entry, Error, Index, Membership, MemoryStorage, Message, Node, NodeId,
@@ -17,8 +17,8 @@ use crate::network::SLOTS;
 use crate::observe::{Step, check_invariants, check_ready, check_release};
 use crate::random::{Random, mix_bytes};
 
-/// The invariant checks of one group, with members 1 to [`Referee::MEMBERS`] at most. A node that
-/// was never started is not checked.
+/// The invariant checks of one group. Member ids must be between 1 and [`Referee::MEMBERS`]. A node
+/// that was never started is not checked.
 pub struct Referee {
     invariants: Invariants,
     hosts: Vec<Host>,
@@ -29,8 +29,8 @@ impl Referee {
     /// The highest id that a member can have.
     pub const MEMBERS: u64 = SLOTS as u64;
 
-    /// Creates the checks for a group with these initial members, an empty log, and this initial
-    /// state.
+    /// Creates the invariant checks for a group with an empty log, the initial members `members`,
+    /// and the initial state machine state `state`.
     ///
     /// # Errors
     /// Fails if there are no members, or too many.
@@ -41,7 +41,8 @@ impl Referee {
         let mut invariants = Invariants::default();
         invariants.log.found(Position::default(), digest(state));
         invariants.membership.found(0, first, 0);
-        // The seeds are irrelevant: they only drive simulated faults, and there are none here.
+        // The random seeds (0) do not matter: they only drive simulated faults, and the referee
+        // injects none.
         let config = |slot: usize| Config::new(slot as u64 + 1, 0);
         let host = |slot: usize| Host::new(slot, config(slot), 0, Random::new(0));
         Ok(Self { invariants, hosts: (0..SLOTS).map(host).collect(), steps: 0 })
@@ -50,7 +51,7 @@ impl Referee {
     /// Checks a node that was created from this disk, with the log applied up to `applied`.
     ///
     /// # Errors
-    /// Returns the invariant that was violated.
+    /// Returns a `Violation` if the started node breaks an invariant.
     pub fn on_start<S: Storage>(
         &mut self,
         config: &Config,
@@ -62,7 +63,8 @@ impl Referee {
         let (id, status) = (node.id(), node.status());
         check_members(&status.membership)?;
         let host = &mut self.hosts[slot];
-        // Compare with the last reported disk: nothing may have been lost since then.
+        // `known` is the last state of the node's disk that was reported before this start. The
+        // checks below compare the restarted node with it, to detect lost data.
         let known = host.disk.replace(Disk::with_log(disk));
         host.config = config.clone();
         host.ticks = 0;
@@ -78,7 +80,10 @@ impl Referee {
             durability::on_restart(id, &known.durable_hard_state(), &node.hard_state())?;
             let (had, has) = (known.durable_last(), node.last_position().index.0);
             ensure(has >= had, "restart_keeps_the_log", || {
-                format!("node {id} had stored up to {had} but started with {has}")
+                format!(
+                    "node {id} had stored entries up to {had}, but restarted with entries only \
+                     up to {has}"
+                )
             })?;
         }
         // A joining member has no configuration yet.
@@ -91,7 +96,7 @@ impl Referee {
     /// Checks a call on a node.
     ///
     /// # Errors
-    /// Returns the invariant that was violated.
+    /// Returns a `Violation` if the call breaks an invariant.
     pub fn on_call<S: Storage>(
         &mut self,
         node: &Node<S>,
@@ -120,7 +125,7 @@ impl Referee {
     /// Checks a Ready that a node returned.
     ///
     /// # Errors
-    /// Returns the invariant that was violated.
+    /// Returns a `Violation` if the Ready breaks an invariant.
     pub fn on_ready(&mut self, id: NodeId, ready: &Ready) -> Result<(), Violation> {
         let Some(slot) = self.slot(id) else { return Ok(()) };
         let host = &self.hosts[slot];
@@ -135,7 +140,7 @@ impl Referee {
     /// Checks and records the synced contents of a node's disk.
     ///
     /// # Errors
-    /// Returns the invariant that was violated.
+    /// Returns a `Violation` if the disk contents break an invariant.
     pub fn on_stored(&mut self, id: NodeId, disk: &MemoryStorage) -> Result<(), Violation> {
         let Some(slot) = self.slot(id) else { return Ok(()) };
         let before = self.hosts[slot].disk.replace(Disk::with_log(disk));
@@ -146,7 +151,7 @@ impl Referee {
     /// Checks a message that this node sends.
     ///
     /// # Errors
-    /// Returns the invariant that was violated.
+    /// Returns a `Violation` if sending the message breaks an invariant.
     pub fn on_release(&mut self, id: NodeId, message: &Message) -> Result<(), Violation> {
         let Some(slot) = self.slot(id) else { return Ok(()) };
         check_release(&mut self.invariants, &self.hosts[slot], message, digest)
@@ -155,7 +160,7 @@ impl Referee {
     /// Checks an applied entry. `state` is the state machine's state afterwards.
     ///
     /// # Errors
-    /// Returns the invariant that was violated.
+    /// Returns a `Violation` if the entry or the resulting state breaks an invariant.
     pub fn on_applied(&mut self, id: NodeId, entry: &Entry, state: &[u8]) -> Result<(), Violation> {
         let Some(slot) = self.slot(id) else { return Ok(()) };
         self.invariants.log.on_apply(slot, entry, digest(state))?;
@@ -165,10 +170,10 @@ impl Referee {
         has.map_or(Ok(()), |has| durability::on_apply(id, entry, has))
     }
 
-    /// Checks a node's membership after the entry at this index.
+    /// Checks a node's membership after the node has applied the entry at `index`.
     ///
     /// # Errors
-    /// Returns the invariant that was violated.
+    /// Returns a `Violation` if the membership breaks an invariant.
     pub fn on_members(
         &mut self,
         id: NodeId,
@@ -181,7 +186,7 @@ impl Referee {
     /// Checks a restored snapshot. `state` is the state machine's state afterwards.
     ///
     /// # Errors
-    /// Returns the invariant that was violated.
+    /// Returns a `Violation` if the restored snapshot breaks an invariant.
     pub fn on_restored(
         &mut self,
         id: NodeId,
@@ -207,7 +212,7 @@ impl Referee {
     }
 }
 
-/// Equal states have equal digests.
+/// Hashes a state machine's state. Equal states have equal digests.
 fn digest(state: &[u8]) -> u64 {
     mix_bytes(0, state)
 }
@@ -223,7 +228,7 @@ fn check_members(members: &Membership) -> Verdict {
 
 fn stranger(id: u64) -> Violation {
     let detail = format!(
-        "there is a member {id}; the highest id that can be checked is {}",
+        "member id {id} is too high; the highest id that can be checked is {}",
         Referee::MEMBERS
     );
     Violation { check: "members_can_be_checked", detail }
@@ -306,7 +311,9 @@ mod tests {
         referee.on_call(&one, &Input::Tick, None).unwrap();
         let mut other = node(&disk);
         other.campaign().unwrap();
-        // Report a rejected message for a step in which the node actually campaigned.
+        // A refused malformed message must not change the node's state. To fake such a change,
+        // report the refusal from node `one`, but show the referee the node `other`, which has
+        // started a campaign. The referee must report a violation.
         let error = one.step_encoded(&b"nonsense"[..]).unwrap_err();
         let verdict = referee.on_call(&other, &Input::Bytes(b"nonsense"), Some(&error));
         assert_objects(verdict, "refused_changes_nothing");
@@ -315,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn members_above_the_limit_are_refused() {
+    fn the_referee_refuses_member_ids_that_are_too_high() {
         let name = "members_can_be_checked";
         assert_objects(Referee::new(&members([1, 8]), b"").map(drop), name);
         let disk = MemoryStorage::with_conf_state(members([1, 9]));

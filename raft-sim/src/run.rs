@@ -1,4 +1,4 @@
-//! Runs one seed, and reports a failure.
+//! Runs the simulation for one seed, and reports any invariant violation.
 
 use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -8,33 +8,35 @@ use crate::cluster::World;
 use crate::summary::Summary;
 use crate::swarm::{Overrides, Plan};
 
-/// How to run a seed.
+/// Options for one simulation run.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Settings that the caller sets instead of leaving them to the seed.
+    /// Settings that the caller sets explicitly. All other settings are derived from the seed.
     pub overrides: Overrides,
-    /// The indexes of the plan's actions to execute; `None` means all.
+    /// The indexes of the planned actions (faults and operator requests) to execute; `None` means
+    /// all.
     pub keep: Option<Vec<usize>>,
     /// The kinds of action to execute; `None` means all.
     pub only: Option<Vec<String>>,
     /// Print a trace.
     pub traces: bool,
-    /// Record a schedule.
+    /// Record a schedule: all inputs of the nodes, for later replay.
     pub records: bool,
 }
 
-/// The result of a run.
+/// The result of a simulation run.
 #[derive(Clone, Debug)]
 pub struct Outcome {
     /// The first violation, if there was one.
     pub violation: Option<Violation>,
-    /// The hash over everything that happened: the same for the same seed, in every build.
+    /// A hash of everything that happened in the simulation. A given seed produces the same hash in
+    /// every build.
     pub hash: u64,
-    /// The coverage counters of the run.
+    /// Counts of the events and faults that occurred in the simulation run.
     pub summary: Summary,
-    /// The number of actions in the plan.
+    /// The number of actions (faults and operator requests) planned for this seed.
     pub actions: usize,
-    /// The recorded schedule, if it was requested.
+    /// The recorded schedule (all inputs of the nodes), if `Options::records` was set.
     pub recorded: Option<String>,
 }
 
@@ -43,14 +45,15 @@ thread_local! {
     static LAST_PANIC: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
-/// Silences panics inside a run: they are reported as violations. For programs that run many seeds.
+/// Installs a hook that silences all panics of the process. A panic inside a simulation run is
+/// still reported, as a violation. Intended for programs that run many seeds.
 pub fn catch_panics() {
     std::panic::set_hook(Box::new(|info| {
         LAST_PANIC.with(|last| *last.borrow_mut() = info.to_string().replace('\n', " "));
     }));
 }
 
-/// Runs a seed.
+/// Runs the simulation for one seed.
 #[must_use]
 pub fn run(seed: u64, options: &Options) -> Outcome {
     let mut plan = Plan::of(seed, &options.overrides);
@@ -86,7 +89,7 @@ pub fn run(seed: u64, options: &Options) -> Outcome {
     })
 }
 
-/// Reports a panic as a violation.
+/// Runs `act`, and converts a panic in it to a `Violation`.
 fn without_panic<T>(act: impl FnOnce() -> T) -> Result<T, Violation> {
     catch_unwind(AssertUnwindSafe(act)).map_err(|_| {
         let detail = LAST_PANIC.with(|last| last.borrow().clone());
@@ -94,8 +97,9 @@ fn without_panic<T>(act: impl FnOnce() -> T) -> Result<T, Violation> {
     })
 }
 
-/// Searches for a small set of actions that still violates the same invariant, by omitting smaller
-/// and smaller parts of the list (delta debugging).
+/// Minimises a failing simulation run: searches for a small subset of its actions that still
+/// violates the same invariant. Omits smaller and smaller parts of the action list (delta
+/// debugging).
 #[must_use]
 pub fn minimise(
     seed: u64,

@@ -1,4 +1,5 @@
-//! Injected bugs of the application, which the checks must detect.
+//! Bugs that can be injected into the simulated application, and that the invariant checks must
+//! detect.
 
 /// An injected bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -16,7 +17,8 @@ pub enum Sabotage {
     ApplyTwice,
     /// Sends vote requests before the term and the candidate's own vote are on the disk.
     HastyVotes,
-    /// Overwrites entries without truncating the rest of the log, which reappears after a crash.
+    /// Overwrites entries without truncating the rest of the log, so that stale entries reappear
+    /// after a crash.
     KeepTails,
 }
 

@@ -1,5 +1,5 @@
-//! The second phase of a run: the faults end, all nodes start, and the group must reach the
-//! liveness goals.
+//! The second phase of a simulation run: fault injection ends, all nodes start, and the group must
+//! reach the liveness goals, such as electing a leader.
 
 use bytes::Bytes;
 use raftcore::{ConfChangeV2, NodeId};
@@ -10,18 +10,20 @@ use crate::input::Input;
 use crate::network::{Conditions, SLOTS};
 use crate::swarm::TICK;
 
-/// The state of the second phase.
+/// The state of the simulation's second phase, which checks liveness after fault injection has
+/// ended.
 #[derive(Debug, Default)]
 pub(crate) struct Settle {
     begun: bool,
     done: bool,
     liveness: Liveness,
-    /// The leader and index of the last probe that was proposed.
+    /// The leader's slot and the log index of the latest probe entry. The liveness check proposes a
+    /// probe entry to verify that all members apply it.
     probe: Option<(usize, u64)>,
     asked: u64,
     answered: [bool; SLOTS],
     transfer_to: Option<NodeId>,
-    /// Whether all nodes with a disk were started, members or not.
+    /// Whether all nodes that have a disk were started, including nodes that are not members.
     is_everybody_up: bool,
 }
 
@@ -34,7 +36,8 @@ impl Settle {
         self.done
     }
 
-    /// Records that this node has answered a read of the second phase.
+    /// Called when the node at `slot` has answered a read. Records the answer only if the read came
+    /// from the liveness check.
     pub(crate) fn on_read(&mut self, slot: usize, context: &[u8]) {
         if context.first() == Some(&0xfe) {
             self.answered[slot] = true;
@@ -43,7 +46,7 @@ impl Settle {
 }
 
 impl World {
-    /// Checks the progress of the group, every half of an election timeout.
+    /// Checks the group's progress towards the liveness goals. Runs twice per election timeout.
     pub(crate) fn on_settle(&mut self) {
         let election = self.plan.election_ticks * TICK;
         if !self.plan.is_checked {
@@ -56,7 +59,8 @@ impl World {
         }
         self.manage_members();
         if let Some(leader) = self.leader() {
-            // New members need a snapshot that contains them.
+            // Take a new snapshot on the leader, because a new member needs a snapshot whose
+            // membership includes it.
             self.compact(leader, 1000);
         }
         let is_reached = match self.settle.liveness.goal {
@@ -73,8 +77,9 @@ impl World {
         self.settle.done = liveness.goal == Goal::Done;
         self.settle.liveness = liveness;
         if verdict.is_err() && !std::mem::replace(&mut self.settle.is_everybody_up, true) {
-            // A removed node that was stopped may be the only one that knows that its removal is
-            // committed.
+            // The group may be stuck waiting for a node that stopped after its removal, if no other
+            // node knows that the removal is committed. So start all stopped nodes and try again
+            // before reporting a liveness failure.
             if self.start_everybody() {
                 return self.settle.liveness.begin(now);
             }
@@ -82,7 +87,8 @@ impl World {
         self.note(verdict);
     }
 
-    /// Starts all nodes that have a disk, members or not. Returns whether one was down.
+    /// Starts all nodes that have a disk, including non-members. Returns whether any of them was
+    /// down.
     fn start_everybody(&mut self) -> bool {
         let down = |slot: &usize| !self.hosts[*slot].is_up() && self.hosts[*slot].disk().is_some();
         let slots: Vec<usize> = (0..SLOTS).filter(down).collect();
@@ -94,7 +100,8 @@ impl World {
         self.trace_line(|| "* faults end".into());
         self.settle.begun = true;
         self.settle.liveness.begin(self.now);
-        // Remove the delays too: an overloaded thread would never catch up.
+        // Minimise the simulated application's delays. With longer delays, one of its threads could
+        // stay overloaded and never catch up.
         (self.plan.at_once, self.plan.pause) = (1000, 10);
         self.network.heal();
         self.network.conditions = Conditions { delay: 10, jitter: 20, ..Conditions::default() };
@@ -132,7 +139,8 @@ impl World {
         }
     }
 
-    /// A leader that all members follow, and that has committed an entry of its term.
+    /// Returns the leader's slot if all members follow that leader and it has committed an entry of
+    /// its term.
     fn stable_leader(&self) -> Option<usize> {
         let slot = self.leader()?;
         let status = self.hosts[slot].status.as_ref()?;

@@ -1,9 +1,10 @@
-//! Counters that show what a run covered.
+//! Counters of the events and faults that occurred in a simulation run.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Rare events. They are printed even with a count of zero, so that missing coverage is noticed.
+/// The names of rare events. Their counts are printed even when zero, so that an event that the
+/// simulation never triggers is noticed.
 const RARE: [&str; 17] = [
     "conf_change_overtaken",
     "crash_before_advance",
@@ -24,7 +25,7 @@ const RARE: [&str; 17] = [
     "write_on_a_full_disk",
 ];
 
-/// Counters of one run or of many.
+/// The counters of one simulation run, or their sums over many runs.
 #[derive(Clone, Debug, Default)]
 pub struct Summary {
     /// How many seeds were run.
@@ -66,7 +67,7 @@ impl Summary {
         find(&self.branches).or_else(|| find(&self.faults)).unwrap_or_default()
     }
 
-    /// Adds the counters of another run.
+    /// Adds the counters of another simulation run.
     pub fn add(&mut self, other: &Self) {
         self.seeds += other.seeds;
         self.steps += other.steps;

@@ -1,8 +1,10 @@
-//! The plan of a seed: the group, its configuration, the network's quality and the list of faults.
+//! The simulation plan that a seed generates: the group, its configuration, the network's quality
+//! and the list of faults.
 //!
-//! This is swarm testing: each seed enables a random subset of the features with random weights, so
-//! that no feature masks the effects of another. The actions are generated before the run, so that
-//! the minimiser can omit some of them.
+//! The simulator uses swarm testing: each seed enables a random subset of the features with random
+//! weights, so that no feature masks the effects of another. All actions (faults and operator
+//! requests) are generated before the simulation starts, so that the minimiser of failing runs can
+//! omit some of them.
 
 use std::fmt;
 
@@ -13,20 +15,23 @@ use crate::noise::Noise;
 use crate::random::Random;
 use crate::sabotage::Sabotage;
 
-/// Units of virtual time in a tick of a normal clock.
+/// The number of virtual time units in one tick of a clock that runs at normal speed.
 pub(crate) const TICK: u64 = 1000;
 
-/// The random stream that chooses how the group is founded. This value leaves the plans of the
-/// regression seeds unchanged.
+/// The id of the random stream that chooses how the group gets its initial membership. The value
+/// was picked so that the seeds in `REGRESSIONS` still generate the plans that reproduce their
+/// bugs.
 const FOUNDING_STREAM: u64 = 3705;
-/// The random stream for noise. This value also leaves the regression seeds unchanged.
+/// The id of the random stream for noise (invalid messages and spurious calls). Do not change it:
+/// the seeds in `REGRESSIONS` reproduce their bugs with this value.
 const NOISE_STREAM: u64 = 11;
 
-/// The node that an action targets. It is resolved when the action is executed.
+/// Selects the node that a fault or operator request targets. The actual node is determined when
+/// the action is executed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Who {
     Leader,
-    /// The running node at this index, modulo the number of running nodes.
+    /// Selects one of the running nodes. Its index among them is this number modulo their count.
     Running(u64),
 }
 
@@ -87,33 +92,36 @@ impl Action {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Founding {
     Bootstrap,
-    /// From a snapshot at this index.
+    /// The initial membership comes from a snapshot at this index.
     Snapshot(u64),
-    /// The founders' storages contain the list of founders.
+    /// Each founder (initial member) starts with the initial membership already in its storage.
     StoredList,
-    /// All storages contain the list of founders, including the storages of later members.
+    /// Every node starts with the initial membership in its storage, including nodes that join
+    /// later.
     StoredListEverywhere,
-    /// The founders' storages contain the list, and they also call `bootstrap` with the first
-    /// founder.
+    /// Each founder (initial member) starts with the initial membership in its storage, and also
+    /// calls `bootstrap` with only the first founder as a peer.
     StoredListAndBootstrap,
-    /// Each founder applies a change for each founder when it starts.
+    /// At startup, each founder (initial member) builds the initial membership by applying a list
+    /// of membership changes, one for each founder.
     AppliedList,
 }
 
-/// Who ensures that only one membership change is in progress (paper, section 6).
+/// Which component ensures that only one membership change is in progress (Raft paper, section 6).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Changes {
     /// The core validates membership changes.
     ByCore,
-    /// The application does, because some nodes have the core's validation off: it proposes a
-    /// change only at a leader that has applied its whole log.
+    /// The application validates membership changes, because some nodes have the core's validation
+    /// turned off. The application proposes a change only on a leader that has applied its whole
+    /// log.
     ByApplication,
-    /// Changes are not validated. A term can then have two leaders, which breaks most other
-    /// invariants.
+    /// Membership changes are not validated. A term can then have two leaders, and most of the
+    /// simulator's invariants can be violated as a result.
     Unchecked,
 }
 
-/// Everything that determines a run.
+/// All parameters of a simulation run, derived from its seed.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     pub(crate) seed: u64,
@@ -126,8 +134,8 @@ pub(crate) struct Plan {
     /// Whether the application stores its state separately from the log.
     pub(crate) keeps_state: bool,
     pub(crate) conditions: Conditions,
-    /// The probability, per mille, that the application's next loop step follows immediately, and
-    /// the maximum delay otherwise.
+    /// The probability, per mille, that the application runs the next step of its loop without
+    /// delay. Otherwise the step is delayed by at most `pause`.
     pub(crate) at_once: u64,
     pub(crate) pause: u64,
     pub(crate) clients: usize,
@@ -146,28 +154,29 @@ pub(crate) struct Plan {
     pub(crate) actions: Vec<(u64, Action)>,
     pub(crate) safety_ends: u64,
     pub(crate) sabotage: Sabotage,
-    /// Whether the nodes read from a real `raftcore-log`.
+    /// Whether each node's storage is a real `raftcore-log`, rather than only the simulated disk.
     pub(crate) uses_log: bool,
     /// Whether the application calls `report_snapshot` after sending a snapshot.
     pub(crate) reports_snapshots: bool,
 }
 
-/// Settings of a plan that the caller sets instead of leaving them to the seed.
+/// Simulation settings that the caller fixes. Without an override, the seed determines a setting.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Overrides {
     /// Use lease reads, with clock rates that differ by at most this percentage.
     pub leases: Option<u64>,
-    /// How long faults last, in election timeouts.
+    /// The length of the simulation's fault phase, in election timeouts.
     pub length: Option<u64>,
-    /// With `leases`: use unverified leases, as etcd's raft does.
+    /// If `leases` is set, use `ReadOnly::LeaseUnverified`: the lease reads of etcd's raft, which
+    /// can be stale.
     pub unverified: bool,
-    /// Membership changes without validation, with all rules checked.
+    /// Turn off the validation of membership changes, but still check all invariants.
     pub unchecked: bool,
     /// Inject invalid messages and spurious calls between the real messages.
     pub noisy: bool,
     /// Let peers forge messages. Only the robustness of each node is checked.
     pub hostile: bool,
-    /// An injected bug.
+    /// The bug to inject into the simulated application.
     pub sabotage: Sabotage,
     /// Whether the nodes run on the library's durable log.
     pub uses_log: bool,
@@ -205,19 +214,23 @@ impl fmt::Display for Overrides {
 }
 
 impl Plan {
-    /// The plan of a seed.
+    /// Generates the simulation plan for a seed.
     pub(crate) fn of(seed: u64, overrides: &Overrides) -> Self {
         let r = &mut Random::fork(seed, 1);
         let voters = r.pick(&[1, 2, 3, 3, 3, 3, 4, 5, 5, 7]);
         let election_ticks = r.pick(&[4, 6, 10, 10, 10, 20]);
         let election = election_ticks * TICK;
         let spread = overrides.leases.unwrap_or_else(|| r.pick(&[0, 1, 5, 20, 60]));
-        // Within the declared clock bound, lease reads must be linearizable like all others.
+        // Unless an override forces lease reads, enable them at random, and only if clock rates
+        // differ by at most 5%. That is within the 10% that leases tolerate, so lease reads must be
+        // linearizable like all other reads.
         let leases = overrides.leases.is_some() || spread <= 5 && r.chance(150);
         let drawn = r.pick(&[40, 80, 80, 160]);
         let length = overrides.length.unwrap_or(drawn);
         let hostile = !leases && r.chance(40) || overrides.hostile;
-        // Test leases at the worst case: a slow leader with fast followers.
+        // With read leases, give each node either the fastest or the slowest clock rate. That
+        // produces the worst case for a lease: a leader with a slow clock and followers with fast
+        // clocks.
         let percent = |r: &mut Random| match leases {
             true => 100 + r.pick(&[0, 0, 0, spread]),
             false => 100 + r.below(spread + 1),
@@ -284,7 +297,9 @@ impl Plan {
         }
     }
 
-    /// Lets some groups start from a stored member list instead of bootstrap entries.
+    /// Sometimes switches the plan to a group that starts from a plain list of members. Each
+    /// initial member finds that list in its storage, or builds it by applying membership changes
+    /// at startup. Either way, the log does not name all initial members.
     fn found_from_list(&mut self, r: &mut Random) {
         use Founding::{AppliedList, StoredList, StoredListAndBootstrap, StoredListEverywhere};
         if r.chance(300) {
@@ -297,7 +312,8 @@ impl Plan {
         }
     }
 
-    /// Makes some disk stalls so long that a leader must step down before they end.
+    /// Lengthens some disk stalls, so that a leader with a stalled disk must step down before the
+    /// stall ends.
     fn hang_disks(&mut self, r: &mut Random) {
         if r.chance(300) {
             for (_, action) in &mut self.actions {
@@ -310,8 +326,9 @@ impl Plan {
         }
     }
 
-    /// Varies further settings, from a separate random stream so that regression seeds keep their
-    /// plans.
+    /// Randomises further settings of the plan. These settings use a separate random stream.
+    /// Otherwise they would shift the other random choices, and the seeds in `REGRESSIONS` would
+    /// produce different plans.
     fn vary(&mut self, r: &mut Random, overrides: &Overrides) {
         if self.voters == 7 && !self.leases && r.chance(400) {
             self.voters = 6;
@@ -363,8 +380,9 @@ fn configs(r: &mut Random, election_ticks: u64, leases: bool) -> Vec<Config> {
     let (check_quorum, pre_vote, is_async) = (switched(r), switched(r), switched(r));
     let heartbeat = r.pick(&[1, 1, 1, 2]).min(election_ticks / 3).max(1) as u32;
     let max_message_bytes = r.pick(&[0, 40, 300, 1 << 20, 1 << 20]);
-    // With small, reordered messages, each rejection resends a whole window. With 256 messages in a
-    // window, such a run would never end.
+    // Allow fewer in-flight appends when the message size limit is small. Reordered appends are
+    // rejected, and each rejection makes the leader resend all appends in flight. With 256 small
+    // appends in flight, these resends would keep the simulation from ever ending.
     let widest = if max_message_bytes < 1 << 20 { 16 } else { 256 };
     let inflight = r.pick(&[1, 2, 8, 256]).min(widest);
     let inflight_bytes = r.pick(&[0, 0, max_message_bytes.max(1), 2 * max_message_bytes + 100]);
@@ -444,7 +462,8 @@ fn actions(r: &mut Random, plan: &Plan) -> Vec<(u64, Action)> {
         }
     }
     if plan.leases {
-        // A paused process has a stopped clock.
+        // Leases rely on the nodes' clocks, and pausing a process stops its clock. So remove the
+        // pause action when leases are used.
         let mut probe = r.clone();
         menu.retain(|(_, draw)| !matches!(draw(&mut probe, election), Action::Pause { .. }));
     }

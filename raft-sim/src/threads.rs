@@ -1,5 +1,6 @@
-//! The application with asynchronous storage writes: one thread appends, one applies, each in the
-//! order of its work. A crash can come between any two of their steps.
+//! Simulates an application with asynchronous storage writes. One thread appends and one applies,
+//! each in the order in which its work was queued. A crash can occur between any two steps of these
+//! threads.
 
 use raftcore::{LocalResponse, Reply};
 
@@ -10,7 +11,7 @@ use crate::host::AppendStage;
 use crate::input::Input;
 
 impl World {
-    /// Continues each thread that has work and is not scheduled yet.
+    /// Schedules each of the node's storage threads that has work and is not scheduled yet.
     pub(crate) fn wake_threads(&mut self, slot: usize) {
         let pause = self.plan.pause;
         let host = &mut self.hosts[slot];
@@ -47,8 +48,8 @@ impl World {
         }
     }
 
-    /// One step of the append thread: a write, a sync, or one response. `Err` holds the delay to
-    /// wait.
+    /// Runs one step of the append thread: a write, a sync, or one response. `Err` holds how long
+    /// the thread must wait before it continues.
     fn append_action(&mut self, slot: usize) -> Result<(), u64> {
         let now = self.now;
         let Some(work) = self.hosts[slot].append_work.front() else { return Ok(()) };
@@ -82,7 +83,9 @@ impl World {
         }
     }
 
-    /// Delivers the next response of the current write, or moves on to the next write.
+    /// Delivers one response for the append thread of the node in `slot`. Each write carries a list
+    /// of responses, which may be delivered once the write is complete. `at` is a position in that
+    /// list. At the end of the list, the thread moves on to its next write.
     fn pass_on(&mut self, slot: usize, at: usize) {
         let host = &mut self.hosts[slot];
         let Some(work) = host.append_work.front() else { return };

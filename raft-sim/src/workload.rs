@@ -32,7 +32,7 @@ impl World {
         if !is_there || waited > patience {
             return self.give_up(client);
         }
-        // A read can be requested again with the same context.
+        // Retry a read that is still unanswered. The retry may use the same context.
         if matches!(doing, Doing::Reading(_)) && waited > patience / 3 * u64::from(attempts) {
             self.clients[client].attempts += 1;
             self.summary.count("reads_retried");
@@ -92,7 +92,7 @@ impl World {
         self.wake(slot);
     }
 
-    /// Abandons an operation, and records its outcome as unknown.
+    /// Abandons a client's operation, and records its outcome as unknown.
     fn give_up(&mut self, client: usize) {
         let Client { doing, since, .. } = self.clients[client];
         if let Doing::Changing(Change::Write { register, value }) = doing {
@@ -103,7 +103,8 @@ impl World {
         self.summary.count("operations_given_up");
     }
 
-    /// Records all operations that are unfinished at the end of a run as having an unknown outcome.
+    /// Records an unknown outcome for every client operation that is unfinished at the end of the
+    /// simulation.
     pub(crate) fn end_open_operations(&mut self) {
         for client in 0..self.clients.len() {
             if self.clients[client].doing != Doing::Nothing {
@@ -117,7 +118,8 @@ impl World {
         self.invariants.reads.forget(slot, life, &Client::context(client, number));
     }
 
-    /// Completes a client's write when the node that the client waits at first applies the command.
+    /// Called when the node in `slot` applies a command. Completes the client's write, if the
+    /// client sent the command to this node and is still waiting.
     pub(crate) fn on_command_applied(&mut self, slot: usize, command: Command) {
         let client = usize::from(command.client);
         let Some(state) = self.clients.get(client).cloned() else { return };
@@ -141,7 +143,7 @@ impl World {
         }
     }
 
-    /// Answers the reads whose index this node has applied.
+    /// Answers the pending reads whose read index the node at `slot` has applied.
     pub(crate) fn answer_reads(&mut self, slot: usize) {
         let host = &mut self.hosts[slot];
         if host.waiting_reads.is_empty() {
@@ -213,15 +215,16 @@ impl World {
         self.wake(slot);
     }
 
-    /// Whether this node may propose a membership change. An application that validates changes
-    /// itself waits until the leader has applied every entry that could be a change.
+    /// Whether this node may propose a membership change. Any node may, unless the simulated
+    /// application validates changes itself. In that case only a leader that has applied its whole
+    /// log may, because an unapplied entry could be another change.
     pub(crate) fn may_reconfigure(&self, slot: usize) -> bool {
         let applied_all = |status: &raftcore::Status| status.applied == status.last_index;
         self.plan.changes != Changes::ByApplication
             || self.hosts[slot].leads() && self.hosts[slot].status.as_ref().is_some_and(applied_all)
     }
 
-    /// Counts the rare kinds of change.
+    /// Updates the event counters for rare kinds of membership change.
     fn count_kinds(&mut self, change: &AnyConfChange) {
         let steps = ConfChangeV2::from(change.clone()).changes;
         let now = self.invariants.membership.newest();
@@ -261,8 +264,9 @@ impl World {
         }
     }
 
-    /// Handles the members that an applied change has removed: they are stopped soon, or keep
-    /// running and disrupt the group.
+    /// Simulates what the application does after its node has applied a membership change. It may
+    /// take a snapshot. If the node was removed, the plan decides whether the application stops it.
+    /// A removed node that keeps running can disrupt the group.
     pub(crate) fn after_reconfiguration(&mut self, slot: usize) {
         let host = &self.hosts[slot];
         let Some(status) = &host.status else { return };
@@ -272,18 +276,19 @@ impl World {
         }
         let (own, members) = (host.id, status.membership.contains(host.id));
         if host.random.clone().chance(500) {
-            // A new member ignores a snapshot that does not contain it.
+            // Take a new snapshot, because a new member ignores a snapshot whose membership does
+            // not include it.
             self.compact(slot, 50);
         }
         if !members && self.plan.stops_removed && !self.settle.has_begun() {
-            self.trace(slot, || format!("{own} is no longer a member and stops"));
+            self.trace(slot, || format!("node {own} stops because it was removed from the group"));
             self.summary.count("removed_stopped");
             self.stop_later(slot);
         }
     }
 
-    /// Stops a node after its current step. It keeps its disk: a member that is added again has its
-    /// old state.
+    /// Stops a node after its current step. The node keeps its disk, so it still has its old state
+    /// if it is added to the group again.
     fn stop_later(&mut self, slot: usize) {
         let life = self.hosts[slot].life;
         self.push(self.plan.pause, Event::Stop { slot, life });
@@ -309,7 +314,7 @@ pub(crate) fn draw_change(random: &mut Random, now: &Membership) -> AnyConfChang
     }
     let mut changes = Vec::new();
     if random.chance(150) {
-        // Replaces all members.
+        // Remove all voters, and add all non-members as voters.
         let old = now.voters().iter().map(|id| id.get());
         changes.extend(old.map(|node| single(ConfChangeKind::Remove, node)));
         let spare =

@@ -6,7 +6,8 @@ use std::path::Path;
 
 use raft_sim::scenario::Folder;
 
-/// Plays a folder. A relative path begins at the root of the repository, as with `make`.
+/// Runs the scenario files in a folder. A relative path is resolved from the repository root, as it
+/// is with `make`.
 fn check(folder: impl AsRef<Path>) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder);
     let files = Folder::open(&folder).unwrap_or_else(|why| panic!("{}: {why}", folder.display()));
@@ -17,7 +18,7 @@ fn check(folder: impl AsRef<Path>) {
 #[test]
 fn the_scenarios_of_etcd_pass() {
     let Some(folder) = std::env::var_os("RAFTCORE_ETCD_SCENARIOS") else {
-        // The test harness would capture `eprintln!`.
+        // Write to stderr directly, because the test harness would capture `eprintln!`.
         let line = "skipped: the_scenarios_of_etcd_pass: RAFTCORE_ETCD_SCENARIOS is not set";
         return writeln!(std::io::stderr(), "{line}").unwrap();
     };

@@ -40,14 +40,14 @@ fn ordinary_seeds_have_no_violation() {
 }
 
 #[test]
-fn groups_agree_despite_invalid_messages_and_stray_calls() {
+fn groups_agree_despite_invalid_messages_and_random_api_calls() {
     let noisy = Overrides { noisy: true, length: Some(40), ..Overrides::default() };
     let summary = check_seeds(1..33, noisy);
     assert!(summary.of("invalid") > 8000 && summary.of("stray_calls") > 2000, "{summary}");
 }
 
 #[test]
-fn forged_messages_break_no_node() {
+fn forged_messages_do_not_crash_any_node() {
     let hostile = Overrides { hostile: true, length: Some(40), ..Overrides::default() };
     let summary = check_seeds(1..161, hostile);
     assert!(summary.of("forged") > 15_000, "{summary}");
@@ -59,7 +59,7 @@ fn nodes_on_the_durable_log_recover_all_synced_data() {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_hash() {
+fn two_runs_of_one_seed_produce_the_same_output() {
     for seed in 40..43 {
         let (first, second) = (run(seed, &Options::default()), run(seed, &Options::default()));
         assert_eq!(first.hash, second.hash, "seed {seed}");
@@ -67,7 +67,7 @@ fn the_same_seed_gives_the_same_hash() {
     }
 }
 
-/// Asserts that the check `expected` fails for some seed. Serious bugs need fewer faults.
+/// Asserts that the invariant check named `expected` fails for at least one of `seeds`.
 fn check_finds(overrides: Overrides, seeds: Range<u64>, expected: &str) {
     let found = |seed| run(seed, &with(overrides)).violation.map(|violation| violation.check);
     let mut others = Vec::new();
@@ -77,7 +77,10 @@ fn check_finds(overrides: Overrides, seeds: Range<u64>, expected: &str) {
             other => others.extend(other),
         }
     }
-    panic!("{overrides} was not found by {expected}, but by {others:?}");
+    panic!(
+        "with {overrides}, expected the check {expected} to fail, but only these checks failed: \
+         {others:?}"
+    );
 }
 
 fn check_sabotage(sabotage: Sabotage, expected: &str) {
@@ -92,18 +95,18 @@ fn messages_sent_before_their_sync_are_detected() {
 }
 
 #[test]
-fn a_disk_that_is_never_synced_is_found() {
+fn disk_that_is_never_synced_is_detected() {
     check_sabotage(Sabotage::NeverSync, "committed_is_durable_on_a_quorum");
     check_sabotage(Sabotage::NeverSync, "applied_is_durable");
 }
 
 #[test]
-fn a_forgotten_vote_is_found() {
+fn vote_forgotten_in_a_crash_is_detected() {
     check_sabotage(Sabotage::ForgetVote, "one_vote_a_term");
 }
 
 #[test]
-fn entries_applied_twice_are_found() {
+fn entries_applied_twice_are_detected() {
     check_sabotage(Sabotage::ApplyTwice, "applied_in_order_once_without_gap");
 }
 
@@ -119,18 +122,22 @@ fn unvalidated_membership_changes_cause_a_detected_violation() {
 }
 
 #[test]
-fn lease_reads_hold_within_the_bound_and_not_beyond_it() {
-    // Stay within the core's clock bound: tick rates that differ by 10 %.
+fn lease_reads_are_linearizable_only_within_the_clock_drift_bound() {
+    // Let tick rates differ by 10%, which is within the clock drift that the core's leases
+    // tolerate.
     check_seeds(1..6, Overrides { leases: Some(10), ..Overrides::default() });
-    // Reads are stale when some clocks run three times as fast: the check must find this.
+    // Lease reads become stale when some clocks run three times as fast as others. The read check
+    // must detect that.
     let beyond = Overrides { leases: Some(200), ..Overrides::default() };
     check_finds(beyond, 91..92, "read_covers_what_was_committed");
-    // Unverified leases give stale reads with any clocks.
+    // Unverified leases (as in etcd's raft) allow stale reads even without clock drift.
     let unverified = Overrides { leases: Some(0), unverified: true, ..Overrides::default() };
     check_finds(unverified, 1..40, "read_covers_what_was_committed");
 }
 
-/// The sample schedules with their file names. Another build may have written them.
+/// Returns the sample schedules (recorded node inputs) with their file names. If
+/// `RAFTCORE_SCHEDULES` is set, they are read from that folder, which another build may have
+/// written.
 fn schedules() -> Vec<(String, String)> {
     let Some(folder) = std::env::var_os("RAFTCORE_SCHEDULES") else { return sample().unwrap() };
     let entries = std::fs::read_dir(folder).expect("RAFTCORE_SCHEDULES names a folder");
@@ -140,7 +147,7 @@ fn schedules() -> Vec<(String, String)> {
 }
 
 #[test]
-fn recorded_schedules_replay_with_their_hash() {
+fn replaying_a_schedule_reproduces_its_recorded_output() {
     let files = schedules();
     let mut needs = BTreeSet::new();
     for (name, text) in &files {
@@ -150,11 +157,15 @@ fn recorded_schedules_replay_with_their_hash() {
         needs.extend(line.expect("needs").split(' ').map(str::to_owned));
     }
     let all = ["async-storage-writes", "conf-state", "nothing", "reads-fail", "snapshot-busy"];
-    assert!(needs.iter().eq(all), "features that the schedules need: {needs:?}");
+    assert!(
+        needs.iter().eq(all),
+        "the recorded schedules need an unexpected set of features: {needs:?}"
+    );
     assert!(files.len() >= 16, "{} schedules", files.len());
 }
 
-/// The names of checks in a text: quoted, in lower case with underscores.
+/// Returns the names of invariant checks in source text: the quoted strings in lower case with
+/// underscores.
 fn names_in(text: &str) -> impl Iterator<Item = &str> {
     let is_name = |word: &&str| {
         word.contains('_') && word.bytes().all(|byte| byte == b'_' || byte.is_ascii_lowercase())
@@ -163,17 +174,17 @@ fn names_in(text: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn every_rule_has_a_negative_control() {
+fn every_invariant_check_has_a_test_that_triggers_it() {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut folders = vec![source.join("check"), source.join("observe")];
     let mut files = vec![source.join("run.rs"), source.join("../tests/sim.rs")];
     while let Some(folder) = folders.pop() {
-        let entries = std::fs::read_dir(folder).expect("the folder can be read");
+        let entries = std::fs::read_dir(folder).expect("the source folder should be readable");
         files.extend(entries.map(|entry| entry.expect("an entry").path()));
     }
     let (mut rules, mut shown) = (BTreeSet::new(), BTreeSet::new());
     for file in files {
-        let text = std::fs::read_to_string(&file).expect("the file can be read");
+        let text = std::fs::read_to_string(&file).expect("the source file should be readable");
         let is_test = file.ends_with("tests.rs") || file.ends_with("sim.rs");
         let (code, tests) = if is_test {
             ("", &*text)

@@ -1,7 +1,8 @@
-//! The lower bound for any Raft core. Members keep the log in shared blocks, replicate it,
-//! acknowledge it, learn the commit index and apply it, in two loop iterations per commit like
-//! every contender. There are no terms, votes, checks or lost messages, and the first member always
-//! leads. The time that a core needs beyond this is its overhead.
+//! A minimal replication loop whose cost is the lower bound for any Raft core. Members keep the log
+//! in shared blocks, replicate it, acknowledge it, learn the commit index and apply the entries. A
+//! commit takes two loop iterations, as with every benchmarked library. There are no terms, votes,
+//! checks or lost messages, and the first member always leads. Any additional time that a real core
+//! needs is that core's overhead.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -43,7 +44,8 @@ impl Floor {
         2..=self.voters
     }
 
-    /// The highest index that two of three members have, or that the only member has.
+    /// The highest log index stored by two of the three members, or by the only member of a
+    /// single-member group.
     fn commit_of_majority(&self) -> u64 {
         let [a, b, c] = self.acknowledged;
         if self.voters == 1 { a } else { a.min(b).max(a.max(b).min(c)) }
@@ -65,7 +67,7 @@ impl Member for Floor {
     type Shared = ();
 
     fn new(id: u64, setup: &Setup) -> Self {
-        assert!(matches!(setup.voters, 1 | 3), "one member or three");
+        assert!(matches!(setup.voters, 1 | 3), "voters must be 1 or 3");
         Self {
             id,
             voters: setup.voters,
@@ -104,11 +106,11 @@ impl Member for Floor {
     }
 
     fn step_encoded(&mut self, _: Bytes) {
-        panic!("the floor has no encoding");
+        panic!("the lower-bound benchmark does not support encoded messages");
     }
 
     fn encode(_: Self::Message) -> Bytes {
-        panic!("the floor has no encoding");
+        panic!("the lower-bound benchmark does not support encoded messages");
     }
 
     fn has_ready(&self) -> bool {
@@ -150,7 +152,7 @@ impl Member for Floor {
     fn tick(&mut self) {}
 
     fn read_index(&mut self, _: u64) {
-        panic!("the floor answers no reads");
+        panic!("the lower-bound benchmark does not support reads");
     }
 
     fn is_leader(&self) -> bool {

@@ -1,4 +1,4 @@
-// etcd36 is go.etcd.io/raft/v3 3.6 in the benchmarks.
+// etcd36 is the benchmark program for go.etcd.io/raft/v3, version 3.6.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// etcd37 is go.etcd.io/raft/v3 3.7 in the benchmarks.
+// etcd37 is the benchmark program for go.etcd.io/raft/v3, version 3.7.
 package main
 
 import (

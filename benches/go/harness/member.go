@@ -1,8 +1,9 @@
-// Package harness has the workloads of the benchmarks, once for every contender in Go: a contender
-// implements Member and calls Main. benches/README.md defines the workloads.
+// Package harness implements the benchmark workloads that all Go Raft libraries share. Each
+// library's benchmark program implements Member and calls Main. benches/README.md defines the
+// workloads.
 package harness
 
-// Setup is the configuration of a group. No timeout fires unless a workload ticks.
+// Setup is the configuration of a group. Timeouts fire only if the workload calls Tick.
 type Setup struct {
 	Voters          uint64
 	ElectionTicks   int
@@ -12,7 +13,8 @@ type Setup struct {
 	Lease           bool
 }
 
-// Member is a contender's implementation of one group member. M is the library's message type.
+// Member is one group member, implemented with the Raft library under test. M is that library's
+// message type.
 type Member[M any] interface {
 	Campaign()
 	Propose(payload []byte)
@@ -28,7 +30,8 @@ type Member[M any] interface {
 	IsLeader() bool
 }
 
-// Library is a contender: its functions to create a member and to encode a message.
+// Library holds the functions of the Raft library under test that create a member and encode a
+// message.
 type Library[M any] struct {
 	New    func(id uint64, setup Setup) Member[M]
 	Encode func(message M) []byte
@@ -60,7 +63,7 @@ func (o *Out[M]) AnswerRead(index uint64) {
 
 type applied struct{ count, sum, index, reads uint64 }
 
-// queue is a ring, so that the harness does not allocate in the steady state.
+// queue is a ring buffer, so that the harness does not allocate in the steady state.
 type queue[T any] struct {
 	items       []T
 	head, count int

@@ -13,13 +13,13 @@ import (
 
 func check(holds bool, what string) {
 	if !holds {
-		fmt.Fprintln(os.Stderr, "not so:", what)
+		fmt.Fprintln(os.Stderr, "check failed:", what)
 		os.Exit(1)
 	}
 }
 
 func workload() string {
-	check(len(os.Args) > 1, "the first argument is the workload")
+	check(len(os.Args) > 1, "the first argument must be the workload name")
 	return os.Args[1]
 }
 
@@ -43,7 +43,7 @@ func number(name string, otherwise uint64) uint64 {
 
 func figure(name string, value float64) { fmt.Printf("%s %.4f\n", name, value) }
 
-// counts reports whether this run counts allocations. Such a run is not timed.
+// counts reports whether this process counts allocations instead of measuring time.
 func counts() bool { return number("count", 0) == 1 }
 
 // meter holds the counters of a measurement.
@@ -93,7 +93,7 @@ func (m meter) report(unit string, units uint64) {
 func residentBytes() int64 {
 	debug.FreeOSMemory()
 	statm, err := os.ReadFile("/proc/self/statm")
-	check(err == nil, "the resident size in /proc")
+	check(err == nil, "cannot read /proc/self/statm")
 	pages, err := strconv.ParseInt(strings.Fields(string(statm))[1], 10, 64)
 	check(err == nil, "a number")
 	return pages * int64(os.Getpagesize())

@@ -97,7 +97,7 @@ func runLarge[M any](library *Library[M]) {
 	taken := m.stop()
 	kib := float64(entries*bytes) / 1024
 	if counts() {
-		// The allocation of the payload itself is not a copy.
+		// Subtract 1, because the payload's original allocation does not count as a copy.
 		figure("copied_bytes_per_byte", float64(taken.allocBytes)/float64(entries*bytes)-1)
 	} else {
 		figure("cpu_ns_per_kib", float64(taken.cpuNs)/kib)
@@ -111,7 +111,7 @@ func runReads[M any](library *Library[M]) {
 	n := newNetwork(library, setup().Voters, false)
 	g := newGroup(library, setup())
 	g.elect(n)
-	for range setup().HeartbeatTicks { // a round of heartbeats, so that there is a lease
+	for range setup().HeartbeatTicks { // run a round of heartbeats, so that the leader has a lease
 		g.members[0].Tick()
 	}
 	g.drive(n)
@@ -151,7 +151,7 @@ func runIdle[M any](library *Library[M]) {
 	}
 	tick := func(member Member[M]) {
 		member.Tick()
-		check(!member.HasReady(), "an idle member has a Ready")
+		check(!member.HasReady(), "an idle member unexpectedly has a Ready")
 	}
 	m := start()
 	for range 20 {

@@ -1,6 +1,6 @@
-// raftcore is the benchmark of raftcore's Go module: the program in etcd37 with another import and
-// the batch calls. The code is duplicated because each library has its own types, and a shared
-// abstraction would be measured too.
+// raftcore is the benchmark program for raftcore's Go module. It is a copy of ../etcd37 that
+// imports raftcore and uses its batch calls. The code is duplicated because each library has its
+// own types, and a shared abstraction would add to the measured time.
 package main
 
 import (
@@ -28,7 +28,7 @@ func newMember(id uint64, setup harness.Setup) harness.Member[message] {
 		members.Voters = append(members.Voters, voter)
 	}
 	store := raft.NewMemoryStorage()
-	// The group starts with these members.
+	// Set the group's initial members by applying a snapshot.
 	must(store.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{ConfState: members}}))
 	config := &raft.Config{
 		ID: id, ElectionTick: setup.ElectionTicks, HeartbeatTick: setup.HeartbeatTicks,

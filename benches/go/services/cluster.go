@@ -55,8 +55,9 @@ func ours(words ...string) *system {
 	}
 }
 
-// etcd's raftexample acknowledges a write before it is committed, may lose it, and serves local
-// reads. So a write counts only when it can be read back from the same node.
+// etcd's raftexample acknowledges a write before committing it, so an acknowledged write may be
+// lost. Its reads are local. The benchmark therefore counts a write only once it can be read back
+// from the same node.
 var raftexample = &system{
 	command: commandOf("target/bench/services/raftexample"),
 	flags: func(n *node, all []*node) []string {
@@ -89,7 +90,7 @@ const (
 	kvPython = "examples/core/kv-python/main.py"
 )
 
-// systemOf returns the system of the named contender.
+// systemOf returns the service to benchmark for a name such as "kv-go" or "etcd".
 func systemOf(name string) (*system, error) {
 	switch name {
 	case "kv-c":
@@ -153,7 +154,7 @@ func (c *cluster) waitUntilReady() (err error) {
 			return err == nil || !n.IsRunning()
 		})
 		if err != nil {
-			return fmt.Errorf("the cluster does not take writes: %w", err)
+			return fmt.Errorf("the cluster does not accept writes: %w", err)
 		}
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// client has its own connection to one node.
+// client writes and reads keys on one node. Each client uses its own connection.
 type client interface {
 	write(key, value string) error
 	read(key string) error
@@ -65,8 +65,8 @@ func (c *httpClient) put(key, value string) error {
 	return err
 }
 
-// writeSeen repeats a write until the value can be read, because an acknowledged write may be lost
-// before it is committed.
+// writeSeen repeats a write until a read returns its value. The service under test may acknowledge
+// a write before committing it, so an acknowledged write can still be lost.
 func (c *httpClient) writeSeen(key, value string) error {
 	err := c.put(key, value)
 	for end := time.Now().Add(requestTimeout); err == nil; err = c.put(key, value) {
@@ -90,7 +90,7 @@ func (c *httpClient) settle(patience time.Duration) error {
 		}
 		pause = min(2*pause, 5*time.Millisecond)
 	}
-	return errors.New("a write that was answered cannot be read")
+	return errors.New("an acknowledged write did not become readable before the timeout")
 }
 
 func (c *httpClient) read(key string) error {
@@ -158,7 +158,8 @@ func (r *roaming) close() {
 	}
 }
 
-// connect connects client i to node i modulo three. A single client is connected to all nodes.
+// connect connects the client with this number to one node, chosen round-robin. If there are fewer
+// clients than nodes, it connects the client to all nodes.
 func connect(c *cluster, number, clients int) client {
 	if clients >= members {
 		return c.system.connect(c.nodes[number%members])
@@ -170,7 +171,7 @@ func connect(c *cluster, number, clients int) client {
 	return r
 }
 
-// measure runs a load for a time, after a warm-up.
+// measure warms up, and then measures the clients' requests for the given length of time.
 func measure(c *cluster, kind string, clients int, length time.Duration) (*figures, error) {
 	var mu sync.Mutex
 	var wg sync.WaitGroup

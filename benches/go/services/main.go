@@ -1,5 +1,6 @@
-// services is W7: complete services as three processes on the loopback, with clients that each wait
-// for a response before the next request. It is called like the other benchmark programs:
+// services runs benchmark workload W7: a complete service as three processes on the loopback
+// interface. Each client waits for a response before it sends the next request. The command line is
+// like that of the other benchmark programs:
 //
 //	services W7 system=kv-c root=DIR store=disk|memory seconds=1
 //
@@ -36,8 +37,8 @@ func arguments(words []string) map[string]string {
 }
 
 func run(a map[string]string) error {
-	// A sync on an in-memory file system returns at once, which disables fsync equally for all
-	// services.
+	// With store=memory, the data goes to /dev/shm, where fsync returns at once. That removes the
+	// cost of fsync in the same way for every benchmarked service.
 	folder := filepath.Join(a["root"], "target", "bench", "data")
 	if a["store"] == "memory" {
 		folder = "/dev/shm"
@@ -80,7 +81,8 @@ func run(a map[string]string) error {
 	return nil
 }
 
-// hold prints the process ids, and then keeps writing so that a profiler can sample them.
+// hold prints the nodes' process ids, and then keeps writing so that a profiler can sample the
+// nodes.
 func hold(c *cluster, seconds string) error {
 	for _, n := range c.nodes {
 		fmt.Println(n.Pid())
@@ -93,7 +95,8 @@ func hold(c *cluster, seconds string) error {
 	return err
 }
 
-// figures holds the results of one load: the responses, their latencies, and the nodes' CPU time.
+// figures holds the results of one measurement: the number of responses, their latencies, and the
+// nodes' CPU time.
 type figures struct {
 	count     int
 	elapsed   time.Duration

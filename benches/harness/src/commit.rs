@@ -1,4 +1,5 @@
-//! W1, W2, W4 and W9: entries are proposed, replicated, committed and applied on every member.
+//! The commit workloads (W1, W2, W4 and W9 in `benches/README.md`): entries are proposed,
+//! replicated, committed and applied on every member.
 
 use crate::group::{Group, Network, Setup};
 use crate::large::keep_freed_memory;
@@ -15,7 +16,7 @@ struct Plan {
     /// Whether a batch is proposed in one call, instead of one call per entry.
     in_one: bool,
     payload: usize,
-    /// Entries between two compactions; zero for none.
+    /// The number of entries between two log compactions. Zero disables compaction.
     compact: u64,
 }
 
@@ -87,6 +88,6 @@ fn catch_up<M: Member>(group: &mut Group<M>, network: &mut Network<M>, proposed:
         group.leader().tick();
         group.drive(network);
         ticks += 1;
-        assert!(ticks < 1_000_000, "a member does not catch up");
+        assert!(ticks < 1_000_000, "a member did not catch up within a million ticks");
     }
 }

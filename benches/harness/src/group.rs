@@ -5,7 +5,7 @@ use std::ops::Range;
 use crate::Member;
 use crate::meter::LARGE;
 
-/// The configuration of a group. No timeout fires unless a workload ticks.
+/// The configuration of a group. Timeouts fire only if the workload calls `tick`.
 #[derive(Clone, Copy)]
 pub struct Setup {
     /// The number of members. Their ids start at 1, and all are voters.
@@ -16,9 +16,9 @@ pub struct Setup {
     pub heartbeat_ticks: u32,
     /// The maximum size of an append in bytes.
     pub max_message_bytes: u64,
-    /// Appends in flight to one member.
+    /// The maximum number of append messages in flight to one member.
     pub max_inflight: usize,
-    /// Whether reads are answered by a lease.
+    /// Whether the leader serves reads from its lease, without a round of heartbeats.
     pub lease: bool,
 }
 
@@ -60,7 +60,7 @@ impl Applied {
     /// Applies an entry.
     pub fn apply(&mut self, index: u64, data: &[u8]) {
         self.index = index;
-        // A new leader's first entry has no data.
+        // Skip entries without data, such as a new leader's first entry.
         if let Some(first) = data.first() {
             self.count += 1;
             self.data = data.as_ptr();
@@ -73,7 +73,7 @@ impl Applied {
 pub(crate) struct Network<M: Member> {
     plain: Vec<Vec<M::Message>>,
     encoded: Vec<Vec<M::Encoded>>,
-    /// The address range of the last large message to each member.
+    /// For each member, the memory range of the last large message that it received.
     received: Vec<Range<*const u8>>,
     /// Whether messages travel encoded.
     encodes: bool,
@@ -122,7 +122,8 @@ impl<M: Member> Network<M> {
             return;
         }
         let inbox = &mut self.plain[(to - 1) as usize];
-        // Fast path: the inbox almost always has spare capacity.
+        // Both branches push the message. The explicit test moves the rare case, where the inbox
+        // must grow, into a separate cold function.
         if inbox.len() < inbox.capacity() {
             inbox.push(message);
         } else {
@@ -178,7 +179,8 @@ impl<M: Member> Network<M> {
         true
     }
 
-    /// Decides by xorshift with a fixed seed, so that every run loses the same messages.
+    /// Decides whether to drop the next message. It uses xorshift with a fixed seed, so that every
+    /// benchmark run drops the same messages.
     #[cold]
     fn is_lost(&mut self) -> bool {
         self.random ^= self.random << 13;
@@ -285,11 +287,16 @@ impl<M: Member> Group<M> {
         }
     }
 
-    /// Checks that every member has applied the same entries, and exactly this many.
+    /// Checks that all members have applied the same entries, and that their number is `entries`.
     pub(crate) fn check(&self, entries: u64) -> u64 {
         let first = self.places[0].applied;
         for (at, Place { applied, .. }) in self.places.iter().enumerate() {
-            assert_eq!(applied.count, entries, "entries applied by member {}", at + 1);
+            assert_eq!(
+                applied.count,
+                entries,
+                "member {} applied the wrong number of entries",
+                at + 1
+            );
             assert_eq!(applied.sum, first.sum, "what member {} applied", at + 1);
         }
         first.sum

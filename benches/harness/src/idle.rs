@@ -1,6 +1,6 @@
-//! W3: many idle groups. Measures the memory of a member, the cost of a tick, and the cost of a
-//! round of heartbeats. All groups use one network, so that its buffers, and anything that a
-//! library lets members share, do not count per member.
+//! Workload W3: many idle groups. Measures the memory per member, the cost of a tick, and the cost
+//! of a round of heartbeats. Memory that all members share, such as the `Network` buffers or a Raft
+//! library's shared state, adds almost nothing to the memory per member.
 
 use crate::group::{Group, Network, Setup};
 use crate::meter::{Meter, Report, Taken, resident_bytes};
@@ -35,7 +35,7 @@ pub(crate) fn run<M: Member>(args: &Args) -> Report {
 
 fn tick<M: Member>(member: &mut M) {
     member.tick();
-    assert!(!member.has_ready(), "an idle member has a Ready");
+    assert!(!member.has_ready(), "an idle member unexpectedly has a Ready");
 }
 
 fn follower_ticks<M: Member>(groups: &mut [Group<M>], report: &mut Report) {
@@ -59,8 +59,8 @@ fn follower_ticks<M: Member>(groups: &mut [Group<M>], report: &mut Report) {
     }
 }
 
-/// Times nine ticks that only increment counters, and the tenth, which causes a round of
-/// heartbeats.
+/// Measures the leaders' ticks in cycles of ten. Nine ticks only increment counters. The tenth
+/// causes a round of heartbeats, and is timed separately.
 fn leader_ticks<M: Member>(groups: &mut [Group<M>], network: &mut Network<M>, report: &mut Report) {
     let (mut idle, mut round) = (Taken::default(), Taken::default());
     for _ in 0..HEARTBEATS {
@@ -76,7 +76,11 @@ fn leader_ticks<M: Member>(groups: &mut [Group<M>], network: &mut Network<M>, re
             group.drive(network);
         }
         round += meter.stop();
-        assert_eq!(network.messages - messages, 4 * groups.len() as u64, "two out, two back");
+        assert_eq!(
+            network.messages - messages,
+            4 * groups.len() as u64,
+            "expected two heartbeats and two responses per group"
+        );
     }
     let rounds = HEARTBEATS * groups.len() as u64;
     if !cfg!(feature = "count") {

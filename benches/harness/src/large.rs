@@ -1,13 +1,13 @@
-//! W5: large entries. Measures their throughput, and how often their bytes are copied, by checking
-//! the address of the applied data. There was no copy if it is in the proposed buffer on the
-//! leader, or in the received buffer on a follower.
+//! Workload W5: large entries. Measures their throughput and how often their bytes are copied.
+//! Copies are detected by the address of the applied data: uncopied data is still in the proposed
+//! buffer (on the leader) or in the received buffer (on a follower).
 
 use crate::commit::payload;
 use crate::group::{Group, Network, Setup};
 use crate::meter::{Meter, Report};
 use crate::{Args, Member};
 
-/// Entries between compactions: the log must not fill the memory.
+/// The number of entries between compactions, which keep the log from filling the memory.
 const COMPACT: u64 = 16;
 
 pub(crate) fn run<M: Member>(args: &Args) -> Report {
@@ -40,7 +40,7 @@ pub(crate) fn run<M: Member>(args: &Args) -> Report {
     let mut report = Report::default();
     let payload_bytes = entries * bytes as u64;
     if cfg!(feature = "count") {
-        // The allocation of the payload itself is not a copy.
+        // Subtract 1 below, because the payload's original allocation does not count as a copy.
         let allocated = taken.allocations.large_bytes as f64 / payload_bytes as f64;
         report.add("copied_bytes_per_byte", allocated - 1.0);
         let followers = entries * (setup.voters - 1);
@@ -60,6 +60,6 @@ pub(crate) fn keep_freed_memory() {
     for option in [libc::M_MMAP_THRESHOLD, libc::M_TRIM_THRESHOLD] {
         // SAFETY: this sets an allocator option before any other thread is started.
         let done = unsafe { libc::mallopt(option, 1 << 30) };
-        assert_eq!(done, 1, "glibc's allocator takes the setting");
+        assert_eq!(done, 1, "glibc's mallopt rejected the option");
     }
 }

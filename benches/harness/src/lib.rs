@@ -1,6 +1,6 @@
-//! The workloads of the benchmarks, for every contender in Rust. A contender implements [`Member`]
-//! and calls [`main`], so that all contenders run the same loops. `benches/README.md` defines the
-//! workloads. This crate depends on no Raft library.
+//! The benchmark workloads that all Rust Raft libraries share. Each library's benchmark program
+//! implements [`Member`] and calls [`main`], so that all libraries run the same loops.
+//! `benches/README.md` defines the workloads. This crate depends on no Raft library.
 
 mod args;
 mod commit;
@@ -14,10 +14,10 @@ pub use args::Args;
 pub use group::{Applied, Out, Setup};
 pub use meter::Report;
 
-/// A contender's implementation of one member of a Raft group.
+/// One member of a Raft group, implemented with the library under test.
 ///
-/// The harness delivers messages between members and counts the applied entries. The contender does
-/// everything else, as efficiently as its library allows.
+/// The harness delivers messages between members and counts the applied entries. The implementation
+/// of this trait does everything else, as efficiently as its Raft library allows.
 pub trait Member: Sized {
     /// The library's message type.
     type Message;
@@ -28,7 +28,7 @@ pub trait Member: Sized {
 
     /// Creates a member of a group whose voters are configured from the start.
     fn new(id: u64, setup: &Setup) -> Self;
-    /// Campaigns now.
+    /// Starts an election immediately.
     fn campaign(&mut self);
     /// Proposes one payload.
     fn propose(&mut self, payload: Vec<u8>);
@@ -46,15 +46,15 @@ pub trait Member: Sized {
     fn handle_ready(&mut self, out: &mut Out<'_, Self>);
     /// Drops the log up to and including this index.
     fn compact(&mut self, index: u64);
-    /// A tick of the clock.
+    /// Advances the member's logical clock by one tick.
     fn tick(&mut self);
-    /// Asks for a read index; the answer is counted in `handle_ready`.
+    /// Requests a read index. `handle_ready` counts the response.
     fn read_index(&mut self, context: u64);
     /// Whether this member leads.
     fn is_leader(&self) -> bool;
 }
 
-/// Runs the workload that the command line names, and prints its figures, one `name value` a line.
+/// Runs the workload named on the command line, and prints each result as a line `name value`.
 pub fn main<M: Member>(args: &Args) {
     let report = match args.workload() {
         "commit" => commit::run::<M>(args),

@@ -1,13 +1,14 @@
-//! Measures and prints wall time, the CPU time of the process, memory and, in the counting build,
-//! allocations.
+//! Measures and prints wall time, the process's CPU time and its memory. With the feature `count`,
+//! it also measures allocations.
 
 use std::time::Instant;
 
-/// An allocation of this size or more is counted as payload; no bookkeeping is that large.
+/// An allocation of at least this many bytes is counted as payload, because no library's
+/// bookkeeping data is that large.
 pub(crate) const LARGE: usize = 32 << 10;
 
 /// The allocations so far: their number, their total bytes, and the bytes in blocks of at least
-/// [`LARGE`] bytes. All zero in a build that does not count.
+/// [`LARGE`] bytes. All are zero without the feature `count`.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Allocations {
     pub(crate) count: u64,
@@ -124,7 +125,7 @@ fn cpu_ns() -> u64 {
 
 /// The resident memory of this process in bytes.
 pub(crate) fn resident_bytes() -> u64 {
-    let statm = std::fs::read_to_string("/proc/self/statm").expect("the resident size in /proc");
+    let statm = std::fs::read_to_string("/proc/self/statm").expect("cannot read /proc/self/statm");
     let pages: u64 = statm.split(' ').nth(1).and_then(|n| n.parse().ok()).expect("the 2nd number");
     pages * 4096
 }
@@ -139,7 +140,7 @@ impl std::ops::AddAssign for Taken {
     }
 }
 
-/// The figures of one run.
+/// The named results of one benchmark run.
 #[derive(Default)]
 pub struct Report {
     figures: Vec<(&'static str, f64)>,
@@ -150,7 +151,8 @@ impl Report {
         self.figures.push((name, value));
     }
 
-    /// Adds the time per unit of work. The counting build adds allocations instead.
+    /// Adds the CPU time and wall time per unit of work to the report. With the Cargo feature
+    /// `count`, adds the number and size of the allocations per unit instead.
     pub(crate) fn add_taken(&mut self, names: [&'static str; 4], taken: &Taken, units: u64) {
         let per_unit = |total: u64| total as f64 / units as f64;
         if cfg!(feature = "count") {

@@ -1,4 +1,5 @@
-//! W8: linearizable reads on the leader, confirmed by a round of heartbeats or by a lease.
+//! Workload W8 of benches/README.md: linearizable reads on the leader, confirmed by a round of
+//! heartbeats or by a lease.
 
 use crate::group::{Group, Network, Setup};
 use crate::meter::{Meter, Report};

@@ -1,6 +1,6 @@
 //go:build !without_dragonboat
 
-// The contender dragonboat, with its log Tan.
+// The log benchmark for dragonboat's log store, Tan.
 
 package main
 
@@ -27,7 +27,7 @@ func tanLog(w work) raftio.ILogDB {
 	for _, name := range []string{"tan", "logdb", "config", "settings"} {
 		logger.GetLogger(name).SetLevel(logger.ERROR)
 	}
-	// Tan only uses the address in its file names; nothing listens on it.
+	// The address serves only as a name for this host; nothing listens on it.
 	host := config.NodeHostConfig{NodeHostDir: w.folder, RaftAddress: "localhost:1"}
 	host.RTTMillisecond = 100
 	check(host.Prepare())

@@ -1,4 +1,5 @@
-// One Go contender of benches/log/run in each run, with the same work and output as ../src/main.rs.
+// The Go program of the log benchmark, benches/log/run. Each invocation measures one log
+// implementation, with the same workload and output as ../src/main.rs.
 package main
 
 import (
@@ -26,11 +27,12 @@ type work struct {
 	data           []byte
 }
 
-// A contender prepares a batch of entries that starts at an index. The returned function appends
-// the batch and returns when it is durable. Only that function is timed.
+// A contender is a log implementation under test. Calling it prepares a batch of entries that
+// starts at index first. The returned function appends the batch and returns when it is durable.
+// Only the returned function is timed.
 type contender func(first uint64) func() error
 
-// optional has the actions of the contenders that a build tag can leave out.
+// optional holds the benchmark actions of the log implementations that a build tag can exclude.
 var optional = map[string]func(work){}
 
 func check(err error) {
@@ -71,7 +73,8 @@ func main() {
 			check(err)
 			last, err := log.LastIndex()
 			check(err)
-			// hashicorp/raft reads all entries when it starts; that verifies them.
+			// Read every entry, as hashicorp/raft does when it starts. Reading an entry also
+			// verifies it.
 			for index := uint64(1); index <= last; index++ {
 				check(log.GetLog(index, new(raft.Log)))
 			}

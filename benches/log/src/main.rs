@@ -1,6 +1,7 @@
-//! One contender of `benches/log/run` in each run: it appends batches of entries, each synced, or
-//! opens the log that an earlier run has written. `compare` appends to the log and to the floor in
-//! turns, since a disk changes its speed from one moment to the next. The result is a line of JSON.
+//! The Rust program of the log benchmark, `benches/log/run`. Each invocation measures one log
+//! implementation: it appends and syncs batches of entries, or opens the log that an earlier
+//! invocation wrote. The action `compare` alternates between raftcore's log and raw disk writes,
+//! because a disk's speed varies from moment to moment. The result is printed as a line of JSON.
 
 use std::error::Error;
 use std::fs::{File, OpenOptions};
@@ -19,7 +20,8 @@ use rustix::time::{ClockId, clock_gettime};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
-/// A log under test. Only `append` is timed, because a node creates its entries beforehand.
+/// A log implementation under test. Only `append` is timed, not `prepare`: a real Raft node has
+/// already created its entries when it passes them to the log.
 trait Log {
     /// Prepares a batch of entries that starts at this index.
     fn prepare(&mut self, first: u64);
@@ -84,9 +86,9 @@ fn measure(work: &Work, mut log: impl Log) -> Result<()> {
     Ok(())
 }
 
-/// Times the log and the raw-write baseline, alternating every 25 batches. Reports the medians and
-/// the 10th percentiles, which other programs disturb less. The log is compacted periodically, so
-/// that it reuses its files, as in a running service.
+/// Times the log and the raw-write baseline, alternating every 25 batches. Reports the median
+/// latencies, and also the 10th percentiles, which are less affected by other programs. The log is
+/// compacted periodically, so that it reuses its files, as in a running service.
 fn compare(work: &Work) -> Result<()> {
     const TURN: usize = 25;
     const COMPACTED_TURNS: usize = 8;
@@ -104,7 +106,9 @@ fn compare(work: &Work) -> Result<()> {
             times[0].push(time(&mut log)?);
         }
         for &first in firsts {
-            // Do the same work between writes as for the log: a disk is slower after an idle gap.
+            // This call only keeps the comparison fair. A disk is slower after it has been idle. In
+            // the loop above, it idles while `log.prepare` builds each batch. So build a batch here
+            // too, and the raw write (`floor`) follows an equal pause.
             log.prepare(first);
             floor.prepare(first);
             times[1].push(time(&mut floor)?);
@@ -241,11 +245,11 @@ fn open_sqlite(work: &Work) -> Result<()> {
     report_open(start.elapsed(), count)
 }
 
-/// The unit of direct writes.
+/// The block size for direct I/O, in bytes.
 const BLOCK: usize = 4096;
 /// The size of a huge page.
 const HUGE_PAGE: usize = 2 << 20;
-/// The length of the floor's file.
+/// The size of the file that `Floor`, the raw-write baseline, writes to.
 const FLOOR_BYTES: u64 = 64 << 20;
 
 /// The lower bound for any log: one synced direct write of the same bytes, from a huge page into a
@@ -253,7 +257,7 @@ const FLOOR_BYTES: u64 = 64 << 20;
 struct Floor {
     file: File,
     buffer: MmapMut,
-    /// The length of each write, and the file offset of the next one.
+    /// `bytes` is the length of each write. `offset` is the position in the file of the next write.
     bytes: usize,
     offset: u64,
 }
@@ -262,7 +266,7 @@ impl Floor {
     fn new(work: &Work) -> Result<Self> {
         std::fs::create_dir_all(&work.folder)?;
         let path = work.folder.join("floor");
-        // Write as many bytes as the log does for the same entries.
+        // Each write has the size that raftcore's log needs for the same batch of entries.
         let bytes = work.batch as usize * (work.bytes + 5) * 512 / 500;
         let bytes = bytes.next_multiple_of(BLOCK);
         let file = OpenOptions::new().write(true).create(true).truncate(true).open(&path)?;

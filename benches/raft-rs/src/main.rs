@@ -13,7 +13,8 @@ use raft::storage::MemStorage;
 use raft::{Config, RawNode, ReadOnlyOption, StateRole};
 use storage::{Best, Store};
 
-/// Whether raft-rs merges the appends that wait for a peer: `batch_append=1`.
+/// Whether raft-rs merges the append messages queued for the same peer. The argument
+/// `batch_append=1` enables this.
 static BATCH_APPEND: OnceLock<bool> = OnceLock::new();
 
 struct Theirs<S: Store>(RawNode<S>);
@@ -82,7 +83,8 @@ impl<S: Store> Member for Theirs<S> {
     }
 
     fn step_encoded(&mut self, message: Bytes) {
-        // Payloads stay in the buffer: `parse_from_bytes` would copy them.
+        // Decode without copying the payloads out of the buffer. `parse_from_bytes` would copy
+        // them.
         let message = Message::parse_from_carllerche_bytes(&message).expect("a message");
         self.0.step(message).expect("accepted");
     }

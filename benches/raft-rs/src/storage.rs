@@ -1,5 +1,6 @@
-//! Two storages for raft-rs: its own `MemStorage`, behind a lock, and a best case that has no lock,
-//! moves entries instead of cloning them, and compacts without copying.
+//! Two storage implementations for raft-rs. One is raft-rs's own `MemStorage`, which uses a lock.
+//! The other is a best case: it has no lock, moves entries instead of cloning them, and compacts
+//! without copying.
 
 use std::collections::VecDeque;
 
@@ -7,7 +8,7 @@ use raft::eraftpb::{ConfState, Entry, HardState, Snapshot};
 use raft::storage::MemStorage;
 use raft::{Error, GetEntriesContext, RaftState, Storage, StorageError};
 
-/// A storage that the harness can fill.
+/// A raft-rs `Storage` that the benchmark can also write to.
 pub(crate) trait Store: Storage {
     fn with_voters(voters: Vec<u64>) -> Self;
     fn append(&mut self, entries: Vec<Entry>);
@@ -38,7 +39,7 @@ impl Store for MemStorage {
 pub(crate) struct Best {
     hard_state: HardState,
     conf_state: ConfState,
-    /// The position of the last compacted entry.
+    /// The index and term of the last compacted entry.
     base: (u64, u64),
     entries: VecDeque<Entry>,
 }

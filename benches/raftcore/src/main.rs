@@ -1,4 +1,4 @@
-//! raftcore in the benchmarks.
+//! The benchmark program for raftcore's Rust API.
 
 use bench_harness::{Args, Member, Out, Setup};
 use bytes::Bytes;
@@ -9,7 +9,8 @@ use raftcore::{
 struct Ours(Node<MemoryStorage>);
 
 impl Ours {
-    /// Where there are many groups, their members share the buffers of one Ready.
+    /// Lends `buffers` to the node, which builds its next Ready in them. This lets the nodes of
+    /// many groups share a single set of buffers.
     #[inline(never)]
     fn borrow(&mut self, buffers: &mut Option<Ready>) {
         self.0.lend(buffers.take().unwrap_or_default());

@@ -1,9 +1,10 @@
 //! Runs scenario files: `conformance [FOLDER or FILE]`.
 //!
-//! Without an argument, it runs the folder in `RAFTCORE_CONFORMANCE_DIR`, or else etcd's scenarios
-//! in `RAFTCORE_ETCD_SCENARIOS`. With a folder it also runs the project's own scenarios; a single
-//! file runs alone. With `REWRITE=1`, the actual outputs replace the expected outputs in the
-//! project's own files; other files are never changed.
+//! Given a file, the tool runs only that file. Given a folder, it runs the scenarios in that folder
+//! and then this project's own scenarios. Without an argument, it takes the folder from
+//! `RAFTCORE_CONFORMANCE_DIR` or, if that is unset, from `RAFTCORE_ETCD_SCENARIOS` (etcd's
+//! scenarios). With `REWRITE=1`, the actual outputs replace the expected outputs in this project's
+//! own scenario files; other files are never changed.
 
 use std::env;
 use std::path::{Path, PathBuf};

@@ -71,7 +71,7 @@ fn sabotage(name: &str) -> Result<Sabotage, String> {
 fn show(scope: &Scope, found: &Found, took: Duration) {
     let Scope { nodes, terms, proposals, crashes, beats, .. } = scope;
     let copies = match scope.duplicates {
-        None => "every message any number of times".into(),
+        None => "messages may be duplicated without limit".into(),
         Some(count) => format!("{count} messages twice"),
     };
     let pre_vote = if scope.pre_vote { "on" } else { "off" };
@@ -84,8 +84,8 @@ fn show(scope: &Scope, found: &Found, took: Duration) {
         way.iter().enumerate().for_each(|(at, step)| println!("{:4}. {step}", at + 1));
     }
     println!(
-        "committed up to {}, leaders of two terms at once: {}; {} single-node states, {} calls of \
-         the core",
+        "highest commit index {}, leaders of two terms coexisted: {}; {} distinct single-node \
+         states, {} inputs run on the core",
         found.committed, found.two_leaders, found.locals, found.asked
     );
     let (states, steps, depth) = (found.states, found.steps, found.depth);

@@ -1,4 +1,4 @@
-//! Runs seeds of the simulator: see `--help`.
+//! Runs the simulator with a range of random seeds. See `--help` for the options.
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
@@ -157,7 +157,7 @@ impl Work {
                 let from = arguments.from.unwrap_or_else(seed_of_the_clock);
                 let known: Vec<u64> = REGRESSIONS.iter().map(|(seed, _)| *seed).collect();
                 println!(
-                    "{} regression seeds, then seeds from {from} on, {seconds} s",
+                    "running {} regression seeds, then seeds from {from} on, for {seconds} s",
                     known.len()
                 );
                 (known, from, u64::MAX)
@@ -209,8 +209,8 @@ fn go(arguments: &Arguments) -> bool {
         let rate = summary.steps as f64 / began.elapsed().as_secs_f64() / jobs as f64;
         println!("{summary}");
         let minutes = began.elapsed().as_secs_f64() / 60.0;
-        println!("{} seeds failed; {minutes:.1} minutes, {jobs} at a time", failed.len());
-        println!("{rate:.0} checked node steps per second and core");
+        println!("{} seeds failed; took {minutes:.1} minutes on {jobs} threads", failed.len());
+        println!("{rate:.0} node steps simulated and checked per second per thread");
     }
     failed.is_empty()
 }
@@ -238,7 +238,8 @@ fn run_seeds(arguments: &Arguments, work: &Work, total: &Mutex<Total>) {
     }
 }
 
-/// Replays a recorded schedule. Returns whether its hash is the expected one.
+/// Replays a schedule (a recording of all calls on the nodes) from `file`. Returns whether the
+/// replay produces the expected hash.
 fn replay_file(file: &str) -> bool {
     let text = std::fs::read_to_string(file).map_err(|error| error.to_string());
     match text.and_then(|text| replay(&text)) {
@@ -253,13 +254,15 @@ fn replay_file(file: &str) -> bool {
     }
 }
 
-/// Writes the sample of schedules. Returns true on success.
+/// Writes a sample set of schedules (recorded simulation runs) into `folder`. Returns true on
+/// success.
 fn write_schedules(folder: &str) -> bool {
     let write = |files: Vec<_>| write_sample(&files, folder.as_ref()).map_err(|it| it.to_string());
     sample().and_then(write).inspect_err(|error| eprintln!("{folder}: {error}")).is_ok()
 }
 
-/// Writes the recorded schedule.
+/// If the simulation run recorded its schedule (the calls on the nodes), writes that schedule to
+/// `file`.
 fn write_record(file: &str, outcome: &Outcome) {
     let Some(text) = &outcome.recorded else { return };
     match std::fs::write(file, text) {

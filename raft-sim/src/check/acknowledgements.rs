@@ -1,9 +1,10 @@
-//! Checks the heartbeat round of a read (thesis, section 6.4, steps 2 and 3): a leader releases a
-//! read only after a majority of each half of the configuration has acknowledged a heartbeat of its
-//! term that was sent after the read was requested.
+//! Checks the heartbeat round that confirms a ReadIndex request (Raft thesis, section 6.4, steps 2
+//! and 3). A leader may answer a read only after a quorum has acknowledged a heartbeat that it sent
+//! in its current term, after the read was requested. In a joint configuration, that takes a
+//! majority of both voter sets.
 //!
-//! This check treats a heartbeat's context as an opaque token that the responses echo. A token
-//! stands for the time at which the leader first sent it.
+//! The checker treats a heartbeat's context as an opaque token, which the heartbeat responses echo.
+//! It maps each token to the time at which the leader first sent it.
 
 use std::collections::BTreeMap;
 
@@ -28,16 +29,18 @@ struct Leadership {
     term: u64,
     /// The pending reads, in request order.
     asked: Vec<Asked>,
-    /// The time at which the leader first sent each token.
+    /// For each heartbeat context (token), the time at which the leader first sent it.
     sent: BTreeMap<Context, u64>,
     last_sent: Context,
-    /// For each member, the send time of the newest token that it has acknowledged.
+    /// For each member, the time at which the leader first sent the newest heartbeat context that
+    /// this member has acknowledged.
     answered: [Option<u64>; SLOTS],
-    /// This node's reads that another leader has answered, but that are not in a Ready yet.
+    /// This node's own reads that are confirmed but have not appeared in a Ready yet. They were
+    /// confirmed by another leader, or by this node in an earlier term.
     told: Vec<Context>,
 }
 
-/// The reads and acknowledgements of all leaders.
+/// Tracks each leader's pending reads, and the heartbeat acknowledgements that confirm them.
 #[derive(Debug, Default)]
 pub(crate) struct Acknowledgements {
     leaderships: [Leadership; SLOTS],
@@ -56,7 +59,9 @@ impl Acknowledgements {
         if leadership.term != term {
             let own = slot as u64 + 1;
             let mut told = std::mem::take(&mut leadership.told);
-            // Reads that were confirmed in an earlier term may still be waiting for a Ready.
+            // The term has changed, so the checker stops expecting answers to this leader's reads.
+            // There is one exception: confirmed reads that the node requested itself, not for a
+            // follower. The node may still return those in a later Ready, so move them to `told`.
             let released = leadership.asked.drain(..);
             let released = released.filter(|read| read.is_confirmed && read.from.get() == own);
             told.extend(released.map(|read| read.context));
@@ -82,12 +87,13 @@ impl Acknowledgements {
         self.of(slot, term).asked.push(asked);
     }
 
-    /// Records that another leader answered a read of this node.
+    /// Records that this node received a read index response: another node, as leader, has
+    /// confirmed the read with this `context`.
     pub(crate) fn on_told(&mut self, slot: usize, context: Context) {
         self.leaderships[slot].told.push(context);
     }
 
-    /// Records that a leader sent a heartbeat with this token.
+    /// Records that a leader sent a heartbeat whose context is `token`.
     pub(crate) fn on_sent(&mut self, slot: usize, term: u64, token: &[u8], now: u64) {
         let leadership = self.of(slot, term);
         if *leadership.last_sent != *token {
@@ -96,7 +102,8 @@ impl Acknowledgements {
         }
     }
 
-    /// Records a heartbeat response of this term. Ignores a token that this leader never sent.
+    /// Records a heartbeat response in `term`. Ignores the response if its context `token` is one
+    /// that this leader never sent.
     pub(crate) fn on_answered(&mut self, slot: usize, term: u64, from: NodeId, token: &[u8]) {
         let leadership = self.of(slot, term);
         let sent = leadership.sent.get(token).copied();
@@ -105,7 +112,8 @@ impl Acknowledgements {
         }
     }
 
-    /// Marks the reads that are now confirmed, after a heartbeat response or a membership change.
+    /// Marks a read as confirmed once a quorum has acknowledged a heartbeat sent at or after the
+    /// time of the read. Called after a heartbeat response or a membership change.
     pub(crate) fn look(&mut self, slot: usize, membership: &Membership) {
         let Leadership { asked, answered, .. } = &mut self.leaderships[slot];
         for read in asked.iter_mut().filter(|read| !read.is_confirmed) {
@@ -123,7 +131,8 @@ impl Acknowledgements {
         self.leaderships[slot].term
     }
 
-    /// Checks that a read which the leader releases to node `from` has been confirmed.
+    /// Checks that the leader had confirmed a read before it answered node `from`, which requested
+    /// the read.
     pub(crate) fn on_released(&mut self, slot: usize, from: NodeId, context: &[u8]) -> Verdict {
         let Leadership { asked, told, term, answered, .. } = &mut self.leaderships[slot];
         if from.get() == slot as u64 + 1
@@ -132,14 +141,15 @@ impl Acknowledgements {
             told.remove(at);
             return Ok(());
         }
-        // A read that was requested twice is in the list twice, and the first request is answered
-        // first.
+        // A read that was requested twice appears twice in `asked`. The leader answers the earlier
+        // request first, so take the first match.
         let at = asked.iter().position(|read| read.from == from && *read.context == *context);
         let read = at.map(|at| asked.remove(at));
         let is_confirmed = read.as_ref().is_some_and(|read| read.is_confirmed);
         ensure(is_confirmed, "read_confirmed_by_a_round_that_began_after_it", || {
             format!(
-                "leader {} of {term} released unconfirmed {read:?} to {from}: {answered:?}",
+                "leader {} (term {term}) answered unconfirmed {read:?} of node {from}; acks: \
+                 {answered:?}",
                 slot + 1
             )
         })
@@ -201,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn token_of_another_term_or_leader_does_not_confirm_the_read() {
+    fn heartbeat_context_of_another_term_or_leader_does_not_confirm_the_read() {
         let three = members(&[1, 2, 3], &[]);
         let mut acknowledgements = Acknowledgements::default();
         acknowledgements.on_sent(0, TERM - 1, TOKEN, 9);
@@ -215,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn learners_or_half_of_a_joint_quorum_do_not_confirm_the_read() {
+    fn read_confirmation_ignores_non_voters_and_needs_both_joint_majorities() {
         let check = |voters: &[u64], outgoing: &[u64]| {
             let mut acknowledgements = asked();
             acknowledgements.on_sent(0, TERM, TOKEN, 11);
@@ -229,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn read_answered_by_another_leader_needs_no_local_heartbeat_round() {
+    fn a_follower_may_return_a_confirmed_read_only_once() {
         let mut acknowledgements = Acknowledgements::default();
         acknowledgements.on_told(0, CONTEXT.into());
         acknowledgements.on_released(0, id(1), CONTEXT).unwrap();

@@ -1,6 +1,7 @@
 //! Checks the node's side of the API contract. With a correct application, a node must start from
-//! its disk, request only valid storage writes, accept its own storage responses, return an error
-//! if the disk cannot be read but never without a cause, reject invalid messages, and never fault.
+//! its disk, request only valid storage writes, and accept the responses to those writes. It must
+//! return an error if the disk cannot be read, and never return an error without a cause. It must
+//! reject invalid messages, and never report an internal fault.
 
 use std::fmt::Display;
 
@@ -31,7 +32,7 @@ pub(crate) fn on_bootstrap(id: NodeId, result: &Result<(), Error>) -> Verdict {
     must_work(id, result, "bootstrap_succeeds")
 }
 
-/// Checks that a node could be created from its disk.
+/// Checks that starting a node from the contents of its disk has succeeded.
 pub(crate) fn on_start<T>(id: NodeId, result: &Result<T, Error>) -> Verdict {
     must_work(id, result, "restart_succeeds")
 }
@@ -39,10 +40,12 @@ pub(crate) fn on_start<T>(id: NodeId, result: &Result<T, Error>) -> Verdict {
 /// Checks that creating a node fails while its disk cannot be read.
 pub(crate) fn on_start_unread<T>(id: NodeId, result: &Result<T, Error>) -> Verdict {
     let is_told = matches!(result, Err(Error::Storage(_)));
-    ensure(is_told, "storage_errors_are_reported", || format!("node {id} started without its disk"))
+    ensure(is_told, "storage_errors_are_reported", || {
+        format!("node {id} did not report that its disk is unreadable at startup")
+    })
 }
 
-/// Checks that a call did not fault the node.
+/// Checks that a call did not leave the node with a `Fault` (a fatal internal error).
 pub(crate) fn on_fault(id: NodeId, fault: Option<&Fault>) -> Verdict {
     ensure(fault.is_none(), "no_node_faults", || {
         format!("node {id}: {}", fault.map_or_else(String::new, ToString::to_string))
@@ -69,7 +72,8 @@ pub(crate) fn on_error(
     );
     let has_reason = match error {
         Error::Storage(_) => may_blame_storage,
-        // The simulator deliberately requests invalid transfers and membership changes too.
+        // `Misuse` is expected only for leadership transfers and membership changes, because the
+        // simulator deliberately requests some invalid ones.
         Error::Misuse(_) => matches!(input, Input::Transfer(_) | Input::ProposeConfChange(_)),
         _ => !cannot_be_refused,
     };
@@ -112,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn error_without_a_cause_is_detected() {
+    fn error_caused_by_neither_bad_input_nor_a_storage_fault_is_detected() {
         let (id, rule) = (NodeId::new(1).unwrap(), "calls_fail_only_with_a_reason");
         let (bytes, storage) = (Input::Bytes(b""), Error::Storage(StorageError::failed("no")));
         on_error(id, &bytes, &storage, true).unwrap();
@@ -123,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn accepted_or_state_changing_invalid_message_is_detected() {
+    fn invalid_message_that_is_accepted_or_changes_state_is_detected() {
         let (id, rule) = (NodeId::new(1).unwrap(), "invalid_messages_change_nothing");
         let refused = Err(Refusal::NoEntries.into());
         on_invalid_message(id, &refused, ("a", "a")).unwrap();

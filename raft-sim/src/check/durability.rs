@@ -1,6 +1,6 @@
-//! Checks durability: the state that a message promises is on its sender's disk before the message
-//! is sent, and committed entries are on the disks of a quorum (paper, figure 2, "updated on stable
-//! storage before responding to RPCs").
+//! Checks durability (Raft paper, figure 2, "updated on stable storage before responding to RPCs").
+//! A vote or an acknowledged entry must be on the sender's disk before the response is sent.
+//! Committed entries must be on the disks of a quorum.
 
 use raftcore::{Body, Entry, HardState, Membership, Message, NodeId};
 
@@ -8,7 +8,8 @@ use super::election::has_majorities;
 use super::{Verdict, ensure};
 use crate::disk::{Disk, Durable};
 
-/// Checks that the state which an outgoing message promises is durable.
+/// Checks that the vote that an outgoing message grants, or the entries that it acknowledges, are
+/// durable on the sender's disk.
 pub(crate) fn on_release(message: &Message, disk: &Disk) -> Verdict {
     let durable = disk.durable_hard_state();
     let (id, term) = (message.from, message.term);
@@ -30,9 +31,9 @@ pub(crate) fn on_release(message: &Message, disk: &Disk) -> Verdict {
     }
 }
 
-/// A candidate requests votes only when its term and its own vote are durable. Otherwise it could
-/// request votes again after a crash, in the same term and with a shorter log, and count the votes
-/// that were granted for the longer log.
+/// Checks that a candidate requests votes only after its term and its own vote are durable.
+/// Otherwise it could crash, and campaign again in the same term with a shorter log. It could then
+/// count votes that were granted for its longer log.
 pub(crate) fn on_vote_request(message: &Message, disk: &Disk) -> Verdict {
     let Body::Vote(_) = &message.body else { return Ok(()) };
     let durable = disk.durable_hard_state();
@@ -52,20 +53,25 @@ pub(crate) fn on_acknowledged(
     durable: &HardState,
     disk: &Disk,
 ) -> Verdict {
-    // A later leader may have overwritten the acknowledged entry, which was then never committed.
+    // Skip the check if the node has stored a later term, because a later leader may have
+    // overwritten the acknowledged entry. Such an entry was never committed.
     if durable.term.0 > term || index == 0 {
         return Ok(());
     }
     ensure(durable.term.0 == term, "released_acknowledgement_is_durable", || {
-        format!("node {id} responded in term {term}, but disk has {durable:?}")
+        format!(
+            "node {id} acknowledged entries in term {term}, but its synced hard state is \
+             {durable:?}"
+        )
     })?;
     let last = disk.durable_last();
     ensure(last >= index, "released_acknowledgement_is_durable", || {
-        format!("node {id} acknowledged {index}, but has stored up to {last}")
+        format!("node {id} acknowledged index {index}, but its synced log ends at {last}")
     })
 }
 
-/// Checks that a leader's new commit index is on the disks of a quorum, with the leader's term.
+/// Checks that the entry at a leader's new commit index is on the disks of a quorum, and that it is
+/// from the leader's term.
 pub(crate) fn on_commit<'a>(
     id: NodeId,
     term: u64,
@@ -83,11 +89,15 @@ pub(crate) fn on_commit<'a>(
             .voters_of_both()
             .map(|member| (member.get(), disk_of(member).map(|disk| disk.durable_term(commit))))
             .collect();
-        format!("node {id} of term {term} committed {commit} in {membership}: {stored:?}")
+        format!(
+            "leader {id} (term {term}) committed {commit} without a quorum of {membership}; \
+             disks: {stored:?}"
+        )
     })
 }
 
-/// Checks that an applied entry is durable. `has` is the term on disk at the entry's index.
+/// Checks that an applied entry is durable. `has` describes what the node's disk holds at the
+/// entry's index.
 pub(crate) fn on_apply(id: NodeId, entry: &Entry, has: Durable) -> Verdict {
     let is_there = has == Durable::Compacted || has == Durable::Entry(entry.term.0);
     ensure(is_there, "applied_is_durable", || {
@@ -181,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_without_a_quorum_of_disks_is_detected() {
+    fn commit_of_an_entry_not_durable_on_a_quorum_is_detected() {
         let members = Membership::from_conf_state(&ConfState::with_voters([1, 2, 3]));
         let members = members.unwrap();
         let check = |disks: [Disk; 3]| {
@@ -191,8 +201,8 @@ mod tests {
         let name = "committed_is_durable_on_a_quorum";
         let unsynced = [disk(4, 0, 3, true), disk(4, 0, 3, false), disk(4, 0, 2, true)];
         assert_objects(check(unsynced), name);
-        // An entry of an earlier term is on all disks, but is not committed by counting (paper,
-        // figure 8).
+        // An entry from an earlier term must not be committed by counting replicas, even if it is
+        // on all disks (Raft paper, figure 8).
         assert_objects(check(std::array::from_fn(|_| disk(2, 0, 3, true))), name);
     }
 

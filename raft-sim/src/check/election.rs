@@ -5,7 +5,7 @@ use raftcore::{HardState, Membership, NodeId, Position, RoleKind};
 use super::{Verdict, ensure};
 use crate::network::SLOTS;
 
-/// The history of all elections in the run, across crashes.
+/// The history of all elections in one simulation run. It is kept across node crashes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Election {
     /// The leader of each term.
@@ -53,8 +53,8 @@ impl Election {
         ensure(first == id, "one_leader_a_term", || format!("{first} and {id} led term {term}"))
     }
 
-    /// Records a vote, for another candidate or the node itself, and checks that it is its only
-    /// vote in the term.
+    /// Records that the node in `slot` voted for `candidate`, which may be the node itself. Checks
+    /// that the node cast no other vote in `term`.
     pub(crate) fn on_promise(&mut self, slot: usize, term: u64, candidate: NodeId) -> Verdict {
         let promise = place(&mut self.votes[slot], term);
         let first = *promise.get_or_insert(candidate);
@@ -68,16 +68,17 @@ impl Election {
         self.votes[slot].get(term as usize).copied().flatten()
     }
 
-    /// Checks that a new leader has the votes of a majority of each half of the configuration.
+    /// Checks that a new leader has the votes of a majority, or of a majority of both voter sets in
+    /// a joint configuration.
     pub(crate) fn on_elected(&self, id: NodeId, term: u64, membership: &Membership) -> Verdict {
         let voted = |voter: &NodeId| {
             *voter == id || self.promise(voter.get() as usize - 1, term) == Some(id)
         };
         ensure(has_majorities(membership, voted), "elected_by_a_majority", || {
-            format!("node {id} leads term {term} in {membership} without the votes")
+            format!("node {id} leads term {term} without votes from a quorum of {membership}")
         })?;
         ensure(membership.is_voter(id), "learners_never_campaign", || {
-            format!("node {id} leads term {term} in {membership}")
+            format!("node {id} leads term {term}, but is not a voter in {membership}")
         })
     }
 
@@ -104,13 +105,13 @@ impl Election {
         let (before, after) = states;
         let kept = (before.term, before.vote) == (after.term, after.vote);
         ensure(role != RoleKind::PreCandidate || kept, "pre_vote_changes_nothing", || {
-            format!("node {id} went from {before:?} to {after:?} to ask for pre-votes")
+            format!("node {id} changed its hard state from {before:?} to {after:?} in a pre-vote")
         })
     }
 }
 
-/// Whether a predicate holds for a majority of each half of the configuration. It deliberately
-/// avoids the core's quorum functions.
+/// Whether a predicate holds for a majority of the voters, and also of the outgoing voters in a
+/// joint configuration. It deliberately avoids the core's quorum functions, which are under test.
 pub(crate) fn has_majorities(membership: &Membership, is_so: impl Fn(&NodeId) -> bool) -> bool {
     let half = |ids: &[NodeId]| {
         ids.is_empty() || 2 * ids.iter().filter(|id| is_so(id)).count() > ids.len()
@@ -169,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_log_gets_no_vote() {
+    fn vote_for_a_candidate_with_a_stale_log_is_detected() {
         let election = Election::default();
         election.on_granted(id(1), position(2, 9), position(3, 1)).unwrap();
         let stale = election.on_granted(id(1), position(2, 9), position(2, 8));
@@ -177,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn election_needs_both_joint_majorities_and_ignores_learners() {
+    fn violations_of_the_majority_learner_and_pre_vote_rules_are_detected() {
         let mut election = Election::default();
         for voter in [1, 2] {
             election.on_promise(voter - 1, 3, id(1)).unwrap();

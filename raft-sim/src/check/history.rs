@@ -1,9 +1,11 @@
-//! Checks that the clients' results are linearizable: some order of the operations explains them,
-//! in which each operation takes effect between its start and its end.
+//! Checks that the clients' results are linearizable. There must be a sequential order of the
+//! operations that produces these results, in which each operation takes effect between its start
+//! and its end.
 //!
-//! The list is checked as it grows: each change and each read returns the length of the list, and
-//! each length has one content. Registers are checked at the end of the run, by a search for such
-//! an order (Wing and Gong's algorithm with Lowe's cache).
+//! The simulated state machine has an append-only list and some registers. The list is checked
+//! after each operation: every append and read returns the list's length, and equal lengths must
+//! have equal contents. The registers are checked when the simulation ends, by searching for a
+//! linearization (Wing and Gong's algorithm with Lowe's cache).
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -12,8 +14,9 @@ use super::{Verdict, Violation, ensure};
 /// The end time of an operation that never returned.
 const NEVER: u64 = u64::MAX;
 
-/// A search that takes more steps is abandoned without a verdict. The checks of the list and of
-/// read indexes still cover that run.
+/// The maximum number of steps in the search for a linearization of a register's operations. A
+/// longer search is abandoned without a verdict. The separate checks of the append-only list and of
+/// read indexes still apply to that simulation run.
 const STEPS_MAX: usize = 200_000;
 
 /// One operation on a register.
@@ -30,35 +33,39 @@ struct Operation {
 #[derive(Debug, Default)]
 pub(crate) struct History {
     registers: BTreeMap<u8, Vec<Operation>>,
-    /// The hash of the list for each length that a client observed.
+    /// For each length of the replicated list that a client observed, the hash of the list's
+    /// contents.
     lists: BTreeMap<u32, u64>,
-    /// The greatest length that a finished operation has seen.
+    /// The greatest length of the replicated list that any finished operation has observed.
     list_seen: u32,
     pub(crate) operations: u64,
 }
 
 impl History {
-    /// The minimum list length that an operation which starts now must observe.
+    /// The greatest length of the replicated list that any client has observed so far. An operation
+    /// that starts now must observe at least this length.
     pub(crate) const fn list_seen(&self) -> u32 {
         self.list_seen
     }
 
-    /// Checks a completed append or read of the list. `seen` is the greatest length that was
-    /// observed when it started, and `len` is the length that it returned.
+    /// Checks a completed operation on the replicated list: an append if `appends` is set,
+    /// otherwise a read. `seen` is the greatest list length that any client had observed when the
+    /// operation started. `len` is the length that the operation returned.
     pub(crate) fn on_list(&mut self, seen: u32, appends: bool, len: u32, hash: u64) -> Verdict {
         self.operations += 1;
         let first = *self.lists.entry(len).or_insert(hash);
         ensure(first == hash, "lists_are_prefixes", || {
-            format!("two lists of length {len}: {first:x} and {hash:x}")
+            format!("clients saw different lists of length {len}: hashes {first:x} and {hash:x}")
         })?;
         ensure(len >= seen + u32::from(appends), "list_is_linearizable", || {
-            format!("a list of length {len} was seen after one of length {seen}")
+            format!("stale result: list length {len}, but length {seen} was already observed")
         })?;
         self.list_seen = self.list_seen.max(len);
         Ok(())
     }
 
-    /// Records a write to a register. Without `end`, its outcome is unknown.
+    /// Records a write to a register. If `end` is `None`, the write never returned and its outcome
+    /// is unknown.
     pub(crate) fn on_write(&mut self, register: u8, value: u32, start: u64, end: Option<u64>) {
         self.operations += 1;
         let end = end.unwrap_or(NEVER);
@@ -74,11 +81,12 @@ impl History {
         self.registers.entry(register).or_default().push(operation);
     }
 
-    /// Checks the registers, at the end of the run.
+    /// Checks that the history of each register is linearizable. Called at the end of the
+    /// simulation run.
     pub(crate) fn check_registers(&mut self) -> Verdict {
         for (register, operations) in std::mem::take(&mut self.registers) {
             if let Some(at) = find_unordered(&relevant(operations)) {
-                let detail = format!("register {register}: no order explains {at:?}");
+                let detail = format!("register {register}: no linearization includes {at:?}");
                 return Err(Violation { check: "register_is_linearizable", detail });
             }
         }
@@ -94,9 +102,10 @@ fn relevant(mut operations: Vec<Operation>) -> Vec<Operation> {
     operations
 }
 
-/// Searches for a linearization, part by part. The history can be split wherever no operation is in
-/// progress, because an earlier part only determines the register's possible values. Returns an
-/// operation that no order explains.
+/// Checks that the operations on a register are linearizable. Returns `None` if they are. The
+/// history is split into parts at each point where no operation is in progress. A part affects the
+/// next one only through the register's possible final values, so the parts are searched one by
+/// one. If a part cannot be linearized, the function returns that part's last operation.
 fn find_unordered(operations: &[Operation]) -> Option<Operation> {
     let mut values = vec![0u32];
     let mut from = 0;
@@ -139,7 +148,8 @@ impl<'a> Search<'a> {
         self.done[at / 64] >> (at % 64) & 1 == 1
     }
 
-    /// Adds every value that the register can have at the end.
+    /// Adds to `found` every value that the register can have after this part of the history, if it
+    /// starts with `value`.
     fn run(&mut self, value: u32, found: &mut Vec<u32>) {
         // An explicit stack: a recursion would be as deep as the history is long.
         let mut stack: Vec<(usize, u32)> = Vec::new();
@@ -157,7 +167,9 @@ impl<'a> Search<'a> {
                         found.push(value);
                     }
                     if self.tried.len() > STEPS_MAX {
-                        // The search was abandoned, so treat every value as possible.
+                        // The search has exceeded its step limit. Give up, and assume that the
+                        // register may end up with the value of any operation in this part of the
+                        // history.
                         found.extend(self.part.iter().map(|operation| operation.value));
                         return;
                     }
@@ -231,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_that_differ_or_shrink_are_detected() {
+    fn diverging_or_stale_views_of_the_replicated_list_are_detected() {
         let mut history = History::default();
         history.on_list(0, true, 1, 11).unwrap();
         history.on_list(1, true, 2, 22).unwrap();

@@ -8,21 +8,23 @@ use super::election::has_majorities;
 use super::{Verdict, ensure};
 use crate::network::SLOTS;
 
-/// The times of one node's last contacts, in its own ticks.
+/// When one node last heard from its leader or its followers, measured in that node's own ticks.
 #[derive(Clone, Copy, Debug, Default)]
 struct Clock {
     /// When the node last received a message from its leader.
     leader_heard: Option<u64>,
     /// The term in which the node is leader.
     term: u64,
-    /// When the leader last received a message from each member in that term.
+    /// When this node, as leader of `term`, last received a message from each member.
     heard: [u64; SLOTS],
-    /// When the timer for the next quorum check was last restarted.
+    /// When this leader was elected, last changed the membership or last began a leadership
+    /// transfer. For two election timeouts afterwards, it is not required to have heard from a
+    /// quorum.
     respite: u64,
     transfer_began: Option<u64>,
 }
 
-/// The leases of all nodes.
+/// The state of the lease checker: the last contact times of every node.
 #[derive(Debug, Default)]
 pub(crate) struct Lease {
     clocks: [Clock; SLOTS],
@@ -33,20 +35,20 @@ impl Lease {
         self.clocks[slot] = Clock::default();
     }
 
-    /// Records that a follower accepted a message from its leader. `None` means that it has no
-    /// leader.
+    /// Sets the tick at which a follower last accepted a message from its leader. Pass `None` to
+    /// clear that tick when the follower has no leader.
     pub(crate) const fn on_leader_heard(&mut self, slot: usize, at: Option<u64>) {
         self.clocks[slot].leader_heard = at;
     }
 
-    /// Whether this node must not vote, because its last leader contact is within an election
-    /// timeout.
+    /// Whether this node must not vote, because it heard from its leader less than an election
+    /// timeout ago.
     pub(crate) fn is_bound(&self, slot: usize, now: u64, election: u64) -> bool {
         self.clocks[slot].leader_heard.is_some_and(|heard| now - heard < election)
     }
 
-    /// Checks that a node within its leader's lease ignores a vote request that is not for a
-    /// transfer.
+    /// Checks that a node that has heard from its leader within an election timeout ignores a vote
+    /// request. Vote requests caused by a leadership transfer are exempt.
     pub(crate) fn on_request_while_bound(
         &self,
         id: NodeId,
@@ -55,7 +57,7 @@ impl Lease {
     ) -> Verdict {
         let kept = (before.term, before.vote) == (after.term, after.vote);
         ensure(kept, "no_vote_within_the_lease", || {
-            format!("node {id} is within its lease but went from {before:?} to {after:?}")
+            format!("node {id} went from {before:?} to {after:?} during its leader's lease")
         })
     }
 
@@ -71,7 +73,7 @@ impl Lease {
         self.clocks[slot].respite = now;
     }
 
-    /// Checks a leader after a step; `now` is in its own ticks.
+    /// Checks a leader after a simulation step. `now` is the leader's own tick count.
     pub(crate) fn on_leading(
         &mut self,
         slot: usize,
@@ -84,7 +86,9 @@ impl Lease {
             *clock = Clock { term: look.term, respite: now, ..Clock::default() };
         }
         match (look.transferring, clock.transfer_began) {
-            // A new transfer target restarts both timers.
+            // A leadership transfer has begun. The leader restarts its election timer then, which
+            // also postpones its next quorum check. So restart `respite`, the grace period in which
+            // it need not hear from a quorum.
             (true, None) => (clock.transfer_began, clock.respite) = (Some(now), now),
             (false, _) => clock.transfer_began = None,
             _ => {}
@@ -94,9 +98,11 @@ impl Lease {
         }
         let waited = clock.transfer_began.map_or(0, |began| now - began);
         ensure(waited <= election, "transfer_is_given_up", || {
-            format!("node {} has been transferring for {waited} ticks", slot + 1)
+            format!("node {} has not aborted its leader transfer after {waited} ticks", slot + 1)
         })?;
-        // A contact at the start of one check interval counts until the end of the next interval.
+        // A leader checks its quorum once per election timeout. A message that arrives just after
+        // one check satisfies the next check, so only the check after that fails. A leader without
+        // a quorum may therefore stay in office for two election timeouts.
         let since = now.saturating_sub(2 * election);
         if !look.checks_quorum || clock.respite >= since {
             return Ok(());
@@ -105,7 +111,10 @@ impl Lease {
         let is_heard = |id: &NodeId| id.get() == own || clock.heard[id.get() as usize - 1] >= since;
         ensure(has_majorities(look.membership, is_heard), "leader_without_a_quorum_stops", || {
             let heard = clock.heard;
-            format!("node {own} leads term {} at tick {now}, last contacts {heard:?}", look.term)
+            format!(
+                "node {own} leads term {} at tick {now} without a quorum; last heard {heard:?}",
+                look.term
+            )
         })
     }
 }
@@ -136,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn leader_that_stays_without_a_quorum_is_detected() {
+    fn leader_that_does_not_step_down_without_a_quorum_is_detected() {
         let (mut lease, members) = (Lease::default(), three());
         lease.on_leading(0, look(&members, false), 100, 10).unwrap();
         lease.on_member_heard(0, NodeId::new(3).unwrap(), 115);
@@ -154,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_within_the_lease_is_detected() {
+    fn vote_granted_during_the_leaders_lease_is_detected() {
         let mut lease = Lease::default();
         lease.on_leader_heard(1, Some(50));
         assert!(lease.is_bound(1, 59, 10) && !lease.is_bound(1, 60, 10));

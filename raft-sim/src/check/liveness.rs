@@ -1,5 +1,6 @@
-//! Liveness: when the faults have ended, the group elects a leader within a number of election
-//! timeouts, leaves joint configurations, commits proposals, answers reads and finishes transfers.
+//! Checks liveness. After fault injection ends, the group must elect a leader within a bounded
+//! number of election timeouts. It must also leave joint configurations, commit proposals, answer
+//! reads and finish leadership transfers.
 
 use super::{Verdict, Violation};
 
@@ -16,7 +17,7 @@ pub(crate) enum Goal {
 }
 
 impl Goal {
-    /// The name of the check.
+    /// The check name that is reported if this liveness goal is not reached.
     const fn check(self) -> &'static str {
         match self {
             Self::Leader => "healed_majority_elects_a_leader",
@@ -39,8 +40,9 @@ impl Goal {
     }
 }
 
-/// The time limit for each goal, in election timeouts. Without pre-vote and check-quorum, removed
-/// members disrupt the group, and several elections can fail in a row.
+/// The time limit for each liveness goal, in election timeouts. It is generous because, without
+/// pre-vote and check-quorum, removed members disrupt the group and several elections can fail in a
+/// row.
 pub(crate) const PATIENCE: u64 = 60;
 
 /// The group's progress through the liveness goals.
@@ -56,7 +58,8 @@ impl Liveness {
         self.since = now;
     }
 
-    /// Checks the current goal.
+    /// Moves on to the next liveness goal if the current one is reached. Fails if the current goal
+    /// has exceeded its time limit.
     pub(crate) fn on_poll(
         &mut self,
         is_reached: bool,
@@ -71,7 +74,7 @@ impl Liveness {
         if now - self.since <= PATIENCE * election {
             return Ok(());
         }
-        let detail = format!("not within {PATIENCE} election timeouts: {}", state());
+        let detail = format!("goal not reached within {PATIENCE} election timeouts: {}", state());
         Err(Violation { check: self.goal.check(), detail })
     }
 }
@@ -93,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn each_missed_goal_is_reported_by_name() {
+    fn each_missed_liveness_goal_is_reported_by_its_name() {
         let names = [
             "healed_majority_elects_a_leader",
             "joint_configuration_is_left",

@@ -1,8 +1,9 @@
 //! Checks the logs of all nodes against the history of committed entries (paper, figure 3: Leader
 //! Append-Only, Log Matching, Leader Completeness, State Machine Safety).
 //!
-//! Each entry is identified by the hash of the whole log up to it. Two logs with the same hash have
-//! the same prefix, so one comparison for each new entry is enough.
+//! Each entry is identified by a hash of the whole log up to and including that entry. If two
+//! entries have the same hash, their logs match up to that point. So each new entry needs only one
+//! comparison.
 
 use raftcore::{Entries, Entry, NodeId, Position, Snapshot};
 
@@ -63,7 +64,7 @@ pub(crate) struct Logs {
     /// The committed entries, starting at index `base + 1`.
     history: Vec<Committed>,
     base: u64,
-    /// The digest of the state machine after each index of the history that was applied.
+    /// The digest of the state machine after each committed index that some node has applied.
     states: Vec<u64>,
 }
 
@@ -77,7 +78,8 @@ impl Logs {
         }
     }
 
-    /// The hash before the first entry of the history.
+    /// Returns the term and log hash that the checker assumes for index `base`, which is the index
+    /// just before the first entry in `history`.
     const fn base_known(&self) -> Known {
         Known { term: if self.base == 0 { 0 } else { 1 }, chain: 7, is_conf_change: false }
     }
@@ -105,14 +107,15 @@ impl Logs {
         (from + 1..=to).filter(|i| mirror.at(*i).is_some_and(|known| known.is_conf_change)).count()
     }
 
-    /// The number of committed membership changes in `(from, to]`. The copy of a node's log may
-    /// still contain other changes, which the node has replaced but not yet reported in a Ready.
+    /// The number of committed membership changes in `(from, to]`. The count uses the committed
+    /// history, because the checker's copy of a node's log can be stale. That copy keeps
+    /// overwritten entries until a Ready reports the overwrite.
     pub(crate) fn committed_changes(&self, from: u64, to: u64) -> usize {
         let at = |index: &u64| self.history_at(*index);
         (from + 1..=to).filter(|index| at(index).is_some_and(|known| known.is_conf_change)).count()
     }
 
-    /// Checks the log that a node restarts with, and resets the copy of it.
+    /// Checks the log that a node restarts with, and resets the checker's copy of that node's log.
     pub(crate) fn on_restart(
         &mut self,
         slot: usize,
@@ -121,18 +124,19 @@ impl Logs {
         applied: u64,
     ) -> Verdict {
         let base = first - 1;
-        // Only committed entries are compacted.
+        // The position before the node's first entry must be in the committed history, because only
+        // committed entries are compacted.
         let base_known = self.history_at(base);
         let id = slot as u64 + 1;
         ensure(base == 0 || base_known.is_some(), "snapshot_equals_history", || {
-            format!("node {id} starts at {base}, which is not committed")
+            format!("node {id} restarts with a log compacted to uncommitted index {base}")
         })?;
         let checked = base.max(self.base);
         self.mirrors[slot] = Mirror { base, base_known, entries: Vec::new(), checked, applied };
         self.extend(slot, entries)
     }
 
-    /// Checks a Ready's entries, snapshot and commit index, and updates the copy of the log.
+    /// Checks a Ready's entries and snapshot, and updates the checker's copy of the node's log.
     pub(crate) fn on_ready(
         &mut self,
         slot: usize,
@@ -145,12 +149,19 @@ impl Logs {
             let index = snapshot.index().0;
             let mirror = &self.mirrors[slot];
             ensure(index > mirror.checked, "restored_only_if_newer", || {
-                format!("node {id} restores {index}, but has {} committed", mirror.checked)
+                format!(
+                    "node {id} restores a snapshot at {index}, but had committed {}",
+                    mirror.checked
+                )
             })?;
             let known = self.history_at(index);
             let base_known = known.filter(|known| known.term == snapshot.term().0);
             ensure(base_known.is_some(), "snapshot_equals_history", || {
-                format!("node {id} restores {}, history has {known:?}", snapshot.position)
+                format!(
+                    "node {id} restores snapshot {}, but the committed entry at that index is \
+                     {known:?}",
+                    snapshot.position
+                )
             })?;
             let applied = mirror.applied;
             self.mirrors[slot] =
@@ -159,15 +170,22 @@ impl Logs {
         let Some(first) = entries.first() else { return Ok(()) };
         let (first, mirror) = (first.index.0, &self.mirrors[slot]);
         ensure(!leads || first > mirror.last(), "leader_never_overwrites", || {
-            format!("leader {id} writes {first} over its log, which ends at {}", mirror.last())
+            format!(
+                "leader {id} overwrites index {first} of its log, which ends at {}",
+                mirror.last()
+            )
         })?;
         ensure(first > mirror.checked, "committed_is_immutable", || {
-            format!("node {id} writes {first}, but has {} committed", mirror.checked)
+            format!(
+                "node {id} overwrites index {first}, but has committed up to {}",
+                mirror.checked
+            )
         })?;
         self.extend(slot, entries)
     }
 
-    /// Appends entries to the copy of the log, replacing everything from their first index on.
+    /// Appends entries to the checker's copy of a node's log, replacing everything from their first
+    /// index on.
     fn extend(&mut self, slot: usize, entries: &Entries) -> Verdict {
         let Some(first) = entries.first() else { return Ok(()) };
         let first = first.index.0;
@@ -184,7 +202,10 @@ impl Logs {
         let mut chain = mirror.at(first - 1).map_or(0, |known| known.chain);
         for (index, entry) in (first..).zip(entries.iter()) {
             ensure(entry.index.0 == index, "log_has_no_gap", || {
-                format!("node {id} writes {} where {index} is expected", entry.position())
+                format!(
+                    "node {id} writes entry {}, but index {index} is expected next",
+                    entry.position()
+                )
             })?;
             chain = mix(chain, digest_of(entry));
             let known = Known { term: entry.term.0, chain, is_conf_change: entry.is_conf_change() };
@@ -194,13 +215,14 @@ impl Logs {
         Ok(())
     }
 
-    /// Checks the entries that a node has newly committed in this term against the history.
+    /// Compares the entries that a node has newly committed with the group's history of committed
+    /// entries, and extends that history. `term` is the node's current term.
     pub(crate) fn on_commit(&mut self, slot: usize, commit: u64, term: u64) -> Verdict {
         let mut committed = self.base + self.history.len() as u64;
         let mirror = &mut self.mirrors[slot];
         let id = slot as u64 + 1;
         ensure(commit <= mirror.last(), "commit_is_in_the_log", || {
-            format!("node {id} has committed {commit} and its log ends at {}", mirror.last())
+            format!("node {id} has committed index {commit}, but its log ends at {}", mirror.last())
         })?;
         for index in mirror.checked.max(mirror.base) + 1..=commit {
             let Some(known) = mirror.at(index) else { continue };
@@ -230,7 +252,10 @@ impl Logs {
         let has_it = index < mirror.base || mirror.at(index) == Some(self.history[at].known);
         ensure(has_it, "leader_has_all_that_was_committed", || {
             let (id, has) = (slot + 1, mirror.at(index));
-            format!("leader {id} of term {term} has {has:?} at {index}: {:?}", self.history[at])
+            format!(
+                "leader {id} (term {term}) has {has:?} at {index}, expected {:?}",
+                self.history[at]
+            )
         })
     }
 
@@ -248,12 +273,16 @@ impl Logs {
             .and_then(|at| self.history.get(at as usize))
             .map(|committed| committed.known.term);
         ensure(expected == Some(entry.term.0), "applied_equals_history", || {
-            format!("node {id} applies {}, history has {expected:?}", entry.position())
+            format!(
+                "node {id} applies entry {}, but the committed term is {expected:?}",
+                entry.position()
+            )
         })?;
         self.on_state(id, index, state)
     }
 
-    /// Compares a state machine at this index with that of the other nodes.
+    /// Checks that a node's state machine digest at `index` equals the digest that other nodes had
+    /// at that index.
     fn on_state(&mut self, id: u64, index: u64, state: u64) -> Verdict {
         let at = (index - self.base) as usize;
         if at == self.states.len() {
@@ -261,17 +290,21 @@ impl Logs {
         }
         let expected = self.states.get(at).copied();
         ensure(expected == Some(state), "applied_equals_history", || {
-            format!("node {id} has state {state:x} at {index}, others had {expected:x?}")
+            format!("node {id} has digest {state:x} at {index}, other nodes had {expected:x?}")
         })
     }
 
-    /// Checks a snapshot that a node sends or restores against the history.
+    /// Checks that a snapshot that a node sends or restores matches the history of committed
+    /// entries.
     pub(crate) fn on_snapshot(&mut self, id: NodeId, snapshot: &Snapshot, state: u64) -> Verdict {
         let index = snapshot.index().0;
         let known = self.history_at(index);
         let agrees = known.is_some_and(|known| known.term == snapshot.term().0);
         ensure(agrees, "snapshot_equals_history", || {
-            format!("node {id} has a snapshot at {}, history: {known:?}", snapshot.position)
+            format!(
+                "node {id} has snapshot {}, but the committed entry is {known:?}",
+                snapshot.position
+            )
         })?;
         self.on_state(id.get(), index, state)
     }
@@ -290,7 +323,12 @@ fn note_seen(seen: &mut Vec<Vec<Known>>, id: u64, index: u64, known: Known) -> V
     }
     match seen[at].iter().find(|other| other.term == known.term) {
         Some(other) => ensure(*other == known, "log_matching", || {
-            format!("node {id} differs from another log up to {}/{index}", known.term)
+            format!(
+                "node {id} has an entry with term {} and index {index}, but an entry seen \
+                 earlier with that term and index differs in its contents or its preceding \
+                 entries",
+                known.term
+            )
         }),
         None => {
             seen[at].push(known);
@@ -321,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn logs_that_differ_before_an_equal_entry_are_detected() {
+    fn logs_with_the_same_entry_but_different_earlier_entries_violate_log_matching() {
         let mut logs = fresh();
         write(&mut logs, 0, &[entry(1, 1, "a"), entry(2, 2, "b")]).unwrap();
         write(&mut logs, 1, &[entry(1, 1, "a"), entry(2, 2, "b")]).unwrap();
@@ -344,13 +382,14 @@ mod tests {
     }
 
     #[test]
-    fn replaced_membership_change_does_not_count_as_committed() {
+    fn overwritten_membership_change_does_not_count_as_committed() {
         let mut logs = fresh();
         let change = Entry { kind: EntryKind::ConfChange, ..entry(1, 2, "change") };
         write(&mut logs, 0, &[entry(1, 1, "a"), change]).unwrap();
         write(&mut logs, 1, &[entry(1, 1, "a"), entry(2, 2, "b")]).unwrap();
         logs.on_commit(1, 2, 2).unwrap();
-        // Node 1 has replaced its membership change, but no Ready has reported that yet.
+        // Node 1's membership change has been overwritten, but no Ready has reported that yet. So
+        // the checker's copy of node 1's log still has the change.
         assert_eq!(logs.conf_changes_between(0, 0, 2), 1);
         assert_eq!(logs.committed_changes(0, 2), 0);
         write(&mut logs, 1, &[Entry { kind: EntryKind::ConfChange, ..entry(2, 3, "c") }]).unwrap();
@@ -381,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_of_another_history_is_detected() {
+    fn snapshot_that_contradicts_the_committed_entries_is_detected() {
         let mut logs = fresh();
         write(&mut logs, 0, &[entry(1, 1, "a")]).unwrap();
         logs.on_commit(0, 1, 1).unwrap();

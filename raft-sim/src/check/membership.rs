@@ -10,10 +10,12 @@ use super::{Verdict, ensure};
 pub(crate) struct Fold {
     /// Each configuration, with the index at which it takes effect.
     configurations: Vec<(u64, Membership)>,
-    /// The changes up to this index are included.
+    /// The log index up to which `configurations` includes all membership changes.
     folded_to: u64,
-    /// The last index of the bootstrap entries, one for each founder. Nodes know all founders from
-    /// the start.
+    /// Configurations are not checked below this index. It is the index of the last bootstrap
+    /// entry; without bootstrap entries, it is the index of the initial snapshot, or 0. A check at
+    /// an earlier bootstrap entry would fail: each such entry adds only one initial member, but a
+    /// bootstrapped node knows all of them from the start.
     founded_at: u64,
     /// The index of the first non-empty membership change.
     first_change: Option<u64>,
@@ -37,14 +39,19 @@ impl Fold {
         &self.configurations[after.max(1) - 1].1
     }
 
-    /// Adds an entry's membership change to the history, when the first node applies it.
+    /// Adds an entry's membership change to the history of configurations, the first time that any
+    /// node applies the entry.
     pub(crate) fn on_apply(&mut self, entry: &Entry) -> Verdict {
         let index = entry.index.0;
         if index <= self.folded_to {
             return Ok(());
         }
         ensure(index == self.folded_to + 1, "applied_in_order_once_without_gap", || {
-            format!("{index} is applied first, after {}", self.folded_to)
+            format!(
+                "index {index} was applied after a gap: the highest index that any node had \
+                 applied is {}",
+                self.folded_to
+            )
         })?;
         self.folded_to = index;
         let Ok(Some(change)) = wire::decode_conf_change(entry) else { return Ok(()) };
@@ -63,8 +70,10 @@ impl Fold {
         Ok(())
     }
 
-    /// Whether a node may have no configuration at this index: it has joined a group whose log does
-    /// not list the founders, and no membership change has listed them yet.
+    /// Whether a node may have an empty configuration at `index`. Some groups get their initial
+    /// members from a stored list, not from log entries. A node that joins such a group learns the
+    /// members only from the first membership change. So its configuration may be empty before that
+    /// change.
     fn may_be_unknown(&self, index: u64) -> bool {
         let begins_with_list = self.configurations[0].0 == 0 && !self.at(0).is_empty();
         begins_with_list && self.first_change.is_none_or(|first| index < first)
@@ -77,7 +86,7 @@ impl Fold {
         }
         let expected = self.at(index).to_conf_state();
         ensure(expected.is_equivalent(has), "configuration_is_the_fold", || {
-            format!("node {id} has {has:?} at {index}, expected {expected:?}")
+            format!("node {id} has configuration {has:?} at {index}, expected {expected:?}")
         })
     }
 
@@ -89,7 +98,7 @@ impl Fold {
         }
         let expected = self.at(index);
         ensure(expected == has, "configuration_is_the_fold", || {
-            format!("node {id} has {has} at {index}, expected {expected}")
+            format!("node {id} has configuration {has} at index {index}, expected {expected}")
         })
     }
 
@@ -104,7 +113,9 @@ impl Fold {
     /// Checks that a node which campaigns has applied all committed membership changes.
     pub(crate) fn on_campaign(&self, id: NodeId, applied: u64, changes: usize) -> Verdict {
         ensure(changes == 0, "no_campaign_over_a_change", || {
-            format!("node {id} campaigns with {changes} committed changes after {applied}")
+            format!(
+                "node {id} campaigns with {changes} unapplied membership changes after {applied}"
+            )
         })
     }
 }
@@ -122,7 +133,8 @@ fn check_meeting(old: &Membership, new: &Membership) -> Verdict {
     ensure(meets, "successive_quorums_meet", || format!("{old} and then {new}"))
 }
 
-/// All quorums as bit sets: there are at most seven members.
+/// Returns all quorums of the configuration as bit sets. Enumerating them is cheap, because there
+/// are at most seven members.
 fn quorums(membership: &Membership) -> Vec<u32> {
     let bit = |id: &NodeId| 1u32 << (id.get() & 31);
     let mask = |ids: &[NodeId]| ids.iter().map(bit).fold(0, |a, b| a | b);
@@ -131,7 +143,7 @@ fn quorums(membership: &Membership) -> Vec<u32> {
     let is_quorum = |set: u32| {
         halves.iter().all(|half| *half == 0 || 2 * (set & half).count_ones() > half.count_ones())
     };
-    // Enumerates the subsets of `all`, from the largest on.
+    // Enumerate the non-empty subsets of `all` as bit masks, in descending numeric order.
     let mut found = Vec::new();
     let mut set = all;
     while set != 0 {
@@ -182,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn two_changes_at_a_time_are_detected() {
+    fn two_pending_membership_changes_are_detected() {
         let (fold, id) = (fold(), NodeId::new(1).unwrap());
         fold.on_unapplied(id, 10, 1).unwrap();
         assert_objects(fold.on_unapplied(id, 10, 2), "one_change_at_a_time");

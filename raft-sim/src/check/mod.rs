@@ -1,8 +1,8 @@
 //! Invariant checks: what must hold after every step, one topic per file.
 //!
-//! A check uses only what is visible from outside: calls on a node, their results, and the content
-//! of its disk. It keeps its own history, so the cost of a step depends on what has changed. The
-//! tests show that each check finds a violation.
+//! A check uses only the externally visible behaviour of a node: the calls on it, their results,
+//! and the content of its disk. Each check keeps its own history, so it only has to examine what a
+//! step has changed. The unit tests show that each check detects a violation.
 
 pub(crate) mod acknowledgements;
 pub(crate) mod contract;
@@ -43,7 +43,7 @@ pub(crate) fn ensure(holds: bool, check: &'static str, detail: impl FnOnce() -> 
     if holds { Ok(()) } else { Err(Violation { check, detail: detail() }) }
 }
 
-/// The state of all checks in a run.
+/// The state of all invariant checks in one simulation run.
 #[derive(Debug, Default)]
 pub(crate) struct Invariants {
     pub(crate) acknowledgements: acknowledgements::Acknowledgements,

@@ -20,7 +20,8 @@ pub(crate) struct LeaderFlow<'a> {
     pub(crate) term: u64,
     pub(crate) peers: &'a [PeerStatus],
     pub(crate) config: &'a Config,
-    /// Whether this step may have replaced the progress of a member.
+    /// Whether this step may have changed the membership, and so reset the leader's `Progress` for
+    /// a member.
     pub(crate) reconfigured: bool,
 }
 
@@ -55,8 +56,10 @@ impl Flow {
             *before = matched;
             let own_term = term_at(matched);
             if peer.id.get() == slot as u64 + 1 && own_term.is_none_or(|own| own < look.term) {
-                // Skip the leader itself. A new leader assumes that its log is stored, which is
-                // safe because it counts itself only for entries that it stores later.
+                // A new leader sets its own match index to the end of its log, which may not be on
+                // disk yet. That is safe, because a leader counts replicas only for entries of its
+                // own term. So skip the leader's own match index until it points to an entry of the
+                // leader's term.
                 continue;
             }
             if let Some(disk) = disk_of(peer.id) {
@@ -76,7 +79,8 @@ pub(crate) fn check_match(
     disk: &Disk,
     own: Option<u64>,
 ) -> Verdict {
-    // A later leader may have overwritten the entries that the member had acknowledged.
+    // Skip the check if the member has stored a later term, because a later leader may have
+    // overwritten the entries that the member acknowledged.
     if matched == 0 || disk.durable_hard_state().term.0 > term {
         return Ok(());
     }
@@ -88,13 +92,16 @@ pub(crate) fn check_match(
     };
     ensure(agrees, "match_is_durable", || {
         let id = slot + 1;
-        format!("leader {id} of term {term}: {member} has match {matched}, its disk {stored:?}")
+        format!(
+            "leader {id} (term {term}) has match index {matched} for member {member}, but at \
+             that index the member's disk has {stored:?}"
+        )
     })
 }
 
 fn check_indexes(slot: usize, member: NodeId, matched: Index, next: Index) -> Verdict {
     ensure(matched < next, "match_is_below_next", || {
-        format!("leader {} of {member}: match {matched}, next {next}", slot + 1)
+        format!("leader {}, peer {member}: match {matched} is not below next {next}", slot + 1)
     })
 }
 
@@ -102,7 +109,8 @@ fn check_window(slot: usize, peer: &PeerStatus, config: &Config) -> Verdict {
     let progress = &peer.progress;
     check_indexes(slot, peer.id, progress.match_index(), progress.next_index())?;
     let State::Replicate(window) = progress.state() else { return Ok(()) };
-    // One append may exceed the limit, and an entry of any size can be sent.
+    // The bytes in flight may exceed `max_inflight_bytes` by one append message, because an entry
+    // of any size can always be sent.
     let bytes = config.max_inflight_bytes;
     let fits = window.len() <= config.max_inflight_messages
         && (bytes == 0 || window.payload_bytes() < bytes.saturating_add(bytes_of_one(config)));
@@ -111,7 +119,8 @@ fn check_window(slot: usize, peer: &PeerStatus, config: &Config) -> Verdict {
     })
 }
 
-/// The maximum size of one append: the message limit, or one entry of the maximum size.
+/// The maximum size of one append, in bytes: `max_message_bytes` or the largest payload of one
+/// entry, whichever is larger.
 fn bytes_of_one(config: &Config) -> u64 {
     config.max_message_bytes.max(crate::workload::MAX_PAYLOAD_BYTES)
 }
@@ -139,7 +148,7 @@ mod tests {
         disk
     }
 
-    /// The progress of a leader that is the only member.
+    /// Returns the `PeerStatus` that the leader of a single-node group has for itself.
     fn peer() -> PeerStatus {
         let storage = MemoryStorage::with_conf_state(ConfState::with_voters([1]));
         let mut node = Node::new(&Config::new(1, 1), storage).unwrap();
@@ -151,7 +160,8 @@ mod tests {
         node.status().progress[0].clone()
     }
 
-    /// A progress with match index `matched`, and this many appends of ten bytes in flight.
+    /// Returns a follower's `Progress` with match index `matched`, and with `appends` messages of
+    /// ten bytes each in flight.
     fn flow(matched: u64, appends: usize) -> Progress {
         let mut progress = Progress::new(Index(matched + 1));
         progress.on_acknowledged(Index(matched));
@@ -162,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn match_index_not_below_next_index_is_detected() {
+    fn a_match_index_that_reaches_the_next_index_is_a_violation() {
         check_indexes(0, id(2), Index(3), Index(4)).unwrap();
         assert_objects(check_indexes(0, id(2), Index(3), Index(3)), "match_is_below_next");
     }

@@ -1,6 +1,6 @@
-//! Checks that reads are linearizable: a released read's index covers everything that any node had
-//! committed when the read was requested, and the leader had committed an entry in its term
-//! (thesis, section 6.4).
+//! Checks that reads are linearizable (Raft thesis, section 6.4). A read index must cover every
+//! entry that any node had committed when the read was requested. The leader must have committed an
+//! entry in its own term before it answers.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +8,12 @@ use raftcore::NodeId;
 
 use super::{Verdict, ensure};
 
-/// Identifies a read: the node's slot, its incarnation, and the read's context.
+/// Identifies a read by the node's slot (its position in the simulation), the number of times the
+/// node has crashed, and the read's context.
 type Asked = (usize, u32, Vec<u8>);
 
-/// The highest commit index at the time when each read was requested.
+/// Checks read indexes. For each read, it remembers the highest commit index that any node had when
+/// the read was requested.
 #[derive(Debug, Default)]
 pub(crate) struct Reads {
     asked: BTreeMap<Asked, u64>,
@@ -25,13 +27,14 @@ impl Reads {
         self.committed = self.committed.max(commit);
     }
 
-    /// Records a read request. A repeated request with the same context keeps the first commit
-    /// index.
+    /// Records a read request, together with the highest commit index at this moment. A retry with
+    /// the same context does not change the recorded index.
     pub(crate) fn on_asked(&mut self, slot: usize, life: u32, context: &[u8]) {
         self.asked.entry((slot, life, context.to_vec())).or_insert(self.committed);
     }
 
-    /// Checks the index of a released read.
+    /// Checks that the read index returned to a node covers everything that was committed when the
+    /// read was requested.
     pub(crate) fn on_released(
         &self,
         slot: usize,
@@ -46,7 +49,7 @@ impl Reads {
         };
         ensure(index >= *committed, "read_covers_what_was_committed", || {
             let id = slot + 1;
-            format!("node {id} may read at {index}, but {committed} was committed at the request")
+            format!("node {id} got read index {index}, but {committed} was already committed")
         })
     }
 
@@ -65,7 +68,10 @@ impl Reads {
     ) -> Verdict {
         let own = term_at_commit.is_none_or(|at| at == term);
         ensure(own, "read_only_after_a_commit_in_the_term", || {
-            format!("leader {id} of {term} serves a read at {commit}, of term {term_at_commit:?}")
+            format!(
+                "leader {id} (term {term}) serves a read at commit index {commit}, but that \
+                 entry has term {term_at_commit:?}"
+            )
         })
     }
 }
@@ -81,7 +87,8 @@ mod tests {
         reads.on_commit(5);
         reads.on_asked(0, 1, b"x");
         reads.on_commit(9);
-        // A repeated request counts as the same read.
+        // Repeat the request above, with the same context "x". The checker treats both as one read,
+        // so index 5 is still a valid answer.
         reads.on_asked(0, 1, b"x");
         reads.on_released(0, 1, b"x", 5).unwrap();
         let stale = reads.on_released(0, 1, b"x", 4);
@@ -92,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn read_before_the_terms_first_commit_is_detected() {
+    fn read_answered_before_the_leader_commits_in_its_term_is_detected() {
         let (reads, id) = (Reads::default(), NodeId::new(1).unwrap());
         reads.on_answered(id, 3, 7, Some(3)).unwrap();
         let early = reads.on_answered(id, 3, 7, Some(2));

@@ -6,8 +6,10 @@ use raftcore::{NodeId, Term};
 use super::{Verdict, ensure};
 use crate::network::SLOTS;
 
-/// The time limit in election timeouts: two to notice the stall, one for a failed transfer, and as
-/// many again for earlier transfer requests of the operator that are still in flight.
+/// How long a leader with stalled storage may stay leader, in election timeouts. The leader needs
+/// two timeouts to notice the stall, and one for a leadership transfer that fails. The other three
+/// allow for transfer requests that the operator sent before the stall and that are still in
+/// flight.
 const PATIENCE: u64 = 6;
 
 /// Tracks the leaders whose storage has pending work but makes no progress.
@@ -15,23 +17,29 @@ const PATIENCE: u64 = 6;
 pub(crate) struct HungStorage {
     /// For each leader, its term and the tick at which its storage last made progress.
     since: [Option<(Term, u64)>; SLOTS],
-    /// For each leader, the number of transfers that the operator has requested since that tick.
+    /// For each leader, the number of leadership transfers requested while its disk writes have
+    /// been stuck. Each request gives the leader one more election timeout before it must step
+    /// down.
     transfers: [u64; SLOTS],
 }
 
 impl HungStorage {
-    /// Resets the timer: the append thread made progress or is idle, or no other member could lead.
+    /// Resets the timer for a node's stuck disk writes. The timer checks that a leader with a hung
+    /// disk steps down. So it is reset when the append thread makes progress or has nothing to
+    /// write. It is also reset for a node that need not step down: a non-leader or the only voter.
     pub(crate) fn on_progress(&mut self, slot: usize) {
         self.since[slot] = None;
     }
 
-    /// Records a transfer request of the operator. As in etcd's raft, a leader then restarts its
-    /// timer, so each request can cost an election timeout.
+    /// Records that the operator requested a leadership transfer. A leader restarts its election
+    /// timer on such a request, as in etcd's raft. So each request gives a leader with a hung disk
+    /// one more election timeout before it must step down.
     pub(crate) fn on_transfer(&mut self) {
         self.transfers.iter_mut().for_each(|count| *count += 1);
     }
 
-    /// Checks the time limit at a tick of a leader that waits for its append thread.
+    /// Checks that a leader has not waited too long for its append thread. Called on each tick
+    /// while the leader waits.
     pub(crate) fn on_waiting(
         &mut self,
         slot: usize,

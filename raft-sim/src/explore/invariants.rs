@@ -1,6 +1,8 @@
-//! The invariant checks of the whole group, shared with the random search (`check`). Their history
-//! is part of a search state: two paths to the same node states are merged only if the checks will
-//! give the same results from then on.
+//! The group-wide invariant checks of the exhaustive search. The random simulation uses the same
+//! checks (module `check`). A check's result depends on earlier events, which are recorded in a
+//! `History`. Each search state includes that history, so the search merges two paths only if their
+//! node states and their histories are equal. Merging such paths cannot change the result of a
+//! later check.
 
 use raftcore::{HardState, RoleKind, Status};
 
@@ -11,7 +13,7 @@ use crate::check::progress::check_match;
 use crate::check::{Verdict, durability};
 use crate::disk::Disk;
 
-/// The checks' history along the path to a state.
+/// The data that the invariant checks have collected along the path to a search state.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct History {
     pub(super) election: Election,
@@ -71,7 +73,9 @@ pub(super) fn check_disks<'a>(
             if at == slot { Some(disk) } else { local(at).map(|local| &local.disk) }
         };
         let (term, commit) = (after.hard_state.term.0, after.hard_state.commit.0);
-        // Skip a node that was just elected: a vote message may have raised its commit index.
+        // Check a rise of the commit index only if the node was already leader before this step. A
+        // node that has just been elected may have taken its commit index from a vote message,
+        // rather than by counting replicas.
         if leads(before, &after.hard_state) && commit > before.hard_state.commit.0 {
             durability::on_commit(after.id, term, commit, &after.membership, disk_of)?;
         }

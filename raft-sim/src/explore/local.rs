@@ -1,9 +1,9 @@
-//! One node with its application and disk, and its response to an input. This module depends on
-//! neither the other nodes nor the search.
+//! One node of the exhaustive search, with its application and disk, and how it responds to an
+//! input. This module does not depend on the other nodes or on the search algorithm.
 //!
 //! A node cannot be cloned, but it is deterministic: the same inputs on the same disk lead to the
-//! same state. So a state is stored as the disk at the last start plus the inputs since then, and
-//! is replayed for each new input.
+//! same state. So a node's state is stored as its disk at its last start, plus the inputs since
+//! then. These inputs are replayed before each new input is tried.
 
 use std::rc::Rc;
 
@@ -29,24 +29,28 @@ pub(super) enum Input {
     Propose,
     /// A leader ticks and sends heartbeats.
     Beat,
-    /// The node crashes and restarts while its loop is idle. An unsynced write may survive or not.
+    /// The node crashes and restarts while its application is idle. `keeps` selects whether an
+    /// unsynced write survives.
     Crash {
         keeps: bool,
     },
 }
 
-/// An input, with an optional crash at some point of the application's loop.
+/// An input to a node. The node may also be made to crash while its application handles the input.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Act {
     pub(super) input: Input,
-    /// The number of the crash point in the loop, if the node crashes.
+    /// The index of the crash point at which the node crashes while handling `input`, or `None` for
+    /// no crash.
     pub(super) crash_at: Option<u8>,
 }
 
-/// An event that is passed to the checks of the whole group, in order of occurrence.
+/// An event on one node that the group-wide safety checks must see. Events are passed to the checks
+/// in the order in which they occurred.
 #[derive(Debug)]
 pub(super) enum Look {
-    /// The state of a leader after a call.
+    /// A call changed the node's status, and the node is the leader afterwards. Holds the status
+    /// before and after the call, and the node's disk.
     Leads {
         before: Rc<Status>,
         after: Rc<Status>,
@@ -80,12 +84,12 @@ pub(super) struct Local {
     acts: Vec<Input>,
 }
 
-/// Interns messages, so that a state can refer to them by number.
+/// Looks up a message by the number that stands for it in a search state.
 pub(super) trait Messages {
     fn message(&self, number: u32) -> Message;
 }
 
-/// The result of an input.
+/// The outcome of passing one input to a node.
 #[derive(Debug)]
 pub(super) struct Done {
     pub(super) local: Local,
@@ -93,7 +97,7 @@ pub(super) struct Done {
     pub(super) print: String,
     pub(super) sent: Vec<Message>,
     pub(super) looks: Vec<Look>,
-    /// The number of points in the loop at which the node could crash.
+    /// The number of points at which the node could crash while its application handles the input.
     pub(super) places: u8,
     pub(super) verdict: Verdict,
 }
@@ -118,7 +122,8 @@ struct Live<'a> {
 }
 
 impl Local {
-    /// The state of a founding member before its first input.
+    /// Returns the state of an initial member before its first input, and the fingerprint of that
+    /// state.
     pub(super) fn founder(scope: &Scope, slot: usize) -> Result<(Self, String), Violation> {
         let disk = Disk::with_conf_state(raftcore::ConfState::with_voters(1..=scope.nodes as u64));
         let live = Live::start(scope, slot as u64 + 1, disk.clone())?;
@@ -128,7 +133,8 @@ impl Local {
         Ok((local, print))
     }
 
-    /// Replays this state and applies an input.
+    /// Rebuilds the node by replaying the inputs that led to this state, and then applies the input
+    /// `act`.
     pub(super) fn act(&self, scope: &Scope, act: Act, messages: &impl Messages) -> Done {
         let id = self.status.id.get();
         let mut live = match Live::start(scope, id, Disk::clone(&self.start)) {
@@ -257,8 +263,9 @@ impl<'a> Live<'a> {
         }
     }
 
-    /// One iteration of the application's loop. A crash point is needed only after a send or a
-    /// write.
+    /// Handles one Ready, as the application would. The search injects a crash at only two points:
+    /// after sending `messages`, and after the disk write. A crash at any other point would give no
+    /// new outcome.
     fn work(&mut self, mut ready: Ready) {
         let (commit, term) = (self.status.hard_state.commit.0, self.status.hard_state.term.0);
         let leads = self.status.soft_state.role == RoleKind::Leader;
@@ -332,8 +339,10 @@ impl<'a> Live<'a> {
         self.looks.push(Look::Applied { entry: entry.clone(), state: self.state });
     }
 
-    /// Whether the node crashes at this point. Before the write, the disk has none of this Ready,
-    /// and after it all of it. An unsynced write has the same two outcomes.
+    /// Crashes the node if this is the crash point that `crash_at` selects, and returns whether it
+    /// did. Each Ready has two crash points: before it is written (none of it is on disk) and after
+    /// (all of it is). A crash between the write and its sync would leave one of these two states,
+    /// so it is not simulated separately.
     fn is_crash_here(&mut self, is_written: bool) -> bool {
         let here = self.crash_at == Some(self.places);
         self.places += 1;
@@ -391,7 +400,7 @@ impl<'a> Live<'a> {
     }
 }
 
-/// Checks that need only this node.
+/// Runs the invariant checks that need the state of only one node.
 fn check_call(node: &Node<Disk>, before: &Status, after: &Status) -> Verdict {
     let (id, election) = (after.id, Election::default());
     if let Some(fault) = node.fault() {

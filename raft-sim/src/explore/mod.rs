@@ -1,24 +1,30 @@
 //! An exhaustive search in a small scope: every interleaving of events for a few nodes, terms and
-//! entries, with all checks after every step. The random search (`run`) finds bugs in large groups
-//! by chance; this search finds every bug that can occur within its scope.
+//! entries, with all invariants checked after every step. The random simulation (`run`) finds bugs
+//! in large groups by chance. The exhaustive search finds every bug that can occur within its
+//! scope.
 //!
-//! A state consists of the nodes with their disks, the messages in flight, the history of the
-//! checks, and the remaining budget of the scope. The search is breadth-first, so it finds a short
-//! counterexample. The nodes are the real core. A single node has far fewer states than the group,
-//! so the core runs once for each pair of node state and input, and the result is cached.
+//! A search state consists of the nodes with their disks, the messages in flight, the history kept
+//! by the invariant checks, and the remaining budget (of proposals, crashes and so on). The search
+//! is breadth-first, so it finds a short counterexample. The nodes run the real Raft core. The same
+//! state of a single node recurs in many search states. So the core runs only once for each pair of
+//! node state and input, and the result is cached.
 //!
-//! These reductions shrink the search without missing a violation:
-//! - A message never disappears. A lost message simply stays in flight, and so does a delivered
-//!   message, so that it can be delivered again (unless the scope limits duplicates).
-//! - A state is skipped if a known state *covers* it: the nodes and the checks are the same, at
-//!   least the same messages are in flight, and at least as much budget is left.
-//! - A message of an earlier term, or a response that its receiver no longer waits for, is removed
-//!   after one delivery without effect (`local::is_over`). A check confirms that terms never
-//!   decrease.
+//! The following reductions shrink the state space without missing any violation:
+//! - Message loss is not a separate step: a lost message is one that stays in flight and is never
+//!   delivered. A delivered message also stays in flight, so that it can be delivered again (unless
+//!   the scope limits duplicates).
+//! - A new state is skipped if a visited state *covers* it. That means that both have the same node
+//!   states and check history, and that the visited state has at least the same messages in flight
+//!   and at least as much budget left.
+//! - An obsolete message is removed from the network if delivering it has no effect
+//!   (`local::is_over`). Obsolete means that it is from an earlier term, or is a response that its
+//!   receiver no longer waits for. This relies on terms never decreasing, which a separate check
+//!   confirms.
 //! - Node 1 always campaigns first, because the other cases are symmetric.
 //!
-//! The random search covers the rest: here an application finishes its whole loop after each input
-//! or crashes in it, and there are no clocks, reads, membership changes or snapshots.
+//! The exhaustive search has no clocks, reads, membership changes or snapshots. After each input,
+//! the application either handles all Readies or crashes while doing so. The random simulation
+//! covers the remaining behaviour.
 
 mod invariants;
 mod local;
@@ -36,28 +42,29 @@ use crate::check::Violation;
 use crate::random::Mixed;
 use crate::sabotage::Sabotage;
 
-/// The scope of a search.
+/// The bounds of an exhaustive search: how many nodes, terms, proposals and faults it explores.
 #[derive(Clone, Copy, Debug)]
 pub struct Scope {
     /// The number of nodes, at most three.
     pub nodes: usize,
     /// The last term in which a node campaigns.
     pub terms: u64,
-    /// The number of proposed entries, in addition to each leader's empty one.
+    /// The number of proposed entries, not counting the empty entry that each new leader appends.
     pub proposals: u8,
-    /// The number of crashes.
+    /// The maximum number of node crashes on each path of the search.
     pub crashes: u8,
-    /// The number of messages that arrive twice; `None`: every message can arrive any number of
-    /// times.
+    /// The number of messages that may be delivered twice. With `None`, every message may be
+    /// delivered any number of times.
     pub duplicates: Option<u8>,
-    /// The number of heartbeats.
+    /// The maximum number of times that leaders send heartbeats, on each path of the search.
     pub beats: u8,
     /// Whether nodes request pre-votes first.
     pub pre_vote: bool,
-    /// An injected bug of the application.
+    /// The bug to inject into the simulated application.
     pub sabotage: Sabotage,
-    /// Whether to report at once a message that promises state which is not durable. Otherwise only
-    /// its consequences are reported.
+    /// Whether it is a violation to send a vote, a vote request or an acknowledgement before the
+    /// state that it depends on is durable. If false, the search reports only the violations that
+    /// such a message causes later.
     pub promises: bool,
     /// The maximum number of states.
     pub max_states: usize,
@@ -86,7 +93,9 @@ impl Default for Scope {
 /// The result of a search.
 #[derive(Clone, Debug, Default)]
 pub struct Found {
-    /// The number of group states that no other state covers.
+    /// The number of distinct states of the whole group, not counting states that another state
+    /// covers. State A covers state B if both have the same node states and checker history, A has
+    /// all of B's messages in flight, and A has at least B's remaining budget (`Left`).
     pub states: usize,
     /// The number of transitions that were explored.
     pub steps: u64,
@@ -100,13 +109,14 @@ pub struct Found {
     pub is_exhausted: bool,
     /// The highest commit index.
     pub committed: u64,
-    /// Whether a state has leaders of two terms.
+    /// Whether any explored state has two leaders at once, in different terms.
     pub two_leaders: bool,
     /// The violation, and the steps that lead to it.
     pub violation: Option<(Violation, Vec<String>)>,
 }
 
-/// The remaining budget of the scope.
+/// How many proposals, crashes, duplicate messages and heartbeats the search may still use on this
+/// path.
 #[derive(Clone, Copy, Debug)]
 struct Left {
     proposals: u8,
@@ -117,7 +127,8 @@ struct Left {
 
 const MAX_NODES: usize = 3;
 
-/// A state of the group. Its parts are interned and referred to by number.
+/// A state of the whole group. To keep it small, it holds numeric ids of interned values: each
+/// node's state, the history and the messages.
 #[derive(Clone, Debug)]
 struct State {
     locals: [u32; MAX_NODES],
@@ -137,7 +148,8 @@ struct Step {
     violation: Option<Violation>,
 }
 
-/// One step of the group: the node, its input, and whether the message stays in flight.
+/// One transition of the search: the node that acts, its input, and whether a delivered message
+/// stays in flight.
 #[derive(Clone, Copy, Debug)]
 struct Move {
     slot: u8,
@@ -152,19 +164,23 @@ struct Names<K, V> {
     values: Vec<V>,
 }
 
-/// The parts that distinguish visited states with the same nodes and check history.
+/// The part of a visited state that its key in `visited` leaves out: the messages in flight, and
+/// the search's remaining budget of proposals, crashes, duplicates and heartbeats.
 #[derive(Debug)]
 struct Known {
     number: u32,
     left: Left,
     network: Box<[u32]>,
-    /// A Bloom-style filter with one bit per message, which decides most subset comparisons.
+    /// A 64-bit summary of `network`: each message sets the bit `message % 64`. `covers` compares
+    /// two states' summaries first, which avoids most of the slower comparisons of their message
+    /// sets.
     bits: u64,
 }
 
 impl Known {
-    /// Whether this state covers the other state: it has at least as much budget left, and all of
-    /// the other state's messages are in flight.
+    /// Whether this state covers the other state, which the arguments describe. It does if it has
+    /// at least as many proposals, crashes, duplicates and heartbeats left, and has every message
+    /// of `network` in flight.
     fn covers(&self, left: &Left, network: &[u32], bits: u64) -> bool {
         let own = &self.left;
         let mut rest = self.network.iter();
@@ -202,7 +218,8 @@ impl Messages for Names<Vec<u8>, Message> {
     }
 }
 
-/// One small map for each number. A single large map would have poor cache locality.
+/// A table of small maps, indexed by the number that an interned state was given. A single large
+/// map would have poor cache locality.
 struct Rows<K, V>(Vec<HashMap<K, V, Mixed>>);
 
 impl<K, V> Rows<K, V> {
@@ -228,12 +245,16 @@ struct Search {
     messages: Names<Vec<u8>, Message>,
     locals: Names<String, Local>,
     ghosts: Names<Rc<History>, Rc<History>>,
-    /// The cached results of inputs, by node state.
+    /// Caches the result of giving an input to a node. There is one row per node state, which maps
+    /// each input to the index of its result in `made`.
     steps: Rows<Act, u32>,
     made: Vec<Step>,
-    /// The results of `has_effect`, by the receiver's state and by message.
+    /// Caches the results of `has_effect`. `effects[s][m]` is the result for delivering the message
+    /// with id `m` to a node whose state has id `s`.
     effects: Vec<Vec<Option<bool>>>,
-    /// This cache and the next are indexed by history.
+    /// Caches how a step changes the `History`, the record that the invariant checks keep. The row
+    /// is chosen by the id of the old history. It maps the id of a step to the id of the new
+    /// history. The ids of histories refer to `ghosts`.
     seen_by: Rows<u32, u32>,
     visited: Rows<[u32; MAX_NODES], Vec<Known>>,
     reached: Vec<Reached>,
@@ -344,7 +365,8 @@ impl Search {
         Ok(())
     }
 
-    /// The possible inputs, without crashes inside the loop.
+    /// Returns the inputs that a node can receive in `state`. The result does not include crashes
+    /// that interrupt the handling of an input: `expand` adds those.
     fn inputs(&self, state: &State, is_first: bool) -> Vec<(u8, Input, bool)> {
         let mut inputs = Vec::new();
         for slot in 0..self.scope.nodes as u8 {
@@ -353,7 +375,8 @@ impl Search {
             let mut may = |holds: bool, input| inputs.extend(holds.then_some((slot, input, false)));
             may(!leads && local.status.hard_state.term.0 < self.scope.terms, Input::Campaign);
             if is_first {
-                // By symmetry, only node 1 may campaign first.
+                // All nodes start in the same state, so it is enough to explore the case in which
+                // node 1 campaigns first.
                 return inputs;
             }
             may(leads && state.left.proposals > 0, Input::Propose);
@@ -377,8 +400,8 @@ impl Search {
         inputs
     }
 
-    /// Performs a step, checks it and adds the new state. Returns the number of points in the loop
-    /// at which the node could crash.
+    /// Performs the transition `by`, checks the invariants and adds the resulting state. Returns
+    /// the number of points at which the node could crash while handling the input.
     fn go(
         &mut self,
         state: &State,
@@ -392,7 +415,8 @@ impl Search {
         let step = &self.made[name as usize];
         let places = step.places;
         self.found.steps += 1;
-        // Most steps redeliver a message without effect, so the current state covers the result.
+        // Return early if the step changed nothing and sent no new message, because it yields no
+        // new state. This is common: most steps redeliver a message without effect.
         let is_on_its_way = |message| state.network.binary_search(message).is_ok();
         if self.scope.duplicates.is_none()
             && (step.to, history) == (state.locals[at], state.history)
@@ -432,7 +456,9 @@ impl Search {
         Ok(places)
     }
 
-    /// Adds a state, unless a known one covers it. States that it covers are removed.
+    /// Adds `state` to the visited set, unless a visited state makes it redundant (see
+    /// `Known::covers`). Removes the visited states that `state` makes redundant. Returns whether
+    /// `state` was added.
     fn is_new(&mut self, state: &State, number: u32) -> bool {
         let known = self.visited.row(state.history).entry(state.locals).or_default();
         let bits = state.network.iter().fold(0, |bits, message| bits | 1 << (message % 64));
@@ -446,13 +472,15 @@ impl Search {
         true
     }
 
-    /// Whether the state is still in the visited set. A state that covers it may have replaced it.
+    /// Whether `state` is still in the visited set. A state is removed from that set when a later
+    /// state makes it redundant (see `Known::covers`).
     fn is_known(&mut self, state: &State, number: u32) -> bool {
         let known = self.visited.row(state.history).get(&state.locals);
         known.is_some_and(|known| known.iter().any(|other| other.number == number))
     }
 
-    /// The result of an input at a node in this state.
+    /// Gives the input `act` to a node in state `local`. The resulting `Step` is computed only
+    /// once, and cached in `self.made`. Returns its index in that list.
     fn step(&mut self, local: u32, act: Act) -> u32 {
         if let Some(known) = self.steps.row(local).get(&act) {
             return *known;
@@ -473,7 +501,8 @@ impl Search {
         number
     }
 
-    /// Runs the checks on a step. Returns their new history.
+    /// Runs the invariant checks on the step whose id is `name`. The checks record what they
+    /// observe in a copy of the state's `History`. Returns the id of the resulting `History`.
     fn check(&mut self, state: &State, slot: usize, name: u32) -> Result<u32, Violation> {
         let step = &self.made[name as usize];
         if let Some(violation) = &step.violation {
@@ -517,7 +546,8 @@ impl Search {
         has_effect
     }
 
-    /// Records what the search has reached, so that a search that covers too little is noticed.
+    /// Updates the statistics on how far the search got, so that a search that explores too little
+    /// can be noticed.
     fn look_at(&mut self, state: &State) {
         let status = |slot: usize| &self.locals.get(state.locals[slot]).status;
         let mut leaders = 0;
@@ -548,19 +578,23 @@ impl Search {
             Input::Take(number) => {
                 let text = describe::message(&self.messages.get(number).into());
                 let counted = self.scope.duplicates.is_some();
-                let stays = if by.stays && counted { ", which will arrive again" } else { "" };
+                let stays = if by.stays && counted {
+                    ", and a duplicate of it stays in flight"
+                } else {
+                    ""
+                };
                 format!("takes {text}{stays}")
             }
             Input::Campaign => "campaigns".into(),
             Input::Propose => "proposes".into(),
             Input::Beat => "sends heartbeats".into(),
             Input::Crash { keeps: true } => "crashes and keeps its unsynced write".into(),
-            Input::Crash { keeps: false } => "crashes and loses its unsynced write".into(),
+            Input::Crash { keeps: false } => "crashes and loses any unsynced write".into(),
         };
         let crash = match by.act.crash_at {
             None => "",
             Some(place) if place % 2 == 0 => ", and crashes before it writes",
-            Some(_) => ", and crashes after it wrote",
+            Some(_) => ", and crashes after it writes",
         };
         format!("node {node} {what}{crash}")
     }

@@ -1,4 +1,5 @@
-//! Passes each step to the invariant checks: the state before and after, the input, the disks.
+//! Passes each step (one call on one node) to the invariant checks, with the call's input, the
+//! node's state before and after the call, and the disks.
 
 #[cfg(test)]
 mod tests;
@@ -27,12 +28,12 @@ pub(crate) struct Step<'a> {
     pub(crate) error: Option<&'a Error>,
     /// The last position of the node's log after the call.
     pub(crate) last: Position,
-    /// The number of earlier steps, on all nodes.
+    /// The simulation's logical time: the number of steps so far, summed over all nodes.
     pub(crate) now: u64,
 }
 
 impl World {
-    /// Checks the step that was just made.
+    /// Checks the invariants after a call on the node at `slot`.
     pub(crate) fn check_step(
         &mut self,
         slot: usize,
@@ -52,7 +53,9 @@ impl World {
         if !self.plan.is_checked {
             return Ok(());
         }
-        // The membership of a received snapshot takes effect before the applied index catches up.
+        // Skip the membership check while a received snapshot is waiting to be applied. The node
+        // has then already adopted the snapshot's membership, but its applied index is still the
+        // old one, so the two would not match.
         let applied = after.applied;
         if applied != before.applied
             && applied.0 == host.applied
@@ -107,14 +110,17 @@ pub(crate) fn check_ready(
     };
     if !ready.read_states.is_empty() || ready.messages.iter().any(answers) {
         let at_commit = log.term_at(slot, commit);
-        // A new leader may still return read responses that it received as a follower.
+        // Check only the read responses that the leader sends, not its own `read_states`. On a new
+        // leader, `read_states` may still contain results that the node received as a follower.
         let served = ready.messages.iter().any(answers);
         if served {
             invariants.reads.on_answered(id, term, commit, at_commit)?;
         }
     }
-    // With etcd's behaviour, the `TimeoutNow` of an aborted transfer may be sent late, perhaps
-    // during the next transfer to the same target.
+    // Check that `TimeoutNow` goes only to an up-to-date voter, but only if `coalesce_appends` is
+    // on. With that option off, the node may still send the `TimeoutNow` of an aborted leadership
+    // transfer, as etcd's raft does. If a new transfer to the same target had begun by then, the
+    // late message would fail the check.
     let orders = |m: &&Message| matches!(m.body, Body::TimeoutNow) && host.config.coalesce_appends;
     match ready.messages.iter().find(orders).filter(|m| status.transferring_to == Some(m.to)) {
         Some(order) => check_order(status, order.to),
@@ -193,7 +199,10 @@ fn check_order(status: &Status, to: NodeId) -> Verdict {
     let complete = matched == Some(status.last_index) && status.membership.is_voter(to);
     ensure(complete, "transfer_order_only_to_the_complete", || {
         let (id, last) = (status.id, status.last_index);
-        format!("leader {id} sent TimeoutNow to {to}, with match {matched:?} of {last}")
+        format!(
+            "leader {id} sent TimeoutNow to {to}, which is not an up-to-date voter: match index \
+             {matched:?}, last index {last}"
+        )
     })
 }
 
@@ -205,7 +214,7 @@ fn mix_status(hash: u64, slot: usize, status: &Status) -> u64 {
     mix(mix(hash, marks), mix(indexes, soft))
 }
 
-/// Checks one step.
+/// Checks the invariants for one call on one node.
 pub(crate) fn check_invariants(
     invariants: &mut Invariants,
     hosts: &[Host],
@@ -247,7 +256,8 @@ fn check_refused(host: &Host, step: &Step<'_>) -> Verdict {
         Input::Bytes(_) => !matches!(refusal, raftcore::Refusal::Malformed(_)),
         _ => false,
     };
-    // Ignore the first index, because the application may have compacted the log meanwhile.
+    // Leave `first_index` out of the comparison, because the application may have compacted the log
+    // since `step.before` was recorded.
     let mut after = step.after.clone();
     after.first_index = step.before.first_index;
     ensure(exempt || *step.before == after, "refused_changes_nothing", || {
@@ -303,8 +313,9 @@ fn on_message(
             let granted = after.hard_state.vote == Some(message.from)
                 && after.hard_state.term == term
                 && before.hard_state != after.hard_state;
-            // Voting does not change the log, so its last position is the one that the vote was
-            // based on.
+            // `on_granted` needs the voter's last log position at the time of the vote. `step.last`
+            // is recorded after the step, but voting does not change the log, so the position is
+            // the same.
             if granted {
                 invariants.election.on_granted(host.id, step.last, request.last)
             } else {
@@ -365,7 +376,7 @@ fn follow_reads(acknowledgements: &mut Acknowledgements, host: &Host, step: &Ste
     }
 }
 
-/// Checks a vote request to a node that may be within its leader's lease.
+/// Checks that a follower ignores a vote request while its leader's lease may still be valid.
 fn check_bound(
     invariants: &Invariants,
     host: &Host,
@@ -399,7 +410,9 @@ fn check_leader(invariants: &mut Invariants, hosts: &[Host], step: &Step<'_>) ->
     let disk_of =
         |id: NodeId| -> Option<&Disk> { hosts.get(id.get() as usize - 1).and_then(Host::disk) };
     let commit = after.hard_state.commit.0;
-    // Skip a node that was just elected: a vote message may have raised its commit index.
+    // Check the new commit index only if the node was already the leader before this step. A node
+    // that has just won an election may have learned the commit index from a vote message, without
+    // committing anything itself.
     if led && commit > before.hard_state.commit.0 {
         durability::on_commit(host.id, term, commit, &after.membership, disk_of)?;
     }
@@ -438,7 +451,10 @@ fn check_leader(invariants: &mut Invariants, hosts: &[Host], step: &Step<'_>) ->
         reconfigured: matches!(input, Input::ApplyConfChange(_)),
     };
     let log = &invariants.log;
-    // Acknowledged entries were in an earlier Ready, and a leader does not overwrite its log.
+    // Look up terms in the checker's copy of the leader's log. The checker builds that copy from
+    // the leader's Readies, so the newest entries may be missing. But a member can acknowledge only
+    // entries from an earlier Ready, so those are all present. The copy cannot be stale, because a
+    // leader never overwrites its log.
     let term_at = |index| log.term_at(slot, index);
     invariants.progress.on_leading(slot, flow, disk_of, term_at)
 }

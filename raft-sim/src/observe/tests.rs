@@ -16,7 +16,8 @@ fn hosts() -> Vec<Host> {
     (1..=7).map(host).collect()
 }
 
-/// Node 1 of three follows node 2 in term 4. It has five entries: three are committed, two applied.
+/// Returns the status of node 1 of three, a follower of node 2 in term 4. Its log has five entries,
+/// of which three are committed and two applied.
 fn follower() -> Status {
     let storage = MemoryStorage::with_conf_state(ConfState::with_voters([1, 2, 3]));
     let mut status = Node::new(&Config::new(1, 1), storage).unwrap().status();
@@ -44,7 +45,7 @@ fn check(before: &Status, after: &Status, input: &Input<'_>, error: Option<&Erro
 }
 
 #[test]
-fn a_commit_beyond_the_log_and_an_apply_beyond_the_commit_are_detected() {
+fn commit_index_beyond_log_and_applied_index_beyond_commit_are_detected() {
     let (before, input) = (follower(), Input::Tick);
     check(&before, &before, &input, None).unwrap();
     let mut after = before.clone();

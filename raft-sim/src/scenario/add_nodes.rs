@@ -1,4 +1,4 @@
-//! `add-nodes`, and the commands that stop and start single nodes: `crash`, `restart`.
+//! The scenario commands that add, stop and start nodes: `add-nodes`, `crash` and `restart`.
 
 use raftcore::{Config, Index, Position, ReadOnly, Snapshot, Term};
 
@@ -8,8 +8,8 @@ use super::error::told_by_storage;
 use super::node::{Disk, TestNode};
 use super::parser::Directive;
 
-/// The configuration in which a node behaves like etcd's raft, as its scenarios expect: no limits,
-/// and only the features that etcd enables by default.
+/// Returns a configuration with no limits and only the features that etcd enables by default. The
+/// node then behaves like etcd's raft, as etcd's scenario files expect.
 fn plain_config() -> Config {
     let mut config = Config::new(0, 0);
     config.election_timeout_ticks = 3;
@@ -54,8 +54,8 @@ impl Env {
         Ok(())
     }
 
-    /// `crash ID`: the node loses everything in memory. Its disk and state machine stay, and
-    /// messages for it wait.
+    /// `crash ID`: the node loses everything in memory. Its disk and state machine are kept, and
+    /// messages addressed to it stay queued.
     pub(crate) fn crash(&mut self, directive: &Directive) -> Outcome {
         let id = directive.number(0)?;
         self.node(id)?.crash();
@@ -64,7 +64,8 @@ impl Env {
     }
 
     /// `restart ID [applied=I]`: crashes the node unless it is down, and starts it from its disk.
-    /// With `applied`, the state machine had stored only the entries up to that index.
+    /// With `applied=I`, the node restarts as if its state machine had stored only the entries up
+    /// to index I.
     pub(crate) fn restart(&mut self, directive: &Directive) -> Outcome {
         self.crash(directive)?;
         let applied = match directive.options().next() {
@@ -109,11 +110,11 @@ fn set_option(
                 _ => return Err(Failure::told(format!("invalid read-only option \"{value}\""))),
             };
         }
-        // These three options are our extensions; etcd's scenarios do not have them.
+        // This option and the next two are raftcore extensions; etcd's scenarios do not have them.
         "inflight-bytes" => config.max_inflight_bytes = parsed(value)?,
         "max-size-per-msg" => config.max_message_bytes = parsed(value)?,
         "max-uncommitted-size" => config.max_uncommitted_bytes = parsed(value)?,
-        // etcd's runner ignores unknown options, too.
+        // Ignore unknown options, as etcd's scenario runner does.
         _ => {}
     }
     Ok(())

@@ -31,7 +31,8 @@ impl Env {
         result.map(drop).map_err(|error| told(&error))
     }
 
-    /// `propose-conf-change ID [v1=B] [transition=T]` with tokens as input
+    /// `propose-conf-change ID [v1=B] [transition=T]`. The input lines list the changes as tokens
+    /// such as `v1` (add voter 1).
     pub(crate) fn propose_conf_change(&mut self, directive: &Directive) -> Outcome {
         let mut one = false;
         let mut transition = Transition::Auto;
@@ -63,7 +64,8 @@ impl Env {
                 ));
             }
         };
-        // A rejected change is replaced by an empty entry, which is not an error.
+        // A change that comes at the wrong time, such as while another change is pending, is not an
+        // error. The leader appends an empty entry in its place.
         let result = self.node(directive.number(0)?)?.up()?.propose_conf_change(&change);
         result.map(drop).map_err(|error| told(&error))
     }
@@ -102,7 +104,8 @@ impl Env {
         only_faults(self.node(directive.number(0)?)?.up()?.report_snapshot(about, status))
     }
 
-    /// `read-index ID CONTEXT`: our extension of etcd's commands. A later Ready has the result.
+    /// `read-index ID CONTEXT`: requests a read index, which a later Ready returns. etcd's
+    /// scenarios do not have this command.
     pub(crate) fn read_index(&mut self, directive: &Directive) -> Outcome {
         let context = directive.word(1)?.to_owned();
         only_faults(self.node(directive.number(0)?)?.up()?.read_index(context))

@@ -1,4 +1,5 @@
-//! `simple`, `enter-joint` and `leave-joint`: membership changes without a cluster.
+//! The scenario commands `simple`, `enter-joint` and `leave-joint`, which test membership changes
+//! without a cluster.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -10,20 +11,23 @@ use super::directive::{Failure, flag};
 use super::parser::Directive;
 use super::tokens;
 
-/// Arbitrary in-flight limits: a progress needs them, but these scenarios do not use them.
+/// Arbitrary in-flight limits. `Progress::describe` requires limits, but the membership scenarios
+/// never reach them.
 const LIMITS: Limits = Limits { max_inflight_messages: 10, max_inflight_bytes: u64::MAX };
 
-/// A configuration that is changed step by step, with a leader's progress of each member.
+/// A membership that scenario commands change step by step, with the `Progress` that a leader would
+/// track for each member.
 #[derive(Default)]
 pub(crate) struct Changer {
     membership: Membership,
     progress: BTreeMap<NodeId, Progress>,
-    /// The last index: each command counts as an entry.
+    /// The last index of an imaginary log, in which each scenario command counts as one entry.
     last_index: Index,
 }
 
 impl Changer {
-    /// Runs one command. A failed command prints only its error, and still counts as an entry.
+    /// Runs one membership command. A failed command prints only its error, but still increments
+    /// `last_index`.
     pub(crate) fn play(&mut self, directive: &Directive) -> Result<String, Failure> {
         let outcome = self.change(directive);
         self.last_index = self.last_index.next();
@@ -54,8 +58,8 @@ impl Changer {
         Ok(())
     }
 
-    /// Switches to the next configuration. Members that left lose their progress, even if the same
-    /// change adds them again; new members are probed from the end of the log.
+    /// Switches to the membership `next`. A removed member loses its `Progress`, even if the same
+    /// change adds it again. New members are probed from the end of the log.
     fn follow(&mut self, next: Membership, steps: &[ConfChangeSingle]) {
         for step in steps.iter().filter(|step| step.kind == ConfChangeKind::Remove) {
             if let Some(id) = NodeId::new(step.node)

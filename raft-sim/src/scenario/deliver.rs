@@ -11,7 +11,7 @@ use super::parser::Directive;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Recipient {
     pub(crate) id: u64,
-    /// Drop the messages, except for the node's local storage messages.
+    /// Drop the messages, except for storage responses and messages from the node to itself.
     pub(crate) drop: bool,
 }
 
@@ -29,7 +29,9 @@ impl Env {
                     "drop" => {
                         let id = parsed(value)?;
                         if recipients.iter().any(|recipient| recipient.id == id) {
-                            let problem = format!("{id} cannot both receive and lose messages");
+                            let problem = format!(
+                                "messages for node {id} cannot be both delivered and dropped"
+                            );
                             return Err(Failure::broken(problem));
                         }
                         recipients.push(Recipient { id, drop: true });
@@ -49,8 +51,8 @@ impl Env {
         Ok(())
     }
 
-    /// Delivers or drops the messages for this node, of this kind or of all, oldest first. Returns
-    /// their number.
+    /// Delivers or drops the queued messages for `recipient`, oldest first. If `kind` is given,
+    /// only messages of that kind are affected. Returns the number of messages handled.
     pub(crate) fn deliver(
         &mut self,
         recipient: Recipient,
@@ -82,8 +84,9 @@ impl Env {
                 (matches!(message.body, Body::Propose(_)), node.step(message))
             }
             Content::Local(response) => {
-                // A removed node does not count itself as a member. The core has no error for this
-                // case.
+                // A node addresses some responses to itself. In etcd, a node that was removed from
+                // the group refuses these responses, because their sender is no longer a member.
+                // raftcore's core returns no error in this case, so imitate etcd's error.
                 let own = node.id();
                 let is_stranger = !node.status().membership.contains(own);
                 let refused = parcel.flat.from == own.get() && is_stranger;

@@ -66,7 +66,8 @@ fn compare<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<Line<'a>> {
     lines
 }
 
-/// At `[i][j]` the length of the longest common subsequence of `old[i..]` and `new[j..]`.
+/// Returns a table whose element `[i][j]` is the length of the longest common subsequence of
+/// `old[i..]` and `new[j..]`.
 fn common_lengths(old: &[&str], new: &[&str]) -> Vec<Vec<usize>> {
     let mut lengths = vec![vec![0; new.len() + 1]; old.len() + 1];
     for i in (0..old.len()).rev() {
@@ -81,7 +82,8 @@ fn common_lengths(old: &[&str], new: &[&str]) -> Vec<Vec<usize>> {
     lengths
 }
 
-/// The hunks: each difference with its context, joined if they touch.
+/// Returns the hunks of the diff: each difference with its context lines. Hunks that touch are
+/// merged.
 fn hunks(lines: &[Line<'_>]) -> Vec<Range<usize>> {
     let mut hunks: Vec<Range<usize>> = Vec::new();
     let differing = lines.iter().enumerate().filter(|(_, line)| line.mark != ' ');

@@ -1,4 +1,5 @@
-//! Typed access to the arguments of a directive, and the two kinds of failure.
+//! Typed access to the arguments of a directive (a command in a scenario file), and the `Failure`
+//! type of scenario commands.
 
 use std::str::FromStr;
 
@@ -9,9 +10,9 @@ use super::parser::{Arg, Directive};
 /// Why a command failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Failure {
-    /// An expected error: its text is part of the output.
+    /// An error that a scenario may expect: its text becomes part of the command's output.
     Told(String),
-    /// The directive cannot be run: the file fails at this line.
+    /// The command cannot be run, so the whole scenario file fails at the command's line.
     Broken(String),
 }
 
@@ -29,7 +30,7 @@ impl Failure {
 }
 
 impl Directive {
-    /// The argument at this position, which must not have a value.
+    /// Returns the argument at position `at`, which must be a bare word, not `key=value`.
     pub(crate) fn word(&self, at: usize) -> Result<&str, Failure> {
         match self.args.get(at) {
             Some(Arg { key, values }) if values.is_empty() => Ok(key),
@@ -42,12 +43,13 @@ impl Directive {
         parsed(self.word(at)?)
     }
 
-    /// All arguments without a value, as node ids.
+    /// Parses all bare arguments (those without `=value`) as node ids.
     pub(crate) fn ids(&self) -> Result<Vec<u64>, Failure> {
         self.args.iter().filter(|arg| arg.values.is_empty()).map(|arg| parsed(&arg.key)).collect()
     }
 
-    /// The arguments with values: one pair for each value.
+    /// Returns the `key=value` arguments as pairs. An argument with a list of values yields one
+    /// pair for each value.
     pub(crate) fn options(&self) -> impl Iterator<Item = (&str, &str)> {
         self.args
             .iter()

@@ -1,6 +1,7 @@
 //! The cluster of a scenario: its nodes, the messages in flight, and the output.
 //!
-//! The commands are in the other files of this module, one for each family.
+//! The scenario commands are implemented in the other files of the `scenario` module, with related
+//! commands in the same file.
 
 use raftcore::wire::schema;
 use raftcore::{LocalResponse, Message, Reply, describe};
@@ -27,7 +28,8 @@ pub(crate) struct Parcel {
     pub(crate) content: Content,
 }
 
-/// The message, by origin, which determines the node method that receives it.
+/// A queued message. Its origin (a peer or local storage) determines which `Node` method receives
+/// it.
 pub(crate) enum Content {
     /// A message from another member.
     Peer(Message),
@@ -73,8 +75,8 @@ impl Env {
             .ok_or_else(|| Failure::broken(format!("there is no node {id}")))
     }
 
-    /// Runs a command for each of these nodes. If there are several, each output has a heading and
-    /// is indented.
+    /// Runs `command` for each node in `ids`. If there are several nodes, each node's output gets a
+    /// heading and is indented.
     pub(crate) fn for_each(
         &mut self,
         ids: &[u64],

@@ -14,12 +14,13 @@ pub(crate) fn text(error: &Error) -> String {
     }
 }
 
-/// Converts a node's error to a command's expected failure.
+/// Converts a node's error to a `Failure::Told`, which is printed as part of the command's output.
 pub(crate) fn told(error: &Error) -> Failure {
     Failure::Told(text(error))
 }
 
-/// Converts a storage error to a command's expected failure, in etcd's wording if there is one.
+/// Converts a storage error to a `Failure::Told`, which is printed as part of the command's output.
+/// Uses etcd's wording where etcd has the same error.
 pub(crate) fn told_by_storage(error: &StorageError) -> Failure {
     match error {
         StorageError::Compacted => {

@@ -1,4 +1,4 @@
-//! A folder of scenario files, and the report of a run.
+//! Runs a folder of scenario files and reports the results.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,8 @@ use std::{fs, io};
 use super::parser::{Directive, Script};
 use super::{diff, play};
 
-/// The maximum number of differences shown for a file. Later ones are usually consequences.
+/// The maximum number of differing outputs shown for one file. Later differences are usually caused
+/// by the first ones.
 const SHOWN: usize = 3;
 
 /// Scenario files to run.
@@ -17,14 +18,14 @@ pub struct Folder {
     rewrite: bool,
 }
 
-/// The result of a run.
+/// The result of running a set of scenario files.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Report {
     /// The number of files in which every output was as expected.
     pub passed: usize,
     /// The number of files that failed.
     pub failed: usize,
-    /// The differences as text; empty if there are none.
+    /// The diffs between expected and actual outputs, as text; empty if there are none.
     pub text: String,
 }
 
@@ -53,14 +54,17 @@ impl Folder {
         let mut files = Vec::new();
         collect(path, &mut files)?;
         if files.is_empty() {
-            return Err(io::Error::new(io::ErrorKind::NotFound, "there is no .txt file in it"));
+            return Err(io::Error::new(
+                io::ErrorKind::NotFound,
+                "the folder contains no .txt file",
+            ));
         }
         files.sort();
         Ok(Self { files, rewrite: false })
     }
 
-    /// Replaces the expected outputs in the files by the actual ones. Commit the changes only if
-    /// you understand what caused them.
+    /// Sets whether `play` overwrites the expected outputs in the scenario files with the actual
+    /// outputs. Commit rewritten files only if you understand why the outputs changed.
     #[must_use]
     pub fn rewriting(mut self, rewrite: bool) -> Self {
         self.rewrite = rewrite;
@@ -117,12 +121,12 @@ fn differences(name: &str, script: &Script, outputs: &[String]) -> String {
     }
     if different.len() > SHOWN {
         let more = different.len() - SHOWN;
-        let _ = writeln!(text, "{name}: {more} more of its outputs are different\n");
+        let _ = writeln!(text, "{name}: {more} more outputs differ from the expected ones\n");
     }
     text
 }
 
-/// A directive as one line.
+/// Formats a directive's command and arguments as one line.
 fn headline(directive: &Directive) -> String {
     let mut line = directive.command.clone();
     for arg in &directive.args {
@@ -154,7 +158,8 @@ fn collect(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    /// Runs a file with this text, and returns the report and the new text of the file.
+    /// Writes `text` to a scenario file and runs it. Returns the report and the file's contents
+    /// afterwards.
     fn played(name: &str, text: &str, rewrite: bool) -> (Report, String) {
         let file = std::env::temp_dir().join(format!("raft-sim-{}-{name}.txt", std::process::id()));
         fs::write(&file, text).unwrap();
@@ -182,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn rewriting_makes_a_file_pass() {
+    fn rewriting_expected_outputs_makes_a_scenario_file_pass() {
         let (report, after) = played("rewritten", WRONG, true);
         assert_eq!(report, Report { passed: 1, ..Report::default() });
         assert_eq!(after, RIGHT);
@@ -193,15 +198,18 @@ mod tests {
     #[test]
     fn a_folder_without_scenarios_is_an_error() {
         let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-        assert_eq!(Folder::open(&sources).unwrap_err().to_string(), "there is no .txt file in it");
+        assert_eq!(
+            Folder::open(&sources).unwrap_err().to_string(),
+            "the folder contains no .txt file"
+        );
     }
 
     #[test]
-    fn a_file_that_cannot_be_read_or_played_fails() {
+    fn scenario_file_that_cannot_be_parsed_or_run_fails() {
         let (report, _) = played("unplayable", "campaign 7\n----\nok\n", true);
         assert_eq!((report.failed, &*report.text), (1, "FILE:1: there is no node 7\n"));
         let (report, _) = played("unreadable", "campaign\n", false);
-        assert_eq!((report.failed, &*report.text), (1, "FILE: line 1: no line ---- follows\n"));
+        assert_eq!((report.failed, &*report.text), (1, "FILE: line 1: missing ---- separator\n"));
         let (report, _) = played("empty", "# nothing\n", false);
         assert_eq!(report.failed, 1);
     }

@@ -5,9 +5,9 @@
 //! of etcd's raft, so that the same files test both libraries; `tests/scenarios/README.md`
 //! describes them.
 //!
-//! `Stage::run` maps each command to its function, which is in the file of its family. The three
-//! families (a cluster, membership changes, quorum decisions) have different commands, so a file
-//! can be in any folder.
+//! `Stage::run` maps each scenario command to the function that implements it. There are three
+//! families of commands: for a cluster, for membership changes and for quorum decisions. The
+//! command name alone identifies the family, so a scenario file can be in any folder.
 
 mod add_nodes;
 mod calls;
@@ -40,20 +40,21 @@ use env::Env;
 /// The result of running one scenario file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Played {
-    /// The output of each directive, as far as the file was run.
+    /// The output of each directive (scenario command) that was run.
     pub outputs: Vec<String>,
-    /// Why the file could not be run to its end: the line and the reason.
+    /// If the file could not be run to its end, the line number at which it stopped and the reason.
     pub broken: Option<(usize, String)>,
 }
 
-/// Runs a scenario from its beginning. The caller compares the outputs.
+/// Runs a scenario from its beginning and returns the outputs. The caller compares them with the
+/// expected outputs.
 #[must_use]
 pub fn play(script: &Script) -> Played {
     let mut stage = Stage::default();
     play_with(script, |directive| stage.run(directive))
 }
 
-/// Runs the directives until one is invalid or panics.
+/// Runs the directives until one cannot be run or panics.
 fn play_with(script: &Script, mut run: impl FnMut(&Directive) -> Result<String, String>) -> Played {
     let mut outputs = Vec::new();
     for directive in script.directives() {
@@ -144,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn scenario_family_is_chosen_by_the_command() {
+    fn conf_change_quorum_and_node_commands_can_be_mixed_in_one_file() {
         let text = "simple\nv1\n----\n\nvote\n----\n\nadd-nodes 1\n----\n\nraft-log 1\n----\n";
         let expected = [
             "voters=(1)\n1: StateProbe match=0 next=1\n",
@@ -166,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn panic_fails_only_its_own_file() {
+    fn panic_in_a_scenario_command_is_caught_and_reported_with_its_line() {
         let script = Script::parse("one\n----\n\ntwo\n----\n\nthree\n----\n").unwrap();
         let played = play_with(&script, |directive| match directive.command.as_str() {
             "two" => panic!("at {}", directive.command),

@@ -33,8 +33,8 @@ pub(crate) struct Disk(Rc<RefCell<Stored>>);
 
 struct Stored {
     log: MemoryStorage,
-    /// The state machine after each applied entry, beginning with its first state. Received
-    /// snapshots are not included.
+    /// Snapshots of the state machine: its initial state, and its state after each applied entry.
+    /// Snapshots received from a leader are not included.
     history: Vec<Snapshot>,
     /// The applied index.
     applied: Index,
@@ -67,7 +67,7 @@ impl Disk {
         self.0.borrow_mut().log.compact(index)
     }
 
-    /// Writes a Ready or the work of the append thread.
+    /// Writes the hard state, snapshot and entries of a Ready or of a `StorageAppend` to the disk.
     pub(crate) fn persist(
         &self,
         hard_state: Option<HardState>,
@@ -95,8 +95,8 @@ impl Disk {
         }
     }
 
-    /// Applies an entry to the state machine. For a membership change, it stores the context, and
-    /// `membership` is the result of the change.
+    /// Applies an entry to the state machine by appending `data`. For a membership change, `data`
+    /// is the change's context and `membership` is the resulting membership.
     fn apply(&self, entry: &Entry, data: &[u8], membership: Option<ConfState>) {
         let stored = &mut *self.0.borrow_mut();
         let last = stored.history.last().cloned().unwrap_or_default();
@@ -111,9 +111,9 @@ impl Disk {
         });
     }
 
-    /// Prepares a node's restart. Resets the state machine to `applied`, if that is given and no
-    /// snapshot is newer. Raises the stored commit index to the applied index, because the crash
-    /// may have lost the hard state that contained it.
+    /// Prepares a node's restart. If `applied` is given, rolls the state machine back to that
+    /// index, which must be in `history`. Raises the stored commit index to the applied index,
+    /// because the crash may have lost the latest hard state.
     pub(crate) fn prepare_restart(&self, applied: Option<Index>) -> Result<Index, Failure> {
         let stored = &mut *self.0.borrow_mut();
         if let Some(applied) = applied.filter(|applied| *applied != stored.applied) {
@@ -218,7 +218,8 @@ fn context_of(entry: &Entry) -> bytes::Bytes {
     }
 }
 
-/// Reports a fault of the node, and ignores all other errors of a call.
+/// Converts `Error::Storage` and `Error::Faulted` to a failure of the scenario command, and ignores
+/// all other errors.
 pub(crate) fn only_faults(result: Result<(), Error>) -> Outcome {
     match result {
         Err(error @ (Error::Storage(_) | Error::Faulted(_))) => Err(told(&error)),

@@ -2,8 +2,8 @@
 
 use super::directive::{Failure, Outcome};
 
-/// The log levels, from the most detailed to none. Scenarios do not show the log, so only `NONE`
-/// has an effect.
+/// The log levels, from the most detailed to `NONE`. Scenarios do not print log messages, so only
+/// `NONE` has an effect: it suppresses a command's output, except for errors.
 const LEVELS: [&str; 6] = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"];
 const SILENT: usize = LEVELS.len() - 1;
 
@@ -65,8 +65,8 @@ impl Output {
         }
     }
 
-    /// Ends a command and returns its output, with its error. Errors are shown at every level, and
-    /// an empty output becomes `ok`.
+    /// Ends a command and returns its output, followed by `error` if there is one. Errors are shown
+    /// at every log level. An empty output becomes `ok`.
     pub(crate) fn finish(&mut self, error: Option<&str>) -> String {
         let mut text = std::mem::take(&mut self.text);
         if let Some(error) = error {

@@ -1,12 +1,12 @@
 //! Parses scenario files: comments, a directive, its input, a line `----` and the expected output.
 //!
-//! The lines are kept, so that a file can be written back with other expected outputs and no other
-//! change. The parser does not know the commands.
+//! The parser keeps the file's original lines, so that the file can be written back with new
+//! expected outputs and no other change. The parser does not interpret the commands.
 
 use std::fmt;
 use std::ops::Range;
 
-/// The line between a directive with its input and the expected output.
+/// The line that separates a scenario command and its input from the expected output.
 const SEPARATOR: &str = "----";
 
 /// A parsed scenario file.
@@ -25,7 +25,8 @@ pub struct Directive {
     pub command: String,
     /// The arguments, in order.
     pub args: Vec<Arg>,
-    /// The lines between the directive and the separator, without blank lines at both ends.
+    /// The lines between the command line and the `----` separator, without leading or trailing
+    /// blank lines.
     pub input: String,
     /// The expected output: each line ends with a newline.
     pub expected: String,
@@ -38,7 +39,7 @@ pub struct Directive {
 pub struct Arg {
     /// The text before the equals sign, or the whole argument if it has none.
     pub key: String,
-    /// The values; empty without an equals sign.
+    /// The values after the equals sign; empty if the argument has no equals sign.
     pub values: Vec<String>,
 }
 
@@ -78,8 +79,8 @@ impl Script {
         &self.directives
     }
 
-    /// Returns the file's text with these outputs instead of the expected ones, one for each
-    /// directive. A directive without a new output keeps its old one.
+    /// Returns the file's text with the expected outputs replaced by `outputs`, one for each
+    /// directive in order. Directives beyond the end of `outputs` keep their old expected output.
     #[must_use]
     pub fn with_outputs(&self, outputs: &[String]) -> String {
         let mut text = String::new();
@@ -101,7 +102,8 @@ fn push_lines(text: &mut String, lines: &[String]) {
     }
 }
 
-/// An output with a blank line needs a second pair of separators.
+/// Formats an output for a scenario file. An output that contains a blank line is enclosed in
+/// doubled `----` separators.
 fn framed(output: &str) -> String {
     if output.lines().any(|line| line.trim().is_empty()) {
         format!("{SEPARATOR}\n{output}{SEPARATOR}\n{SEPARATOR}\n")
@@ -125,7 +127,8 @@ impl<'a> Reader<'a> {
     fn directive(&mut self) -> Result<Option<Directive>, ParseError> {
         while let Some(line) = self.next() {
             let line = line.trim();
-            // A subtest only groups the directives that follow: it has neither input nor output.
+            // Skip blank lines, comments and `subtest` lines. A `subtest` line only groups the
+            // directives that follow it, and has neither input nor output.
             if line.is_empty() || line.starts_with('#') || line.starts_with("subtest ") {
                 continue;
             }
@@ -142,7 +145,8 @@ impl<'a> Reader<'a> {
         Ok(None)
     }
 
-    /// A directive, joined with the lines that follow a trailing backslash.
+    /// Joins a directive's first line with its continuation lines. A trailing backslash continues a
+    /// line.
     fn unfolded(&mut self, first: &str) -> String {
         let mut line = first.to_owned();
         while let Some(head) = line.strip_suffix('\\') {
@@ -159,7 +163,7 @@ impl<'a> Reader<'a> {
                 return Ok(self.lines[start..self.at - 1].join("\n").trim().to_owned());
             }
         }
-        Err(ParseError { line: directive, problem: "no line ---- follows" })
+        Err(ParseError { line: directive, problem: "missing ---- separator" })
     }
 
     fn expected(&mut self, directive: usize) -> Result<String, ParseError> {
@@ -175,7 +179,10 @@ impl<'a> Reader<'a> {
                 }
                 push_lines(&mut text, &[line.to_owned()]);
             }
-            return Err(ParseError { line: directive, problem: "no second ---- ---- follows" });
+            return Err(ParseError {
+                line: directive,
+                problem: "missing closing pair of ---- lines",
+            });
         }
         while let Some(line) = self.next() {
             if line.trim().is_empty() {
@@ -187,8 +194,9 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The number of lines that belong to the expected output: in the plain form this excludes the
-/// blank line at its end.
+/// Returns how many of the lines in `read` belong to the expected output. If the output is enclosed
+/// in pairs of `----` lines, all lines count. Otherwise a blank line ends the output, and that line
+/// does not count.
 fn body_lines(read: &[String], expected: &str) -> usize {
     match read.first() {
         Some(first) if first == SEPARATOR => read.len(),
@@ -224,8 +232,8 @@ fn parse_line(line: &str) -> Result<(String, Vec<Arg>), &'static str> {
     }
 }
 
-/// Parses values separated by commas up to the closing parenthesis, and returns the rest. Values
-/// can contain nested parentheses.
+/// Parses comma-separated values up to the closing parenthesis, and returns the text after that
+/// parenthesis. Values can contain nested parentheses.
 fn parse_list<'a>(list: &'a str, values: &mut Vec<String>) -> Result<&'a str, &'static str> {
     let mut depth = 0usize;
     let mut start = 0;
@@ -275,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn argument_is_a_bare_key_or_has_a_value_or_a_list() {
+    fn an_argument_can_have_zero_one_or_several_values() {
         assert_eq!(
             args("add-nodes 3 voters=(1,2, 3) learners=(4) empty= index=10 none=()"),
             [
@@ -290,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_may_nest_and_need_no_space_after_them() {
+    fn nested_parentheses_and_an_argument_directly_after_them_are_parsed() {
         assert_eq!(args("cmd a=(f(x, y), z)b=1"), [arg("a", &["f(x, y)", "z"]), arg("b", &["1"])]);
     }
 
@@ -298,12 +306,12 @@ mod tests {
     fn malformed_directive_is_reported_with_its_line() {
         refused("# one\ncmd a=(1,2\n----\n", 2, "a list without its closing parenthesis");
         refused("\ncmd =3\n----\n", 2, "an argument without a name");
-        refused("cmd\ninput\n", 1, "no line ---- follows");
-        refused("cmd\n----\n----\nx\n", 1, "no second ---- ---- follows");
+        refused("cmd\ninput\n", 1, "missing ---- separator");
+        refused("cmd\n----\n----\nx\n", 1, "missing closing pair of ---- lines");
     }
 
     #[test]
-    fn comments_and_blank_lines_separate_blocks() {
+    fn comments_and_blank_lines_between_directives_are_skipped() {
         let text = "# text\n\n\none 1\n----\nok\n\n## note\n  # note\ntwo\n----\nok\n";
         let script = Script::parse(text).unwrap();
         let found: Vec<_> =
@@ -319,14 +327,14 @@ mod tests {
     }
 
     #[test]
-    fn output_may_be_missing_or_end_with_the_file() {
+    fn expected_output_may_be_empty_or_end_at_end_of_file() {
         let script = Script::parse("one\n----\n\ntwo\n----\nlast").unwrap();
         let expected: Vec<_> = script.directives().iter().map(|d| d.expected.as_str()).collect();
         assert_eq!(expected, ["", "last\n"]);
     }
 
     #[test]
-    fn doubled_separators_keep_blank_lines() {
+    fn expected_output_between_doubled_separators_keeps_its_blank_lines() {
         let text = "one\n----\n----\na\n\n----\nb\n----\n----\n\ntwo\n----\nok\n";
         let script = Script::parse(text).unwrap();
         let expected: Vec<_> = script.directives().iter().map(|d| d.expected.as_str()).collect();

@@ -1,8 +1,9 @@
-//! `committed` and `vote`: quorum decisions without a cluster.
+//! The scenario commands `committed` and `vote`, which test quorum decisions without a cluster.
 //!
-//! Each command also computes the same decision in other ways: with the halves of a joint
-//! configuration swapped, with an empty or an identical second half, and with lower values for
-//! voters that do not matter. These results are printed only if they differ.
+//! As a cross-check, each command repeats its decision on modified inputs that must give the same
+//! result. The modifications are: swapping the halves of a joint configuration, adding an empty or
+//! identical second half, and lowering the values of voters that cannot affect the result. A
+//! cross-check's result is printed only if it differs from the main result.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -16,14 +17,16 @@ use super::parser::Directive;
 /// The index or vote that each voter has reported.
 type Reported<T> = BTreeMap<NodeId, T>;
 
-/// The arguments of the two commands.
+/// The arguments of the scenario commands `committed` and `vote`.
 #[derive(Default, Debug)]
 struct Question {
-    /// The voters of each half, in the given order, possibly repeated.
+    /// The voters of each half of a joint configuration, in argument order. A voter may be
+    /// repeated.
     halves: [Vec<NodeId>; 2],
-    /// Whether a second half was given.
+    /// Whether the configuration is joint, that is, whether the `cfgj` argument was given.
     joint: bool,
-    /// The values, in the order in which their voters first appear.
+    /// The index that each voter has acknowledged, in the order in which the voters first appear in
+    /// `halves`.
     indexes: Vec<Option<Index>>,
     votes: Vec<Option<bool>>,
 }
@@ -62,14 +65,15 @@ impl Question {
         Ok(question)
     }
 
-    /// The voters with their values.
+    /// Maps each voter to its element of `values`, an index or a vote.
     fn reported<T: Copy>(&self, values: &[Option<T>]) -> Reported<T> {
         let mut seen = BTreeSet::new();
         let first_seen = self.halves.iter().flatten().filter(|id| seen.insert(**id));
         first_seen.zip(values).filter_map(|(id, value)| Some((*id, (*value)?))).collect()
     }
 
-    /// Each half as the core expects it: sorted, without repetitions.
+    /// Returns each half of the joint configuration sorted and without duplicates, as the core
+    /// expects.
     fn sorted_halves(&self) -> [Vec<NodeId>; 2] {
         self.halves.clone().map(|half| Vec::from_iter(BTreeSet::from_iter(half)))
     }
@@ -77,7 +81,7 @@ impl Question {
     fn mismatch(&self, voters: &BTreeSet<NodeId>, is_vote: bool) -> String {
         let voters: Vec<String> = voters.iter().map(|id| format!("{}:{{}}", id.get())).collect();
         let input: Vec<String> = if is_vote {
-            // A missing vote is 0 here, a rejection 1, a granted vote 2.
+            // Print a missing vote as 0, a rejection as 1, and a granted vote as 2.
             self.votes.iter().map(|v| v.map_or(0, |yes| 1 + u8::from(yes)).to_string()).collect()
         } else {
             self.indexes.iter().map(|index| shown(index.unwrap_or_default())).collect()
@@ -137,7 +141,8 @@ fn committed(incoming: &[NodeId], outgoing: &[NodeId], acked: &Reported<Index>) 
     joint::committed_index(incoming, outgoing, |id| acked.get(&id).copied())
 }
 
-/// The commit index by its definition: the highest index that a majority of each half has.
+/// Computes the commit index directly from its definition: the highest index that a majority of
+/// each half of the configuration has acknowledged.
 fn by_counting(halves: [&[NodeId]; 2], acked: &Reported<Index>) -> Index {
     let has = |half: &[NodeId], index| {
         let count = half.iter().filter(|id| acked.get(id).is_some_and(|at| *at >= index)).count();
@@ -150,7 +155,8 @@ fn by_counting(halves: [&[NodeId]; 2], acked: &Reported<Index>) -> Index {
     acked.values().copied().filter(|index| all_have(*index)).max().unwrap_or_default()
 }
 
-/// A line for each voter: a bar with its rank by index, the index, the id.
+/// Formats one line for each voter: a bar, the voter's acknowledged index, and the voter's id. The
+/// bar has one `x` for each voter with a lower acknowledged index.
 fn table(voters: &BTreeSet<NodeId>, acked: &Reported<Index>) -> String {
     if voters.is_empty() {
         return "<empty majority quorum>".to_owned();
@@ -169,7 +175,7 @@ fn table(voters: &BTreeSet<NodeId>, acked: &Reported<Index>) -> String {
     text
 }
 
-/// Formats an index. A group without voters has the maximum index.
+/// Formats an index. `u64::MAX`, the commit index of a group without voters, is shown as `∞`.
 fn shown(index: Index) -> String {
     if index == Index(u64::MAX) { "∞".to_owned() } else { index.to_string() }
 }

@@ -1,4 +1,5 @@
-//! `process-ready`, `process-append-thread`, `process-apply-thread`: the work of the application.
+//! The scenario commands that do the application's work: `process-ready`, `process-append-thread`
+//! and `process-apply-thread`.
 
 use raftcore::{Ready, describe};
 
@@ -76,7 +77,7 @@ impl Env {
         Ok(())
     }
 
-    /// Sends the responses of a storage thread's work.
+    /// Sends the responses that follow a storage thread's completed write or apply.
     fn respond(&mut self, responses: Vec<Parcel>) {
         self.out.line("Responses:");
         for response in &responses {

@@ -1,5 +1,5 @@
-//! The commands that show a state: `raft-log`, `raft-state`, `status`, `membership`, `log-level`;
-//! and `compact`, which shows the rest of the log.
+//! The scenario commands that print state (`raft-log`, `raft-state`, `status`, `membership`), as
+//! well as `log-level` and `compact`. `compact` prints the log that remains after compaction.
 
 use raftcore::{Index, NodeId, Storage, describe};
 
@@ -14,7 +14,8 @@ impl Env {
         self.out.set_level(directive.word(0)?)
     }
 
-    /// `compact ID I`
+    /// `compact ID I`: compacts the log of node `ID` up to index `I`, then prints the remaining
+    /// log.
     pub(crate) fn compact(&mut self, directive: &Directive) -> Outcome {
         let index = Index(directive.number(1)?);
         self.node(directive.number(0)?)?
@@ -69,7 +70,8 @@ impl Env {
         Ok(())
     }
 
-    /// `membership ID`: our extension of etcd's commands.
+    /// `membership ID`: prints the membership that node `ID` currently uses. This command does not
+    /// exist in etcd's scenarios.
     pub(crate) fn membership(&mut self, directive: &Directive) -> Outcome {
         let membership = self.node(directive.number(0)?)?.up()?.status().membership;
         self.out.line(&membership.to_string());

@@ -36,8 +36,9 @@ impl Env {
         Err(Failure::broken(format!("the cluster is still busy after {ROUNDS} rounds")))
     }
 
-    /// Does each kind of work for every node before the next kind. Returns whether there was any.
-    /// Nodes that are down do nothing, and their messages wait.
+    /// Runs one round of `stabilize`, and returns whether there was any work. Each kind of work is
+    /// done on every node before the next kind starts. Nodes that are down do nothing, and their
+    /// messages stay queued.
     fn stabilize_round(&mut self, ids: &[u64]) -> Result<bool, Failure> {
         let mut busy = false;
         for id in ids {

@@ -1,8 +1,10 @@
-//! The tokens of a membership change: `v1` voter, `l2` learner, `r3` remove, `u4` update.
+//! Parses the tokens that describe a membership change in a scenario: `v1` adds voter 1, `l2` adds
+//! learner 2, `r3` removes node 3, `u4` updates node 4.
 
 use raftcore::{ConfChangeKind, ConfChangeSingle};
 
-/// Parses tokens that are separated by single spaces. An error is part of the output.
+/// Parses membership change tokens, such as `v1`, separated by single spaces. The text of a
+/// returned error becomes part of the scenario command's output.
 pub(crate) fn read(input: &str) -> Result<Vec<ConfChangeSingle>, String> {
     let input = input.trim();
     if input.is_empty() {

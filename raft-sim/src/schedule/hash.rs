@@ -1,8 +1,8 @@
-//! The hash over the outputs of the nodes.
+//! Hashes the outputs of all nodes, so that a replay can be compared with the recorded schedule.
 
 use raftcore::{Error, Message, NodeId, Ready, Reply, wire};
 
-/// FNV-1a with 64 bits over the outputs, in the encoding of `SCHEDULES.md`.
+/// A 64-bit FNV-1a hash of the nodes' outputs, encoded as `SCHEDULES.md` describes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OutputHash(pub(super) u64);
 

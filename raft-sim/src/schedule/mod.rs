@@ -1,6 +1,6 @@
-//! Recorded schedules: all inputs of the nodes in a run, with a hash over their outputs, as a text
-//! that a program in any language can replay. `raft-sim/SCHEDULES.md` describes the format.
-//! Schedules contain no time, network or faults.
+//! Recorded schedules. A schedule is a text that lists all inputs of the nodes in a simulation run,
+//! with a hash of their outputs. A program in any language can replay it. `raft-sim/SCHEDULES.md`
+//! describes the format. Schedules do not describe time, the network or faults.
 
 mod hash;
 mod record;

@@ -1,4 +1,4 @@
-//! Records a schedule.
+//! Records a schedule: all inputs of the nodes in a simulation run, for later replay.
 
 use std::collections::BTreeSet;
 
@@ -13,14 +13,15 @@ use super::{HEADER, hex, settings};
 use crate::disk::Disk;
 use crate::input::Input;
 
-/// The empty field 15 of a membership change: see `raft-core/proto/raft.proto`.
+/// An empty protobuf field 15. A node appends it to a membership change that it proposes, to ask
+/// the leader to record the previous membership. See `raft-core/proto/raft.proto`.
 const PRIOR_MEMBERSHIP_REQUEST: [u8; 2] = [0x7a, 0x00];
 
-/// Records a schedule during a run.
+/// Records a schedule (all inputs of the nodes) during a simulation run.
 #[derive(Debug)]
 pub(crate) struct Recorder {
     text: Option<String>,
-    /// The features that a replayer needs for this schedule.
+    /// The optional features that a program must support to replay this schedule.
     needs: BTreeSet<&'static str>,
     hash: OutputHash,
 }
@@ -53,8 +54,11 @@ impl Recorder {
         let snapshot = disk.durable_snapshot();
         let index = disk.first_index().unwrap_or_default().prev();
         let position = Position { term: disk.term(index).unwrap_or_default(), index };
-        // The log may start before the snapshot. The replayer then creates the snapshot after it
-        // has stored the entries.
+        // A `restore` line in a schedule installs a snapshot and discards the entries that it
+        // covers. But the disk may still hold some of those entries. For example, the snapshot is
+        // at 7, and the log is compacted only up to 4 (`index`). The schedule then restores an
+        // empty snapshot at 4, and stores the entries. Finally, a `snapshot` line adds the real
+        // snapshot and keeps the entries.
         let is_whole = snapshot.index() == index;
         let base = Snapshot { position, ..Snapshot::default() };
         if index > Index::ZERO {
@@ -84,7 +88,9 @@ impl Recorder {
 
     /// Records a call and its result.
     pub(crate) fn on_call(&mut self, slot: usize, input: &Input<'_>, error: Option<&Error>) {
-        // A repeated Ready needs no line, because the replayer still holds the original.
+        // After a failed `advance`, the simulator fetches the same Ready again. Do not record this
+        // second fetch, because the program that replays the schedule also fetches the Ready again
+        // automatically.
         if self.text.is_none() || matches!(input, Input::ReadyAgain) {
             return;
         }
@@ -146,8 +152,10 @@ fn show(id: u64, input: &Input<'_>) -> String {
         Input::Propose(data) => format!("propose {id} {}", hex(data)),
         Input::ProposeConfChange(change) => {
             let (kind, data) = wire::encode_conf_change(change);
-            // Encode the change as the node would forward it, so that a replayer can propose the
-            // bytes.
+            // Record the bytes that a follower would forward to the leader, so that a program that
+            // replays the schedule can propose them unchanged. The bytes are the encoded change,
+            // followed by `PRIOR_MEMBERSHIP_REQUEST` unless the change leaves a joint
+            // configuration.
             let is_leave_joint = ConfChangeV2::from((*change).clone()).is_leave_joint();
             let request: &[u8] = if is_leave_joint { &[] } else { &PRIOR_MEMBERSHIP_REQUEST };
             format!("propose-conf-change {id} {} {}", kind as i32, hex(&[&data, request].concat()))

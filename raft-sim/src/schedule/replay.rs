@@ -1,4 +1,5 @@
-//! Replays a schedule with the public API. Each language has its own version of this program.
+//! Replays a schedule (the recorded inputs of a simulation run) through the public API. Each
+//! language binding has its own version of this replay code.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, VecDeque};
@@ -16,18 +17,18 @@ use super::{HEADER, settings, unhex};
 /// The result of a replay.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Replayed {
-    /// The hash in the file.
+    /// The hash of the nodes' outputs that is recorded in the schedule file.
     pub expected: u64,
-    /// The hash of this replay.
+    /// The hash of the nodes' outputs during this replay.
     pub got: u64,
-    /// The number of lines.
+    /// The number of schedule lines that were executed.
     pub inputs: usize,
 }
 
 /// Replays a schedule.
 ///
 /// # Errors
-/// Reports the line that cannot be parsed or executed.
+/// Fails if a line cannot be parsed or executed. The error says which line it is.
 pub fn replay(text: &str) -> Result<Replayed, String> {
     let mut lines = (1..).zip(text.lines());
     if lines.next().is_none_or(|(_, line)| line != HEADER) {
@@ -57,11 +58,11 @@ pub fn replay(text: &str) -> Result<Replayed, String> {
         done.ok_or_else(|| format!("line {number} cannot be executed: {line}"))?;
         inputs += 1;
     }
-    let expected = expected.ok_or("the schedule has no hash")?;
+    let expected = expected.ok_or("the schedule has no `hash` line")?;
     Ok(Replayed { expected, got: hash.0, inputs })
 }
 
-/// The memory storage, with a switch for each kind of read error.
+/// A `MemoryStorage` with a flag for each kind of injected read error.
 #[derive(Default)]
 struct FaultyStorage {
     log: MemoryStorage,
@@ -74,7 +75,7 @@ impl FaultyStorage {
         if self.reads_fail.get() { Err(StorageError::failed("as told")) } else { Ok(&self.log) }
     }
 
-    /// Stores a Ready: snapshot, entries, hard state. An old snapshot is ignored.
+    /// Stores the snapshot, entries and hard state of a Ready. An out-of-date snapshot is ignored.
     fn persist(
         &mut self,
         snapshot: Option<&Snapshot>,
@@ -125,10 +126,11 @@ impl Storage for FaultyStorage {
     }
 }
 
-/// A node of a schedule with its storage and its pending work.
+/// A node that is being replayed, with its storage and its pending work.
 struct Replica {
     config: Config,
-    /// The storage, which is filled here before the node is created.
+    /// Holds the node's storage before the node exists. The schedule's `store` commands fill it,
+    /// and `create` moves it into the node.
     storage: FaultyStorage,
     node: Option<Node<FaultyStorage>>,
     ready: Option<Ready>,
@@ -254,7 +256,8 @@ impl Replica {
         let result = node.advance(self.ready.take()?);
         hash.result(result.as_ref().err());
         if result.is_err() {
-            // The node returns the same Ready again, for the next `advance`.
+            // After a failed `advance`, the node returns the same Ready again. Keep it for the next
+            // `advance`.
             self.ready = node.ready().ok()?;
         }
         Some(())

@@ -1,6 +1,7 @@
 //! Chooses the schedules that the tests of each language replay, and writes them to a folder.
 //!
-//! The seeds are tried in order, so the choice depends only on the core and the simulator.
+//! Seeds are tried in ascending order, so the set of chosen schedules depends only on the code of
+//! the core and of the simulator.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -13,14 +14,16 @@ use crate::swarm::{Overrides, Plan, TICK};
 /// The maximum number of seeds to try.
 const SEEDS: u64 = 20_000;
 
-/// A part of the sample.
+/// One category of sample schedules (`SHORT`, `LONG` or `LEASE`), with the requirements for its
+/// files.
 #[derive(Clone, Copy)]
 struct Part {
-    /// The prefix of this part's file names.
+    /// The prefix of the file names in this category.
     name: &'static str,
     least_files: usize,
     most_lines: usize,
-    /// The features that this part's schedules must cover together: see [`features`].
+    /// The features that must each occur in at least one schedule of this category: see
+    /// [`features`].
     wanted: &'static [&'static str],
 }
 
@@ -32,20 +35,22 @@ const SHORT: Part = Part {
     wanted: &["needs nothing", "needs async-storage-writes", "store conf-state", "snapshot-busy"],
 };
 
-/// Longer schedules. With the short ones, they cover every kind of line and of result.
+/// Longer schedules. Together with the `SHORT` schedules, they cover every kind of schedule line
+/// and every kind of call result.
 #[rustfmt::skip]
 const LONG: Part = Part {
     name: "long",
     least_files: 9,
     most_lines: 5000,
     wanted: &[
-        // Kinds of line.
+        // The kinds of schedule line that must occur.
         "store hard", "store restore", "store entry", "store snapshot", "bootstrap", "tick",
         "campaign", "forget-leader", "step", "propose", "propose-conf-change 1",
         "propose-conf-change 2", "read-index", "transfer-leader", "report-unreachable",
         "report-snapshot 0", "report-snapshot 1", "ready", "persist", "advance", "compact",
         "append-response", "apply-response",
-        // Lines that a replayer executes differently for synchronous and asynchronous nodes.
+        // Schedule lines whose replay depends on whether the node's storage writes are synchronous
+        // or asynchronous. The sample must have each line in both modes.
         "sync store conf-state", "sync reads-fail", "sync snapshot-busy", "sync apply-conf-change",
         "async store conf-state", "async reads-fail", "async snapshot-busy",
         "async apply-conf-change",
@@ -53,17 +58,19 @@ const LONG: Part = Part {
         "check_quorum=0", "check_quorum=1", "pre_vote=0", "pre_vote=1", "coalesce_appends=0",
         "coalesce_appends=1", "forward_proposals=0", "validate_conf_changes=0",
         "max_uncommitted_bytes=100", "snapshot_timeout_ticks=10",
-        // Counters of the run.
+        // The simulator's event counters that must be non-zero.
         "snapshots_restored", "reads_released", "joint_entered", "calls_refused", "calls_dropped",
         "calls_failed_by_storage", "advance_repeated",
     ],
 };
 
-/// Groups with leases have busy clients, so they get a shorter run of their own.
+/// Schedules with lease reads. Their clients are very busy, so these schedules come from separate,
+/// shorter simulation runs.
 const LEASE: Part =
     Part { name: "lease", least_files: 1, most_lines: 8000, wanted: &["reads_released"] };
 
-/// Returns the file name and the text of each schedule of the sample.
+/// Chooses the sample schedules that each language's tests replay, and returns the file name and
+/// text of each.
 ///
 /// # Errors
 /// Fails if a seed violates an invariant, or if no seed covers a required feature.
@@ -73,7 +80,11 @@ pub fn sample() -> Result<Vec<(String, String)>, String> {
     Ok([search(&[SHORT, LONG], ordinary)?, search(&[LEASE], leases)?].concat())
 }
 
-/// Assigns each seed to the first part that needs it. Its features also count for later parts.
+/// Simulates one seed after another, until each category in `parts` has enough sample schedules. A
+/// category wants a short enough schedule with a feature that the category still lacks. Once it has
+/// all its features, it takes any short enough schedule, up to its minimum number. Each schedule
+/// goes to the first category that wants it. Later categories only supplement the earlier ones, so
+/// they need not cover that schedule's features again.
 fn search(parts: &[Part], overrides: Overrides) -> Result<Vec<(String, String)>, String> {
     let mut searches: Vec<Search> = parts.iter().copied().map(Search::new).collect();
     let options = Options { overrides, records: true, ..Options::default() };
@@ -99,15 +110,17 @@ fn search(parts: &[Part], overrides: Overrides) -> Result<Vec<(String, String)>,
     Err(format!("no schedule with{overrides} has {missing:?}"))
 }
 
-/// Larger groups and busier clients only make longer schedules. With forged messages, a replayer's
-/// storage need not behave as the simulator's.
+/// Whether a seed may be used for a sample schedule. Seeds with large groups or busy clients are
+/// excluded, because they only make schedules longer. Seeds with forged messages are excluded too.
+/// After a forged message, the storage of a program that replays the schedule may behave
+/// differently from the simulator's storage.
 fn is_suitable(seed: u64, overrides: &Overrides) -> bool {
     let plan = Plan::of(seed, overrides);
     let is_busy = plan.clients > 0 && plan.think < TICK && overrides.leases.is_none();
     (2..=3).contains(&plan.voters) && !is_busy && !plan.hostile
 }
 
-/// The schedules that have been chosen for one part so far.
+/// The schedules chosen so far for one `Part` (a category of sample schedules).
 struct Search {
     part: Part,
     missing: Vec<&'static str>,
@@ -119,7 +132,10 @@ impl Search {
         Self { missing: part.wanted.to_vec(), part, files: Vec::new() }
     }
 
-    /// Whether to take a schedule: it covers a missing feature, or the part only needs more files.
+    /// Whether to add the schedule `text` to the sample. `has` lists the features that the schedule
+    /// covers. A schedule with more than `most_lines` lines is never added. Any other schedule is
+    /// added if it covers a feature that the sample is missing. Once the sample covers all
+    /// features, schedules are added until it has `least_files` files.
     fn wants(&self, text: &str, has: &BTreeSet<String>) -> bool {
         let is_new = self.missing.iter().any(|wanted| has.contains(*wanted));
         let fills = self.missing.is_empty() && !self.is_done();
@@ -131,8 +147,9 @@ impl Search {
     }
 }
 
-/// A schedule's features: its `needs` line, its settings, the names of its counters, and its kinds
-/// of line, each also prefixed with `sync` or `async` for the node's mode.
+/// Returns the features that a schedule covers: its `needs` line, its node settings, the names of
+/// the events counted in `summary`, and the commands that it uses. Each command is listed a second
+/// time, prefixed with the node's storage mode (`sync` or `async`).
 fn features(text: &str, summary: &Summary) -> BTreeSet<String> {
     let mut has: BTreeSet<String> = summary.branches().map(str::to_owned).collect();
     let (mut asynchronous, mut kinds) = (BTreeSet::new(), BTreeSet::new());
@@ -203,7 +220,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_sample_replaces_the_old_one_and_leaves_other_files() {
+    fn writing_sample_schedules_replaces_old_ones_and_keeps_unrelated_files() {
         let folder = std::env::temp_dir().join(format!("raft-sim-sample-{}", process::id()));
         let file = |name: &str, text: &str| (name.to_owned(), text.to_owned());
         let old = [file("long-1.txt", "old"), file("short-2.txt", "old"), file("notes.txt", "")];

@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 
 use raftcore::{Config, Index, ReadOnly};
 
-/// The recorded settings. All others have their defaults in every schedule.
+/// The `Config` fields that a schedule records. All other fields have their default values in every
+/// schedule.
 const NAMES: [&str; 18] = [
     "election_timeout_ticks",
     "heartbeat_interval_ticks",
@@ -63,7 +64,8 @@ fn get(config: &Config, name: &str) -> u64 {
     }
 }
 
-/// Reads the words of a line. `None` for an unknown name: a replay must not ignore a setting.
+/// Parses the `name=value` words of a schedule line into a `Config`. Returns `None` for an unknown
+/// name, because a replay must not ignore a setting.
 pub(super) fn parse(words: &[&str]) -> Option<Config> {
     let mut config = Config::new(0, 0);
     for word in words {
@@ -118,7 +120,7 @@ mod tests {
     fn configuration_round_trips() {
         let mut config = Config::new(3, u64::MAX);
         for (number, name) in (1..).zip(NAMES) {
-            // A value that differs from the default.
+            // Try to pick a value that differs from the setting's default.
             let value = if get(&config, name) == 0 { 1 } else { number % 2 };
             set(&mut config, name, value).unwrap();
         }

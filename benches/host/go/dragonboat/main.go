@@ -1,5 +1,6 @@
-// Command dragonboat is a member of a replicated counter with dragonboat and its Tan log:
-// dragonboat ID FOLDER. With a third argument, PORT, it runs many groups as groups.rs does.
+// Command dragonboat runs one member of a replicated counter, built on dragonboat and its log store
+// Tan. Usage: dragonboat ID FOLDER. With a third argument, PORT, it runs many groups, like
+// benches/host/groups.rs.
 package main
 
 import (
@@ -58,7 +59,8 @@ func (n *node) start(folder string) (err error) {
 	options := config.NodeHostConfig{
 		NodeHostDir: folder, RTTMillisecond: 100, RaftAddress: n.address(n.id),
 	}
-	// Tan allocates 64 MiB of the disk for each group, so many groups use Pebble, the default.
+	// The log store Tan allocates 64 MiB of disk for each group. With many groups, keep
+	// dragonboat's default store, Pebble.
 	if !n.hasMany {
 		options.Expert.LogDBFactory = tan.Factory
 	}

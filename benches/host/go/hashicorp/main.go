@@ -75,7 +75,8 @@ func open(id int, folder string) (*node, error) {
 func (n *node) Leads() bool                { return n.State() == raft.Leader }
 func (n *node) Write(command []byte) error { return n.Apply(command, timeout).Error() }
 
-// Read only verifies that this member still leads: the library has no call that reads the state.
+// Read only verifies that this member is still the leader. It reads no data, because hashicorp/raft
+// has no call that reads the state machine.
 func (n *node) Read() error { return n.VerifyLeader().Error() }
 func (n *node) Close()      { _ = errors.Join(n.Shutdown().Error(), n.log.Close()) }
 

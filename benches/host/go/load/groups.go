@@ -9,24 +9,26 @@ import (
 )
 
 const (
-	// slow is the prefix of a command or query that sleeps for the number of seconds after it.
+	// slow is the prefix of a command or query that makes the state machine sleep. The number of
+	// seconds follows the prefix.
 	slow = "sleep "
-	// pace is the interval between the writes of the command "beside".
+	// pace is the interval between writes in the benchmark command "beside", which writes to one
+	// group while another is slow.
 	pace = 2 * time.Millisecond
 )
 
-// Groups is a [Node] with many groups. It supports the commands open, leaders, spread and beside,
-// which benches/host/groups.rs describes.
+// Groups is a [Node] with many groups. It supports the benchmark commands "open", "leaders",
+// "spread" and "beside", which benches/host/groups.rs describes.
 type Groups interface {
 	ID() uint64
 	Open(group uint64) error
-	Leader(group uint64) uint64 // zero: none
+	Leader(group uint64) uint64 // returns zero if the group has no leader
 	WriteTo(group uint64, command []byte) error
 	Query(group uint64, query []byte) error
 }
 
-// SleepIfAsked sleeps if the data has the prefix slow. The state machine of [Groups] calls it for
-// each command and query.
+// SleepIfAsked sleeps if data has the form "sleep SECONDS". The state machine of a [Groups] node
+// calls it for each command and query.
 func SleepIfAsked(data []byte) {
 	if text, isSlow := bytes.CutPrefix(data, []byte(slow)); isSlow {
 		seconds, _ := strconv.ParseFloat(string(text), 64)
@@ -34,7 +36,7 @@ func SleepIfAsked(data []byte) {
 	}
 }
 
-// manyGroups has opened the groups 1 to count.
+// manyGroups is a [Groups] node together with its open groups, which are numbered 1 to count.
 type manyGroups struct {
 	Groups
 	count uint64
@@ -66,7 +68,8 @@ func (m *manyGroups) obey(order, rest string) any {
 	}
 }
 
-// waitForLeaders returns after a pass over all groups in which each had a leader other than dead.
+// waitForLeaders waits until every group has a leader other than the member with the id given in
+// dead. It checks all groups repeatedly, until one whole pass needs no waiting.
 func (m *manyGroups) waitForLeaders(dead uint64) {
 	for hasWaited := true; hasWaited; {
 		hasWaited = false

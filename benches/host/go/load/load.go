@@ -1,5 +1,5 @@
-// Package load is the load generator of the contenders in Go. It runs in the leader's process and
-// reads commands from standard input, one per line, as examples/host/load.rs does.
+// Package load is the load generator for the benchmark programs in Go. It runs in the leader's
+// process and reads commands from standard input, one per line, as examples/host/load.rs does.
 package load
 
 import (
@@ -17,7 +17,7 @@ import (
 // Node is one member of a replicated counter.
 type Node interface {
 	Leads() bool
-	Write(command []byte) error // returns once it is committed and applied
+	Write(command []byte) error // returns once the command is committed and applied
 	Read() error                // linearizable
 	Close()
 }
@@ -28,7 +28,8 @@ type Starter interface {
 	StartWrite(command []byte) (wait func() error)
 }
 
-// A caller waits for the end of one call, and returns when that call began.
+// A caller is a function that generates load. Each invocation blocks until one write or read
+// completes, and returns the start time of that write or read.
 type caller func() (began time.Time, err error)
 
 func timed(call func() error) caller {
@@ -40,7 +41,8 @@ func blocking(count int, call func() error) []caller {
 	return slices.Repeat([]caller{timed(call)}, count)
 }
 
-// pipeline returns a caller that keeps flight calls in flight, and waits for the oldest.
+// pipeline returns a function that keeps `flight` calls in progress. Each time the function runs,
+// it waits for the oldest call and then starts a new one.
 func pipeline(flight int, start func() (wait func() error)) caller {
 	type call struct {
 		began time.Time
@@ -68,7 +70,8 @@ func (f *failures) note(err error) {
 	}
 }
 
-// run gives each caller a goroutine, warms up for half of seconds, and then measures for seconds.
+// run starts a goroutine for each caller, and measures for the given number of seconds after a
+// warm-up of half that time.
 func run(callers []caller, seconds float64) map[string]any {
 	var hasEnded, isCounting atomic.Bool
 	var failed failures
@@ -117,9 +120,10 @@ func say(value any) {
 	fmt.Printf("@%s\n", text)
 }
 
-// Serve executes commands until it reads an unknown one: leader, write FLIGHT BYTES SECONDS, read
-// FLIGHT SECONDS; for a [Starter] also async FLIGHT BYTES SECONDS; for [Groups] also the commands
-// of groups.go.
+// Serve executes commands from standard input, and returns at the first unknown command. Every node
+// supports "leader", "write FLIGHT BYTES SECONDS" and "read FLIGHT SECONDS". A [Starter] also
+// supports "async FLIGHT BYTES SECONDS". A node that implements [Groups] also supports the commands
+// in groups.go.
 func Serve(n Node) {
 	say(map[string]any{"up": true})
 	lines := bufio.NewScanner(os.Stdin)

@@ -1,4 +1,4 @@
-// Command raftcore is a member of a replicated counter with this project's host for Go.
+// Command raftcore runs one member of a replicated counter, built on raftcore's Go host.
 package main
 
 import (
