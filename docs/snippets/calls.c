@@ -1,4 +1,5 @@
-/* Runs the guide's excerpts on a group of one member. The ANCHOR lines delimit the excerpts. */
+/* Runs the user guide's code excerpts on a single-member group. The ANCHOR comments delimit the
+ * excerpts. */
 #include <raftcore.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,7 +15,7 @@ static void fail(const raftcore_error *error) {
     exit(1);
 }
 
-/* The loop of a member without peers and without a disk. */
+/* The Ready loop of a member that has no peers and no disk. */
 static void work(void) {
     raftcore_error error = RAFTCORE_ERROR_INIT;
     for (const raftcore_ready *ready;;) {
@@ -70,8 +71,8 @@ static void add_learner(uint64_t id, const char *url) {
 /* ANCHOR_END: member */
 
 /* ANCHOR: read */
-/* Requests a read index. The response arrives in a Ready's read_states with the same context. It
- * can be lost, so retry after a timeout with a new context. */
+/* Requests an index at which a read is linearizable. The response arrives in a Ready's read_states
+ * with the same context. It can be lost, so retry after a timeout with a new context. */
 static void ask(uint64_t request) {
     raftcore_error error = {.struct_size = sizeof error};
     raftcore_status status =

@@ -1,4 +1,5 @@
-/* A group of one on the library's durable log. It starts twice, and loses nothing in between. */
+/* A single-member group on the library's durable log. The node is started twice, to show that the
+ * restart loses nothing. */
 #include <raftcore.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +13,8 @@ static void check(raftcore_status status) {
 }
 
 /* ANCHOR: start */
-/* Starts or restarts a node. A member that joins passes no founders. */
+/* Starts or restarts a node. `founders` lists the group's initial members; a member that joins an
+ * existing group passes none. */
 static raftcore_node *start(const char *folder, uint64_t id, const raftcore_peer *founders,
                             size_t count) {
     raftcore_storage *storage;
@@ -30,7 +32,8 @@ static raftcore_node *start(const char *folder, uint64_t id, const raftcore_peer
 }
 /* ANCHOR_END: start */
 
-/* Handles all Readies, and returns how many of the program's entries they committed. */
+/* Handles all Readies. Returns how many of their committed entries are the application's own
+ * proposals. */
 static int work(raftcore_node *node) {
     int count = 0;
     for (const raftcore_ready *ready;;) {
@@ -46,7 +49,8 @@ static int work(raftcore_node *node) {
     }
 }
 
-/* Proposes one entry, and returns the number of committed proposals. */
+/* Starts a node, proposes one entry, and stops the node. Returns the number of committed
+ * proposals. */
 static int live(const char *folder) {
     const raftcore_peer founder = {.id = 1};
     raftcore_node *node = start(folder, founder.id, &founder, 1);

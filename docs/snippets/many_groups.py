@@ -14,13 +14,13 @@ with raftcore.StorageFolder("groups") as folder:
             storage.write(ready)
         folder.sync()
         for node, _, ready in readies:
-            # Here `ready.outgoing_after_sync` would be sent, and the payloads applied.
+            # A real application would send `ready.outgoing_after_sync` and apply the payloads here.
             for entry in ready.committed:
                 if entry.conf_change() is not None:
                     node.apply_conf_change(entry)
             node.advance(ready)
             if node.soft_state().role is raftcore.Role.FOLLOWER:
-                node.campaign()  # A real program ticks its nodes instead.
+                node.campaign()  # A real application ticks its nodes instead.
     assert folder.groups() == list(range(1, 101))
     assert folder.metrics()["syncs"] < 10
     assert all(node.soft_state().leader == 1 for node, _ in nodes)

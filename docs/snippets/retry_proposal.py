@@ -1,4 +1,5 @@
-"""Repeats a proposal on `raftcore.aio.Node`. An id in the payload prevents a double deposit."""
+"""Retries a proposal on `raftcore.aio.Node`. An id in the payload keeps the example's bank deposit
+from being applied twice."""
 
 import asyncio
 

@@ -1,8 +1,9 @@
 """A storage in SQLite for `raftcore.aio.Node`, and its test with `check_storage`.
 
-`Node.compact` changes only the `MemoryStorage` that `load` returned. So `persist` looks there for a
-newer snapshot, stores it, and deletes the entries that it covers. A restart before that write loses
-nothing: it begins with the previous snapshot and the longer log.
+`Node.compact` changes only the `MemoryStorage` that `load` returned. So `persist` checks that
+storage for a newer snapshot, writes the snapshot to SQLite, and deletes the entries that it covers.
+A restart before that write loses nothing: the node starts from the previous snapshot and the longer
+log.
 """
 
 import sqlite3
@@ -12,10 +13,10 @@ from raftcore.testing import check_storage
 
 
 class SqliteLog:
-    """One transaction for each Ready; COMMIT is the sync."""
+    """A Raft log in SQLite. Each Ready is one transaction, which COMMIT syncs to disk."""
 
     def __init__(self, path, members=None):
-        self.members = members  # Only for a group that is founded without `bootstrap`.
+        self.members = members  # Initial members, if `bootstrap` is not used.
         self.db = sqlite3.connect(path, isolation_level=None, check_same_thread=False)
         self.db.execute("PRAGMA journal_mode=WAL")
         self.db.execute("PRAGMA synchronous=FULL")
@@ -39,7 +40,8 @@ class SqliteLog:
         return memory
 
     def persist(self, ready):
-        # A snapshot comes from the leader, or from `Node.compact`.
+        # A snapshot to store has two possible sources: the leader, through the Ready, or
+        # `Node.compact`, which puts it in the memory storage.
         snapshot = ready.snapshot or self.memory.snapshot()
         with self.db:
             self.db.execute("BEGIN IMMEDIATE")

@@ -49,8 +49,9 @@ class Stock(raftcore.StateMachine):
         return row[0] if row else None
 
     def freeze(self) -> Callable[[BinaryIO], None]:
-        # persist has just committed, so a second connection sees the whole state. The query
-        # starts here: later commits do not change its result.
+        # The host has just called `persist`, which commits the transaction. So a second SQLite
+        # connection sees the whole state. Start the query here, not in `write`, so that later
+        # commits do not change its result.
         reader = sqlite3.connect(self.path, check_same_thread=False)
         reader.execute("BEGIN")
         rows = reader.execute(ALL_ROWS)
@@ -65,7 +66,7 @@ class Stock(raftcore.StateMachine):
         write_rows(self.db.execute(ALL_ROWS), file)
 
     def restore_from(self, file: BinaryIO) -> None:
-        # No commit: the host calls persist next.
+        # Do not commit here: the host calls `persist` next, which commits.
         self.db.execute("DELETE FROM stock")
         self.db.executemany("INSERT INTO stock VALUES (?, ?)", map(json.loads, file))
 
@@ -75,7 +76,8 @@ if len(sys.argv) != 2:
 folder = Path(sys.argv[1])
 folder.mkdir(exist_ok=True)
 stock = Stock(folder / "stock.sqlite")
-# One member on any free port, and frequent snapshots, to try it out. The host closes first.
+# For demonstration, run one member on any free port, with frequent snapshots. On exit, the host is
+# closed before the database.
 with (
     suppress(KeyboardInterrupt),
     closing(stock.db),

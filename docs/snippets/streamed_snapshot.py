@@ -4,7 +4,7 @@ import raftcore
 
 
 def save(storage, index, members, lines):
-    """Write a copy of the state after the entry at `index`, and drop the log up to there."""
+    """Save a snapshot of the state as of `index`, and compact the log up to that index."""
     with storage.write_snapshot(index, members) as file:
         file.writelines(lines)
     storage.store_snapshot(file.snapshot)

@@ -1,15 +1,15 @@
 """A TCP transport for `raftcore.aio.Node`, and a group in which one member joins and one leaves.
 
-The transport learns addresses from three sources:
+The transport learns the addresses of other members from three sources:
 
-- the context of each membership change in the log. It reads the log itself, because the node may
-  call `send` for a new member before the program has seen `MembersChanged`;
-- the program's snapshot, because compaction drops those changes;
-- the first frame of each connection, because a member that joins or is behind must answer a leader
-  that its log does not name yet.
+- the context of each membership change in the log. The transport reads the log itself, because the
+  node may call `send` for a new member before the application has seen `MembersChanged`;
+- the application's snapshot, because compaction removes old membership changes from the log;
+- the first frame of each connection, because a new or lagging member must be able to answer a
+  leader that is not in its log yet.
 
-It connects on demand and closes idle connections, so a removed member needs no cleanup. It trusts
-every peer: outside a trusted network, add TLS with client certificates.
+The transport connects on demand and closes idle connections, so a removed member needs no cleanup.
+It trusts every peer: outside a trusted network, add TLS with client certificates.
 """
 
 import asyncio
@@ -40,23 +40,23 @@ class TcpTransport:
     """Keeps one outgoing connection for each recipient. Frames have a length prefix."""
 
     def __init__(self, addresses, limit=1024):
-        """`addresses` maps members to (host, port). This member's own address is enough."""
+        """`addresses` maps member ids to (host, port). Only this member's entry is required."""
         self.addresses = dict(addresses)
         self.limit = limit
         self.node = self.server = self.greeting = None
-        self.scanned = 0  # `addresses` includes the changes up to this index.
+        self.scanned = 0  # The last log index that was searched for addresses.
         self.queues = {}
         self.senders = set()
         self.receivers = {}
 
     def learn(self, text):
-        """Add the addresses in a JSON context. Ignore other contexts, such as a removal's."""
+        """Remember the addresses listed in `text`. Do nothing if it is not a JSON address map."""
         with contextlib.suppress(ValueError, TypeError, AttributeError):
             for member, (host, port) in json.loads(text).items():
                 self.addresses[int(member)] = (host, port)
 
     def known_addresses(self):
-        """Return all addresses up to the applied index. Store them in each snapshot."""
+        """Return all addresses known as of the applied index. Store them in each snapshot."""
         log, applied = self.node.storage, self.node.applied
         first = max(self.scanned + 1, log.first_index())
         for entry in log.entries(first, applied + 1) if first <= applied else ():
@@ -69,7 +69,8 @@ class TcpTransport:
         if self.node is None:
             return
         if to not in self.queues:
-            address = self.known_addresses()[to]  # After a KeyError the node logs a warning.
+            # An unknown member raises KeyError. The node catches it and logs a warning.
+            address = self.known_addresses()[to]
             self.queues[to] = asyncio.Queue(self.limit)
             sender = asyncio.create_task(self.deliver(to, address))
             self.senders.add(sender)
@@ -122,7 +123,7 @@ class TcpTransport:
 
 
 class Member:
-    """A node with its folder, its transport and its state: a list of words."""
+    """A node with its data folder, its transport and its state, which is a list of words."""
 
     def __init__(self, id, address, founders=None):
         self.founders = founders
@@ -183,7 +184,7 @@ async def main():
         await joiner.node.read_index()  # Wait until the learner has caught up.
         await leader.node.add_voter(4)
 
-        await joiner.node.read_index()  # Wait until it has applied its promotion.
+        await joiner.node.read_index()  # Wait until the learner knows that it is a voter.
         await leader.node.transfer_leader(4)
         await joiner.node.propose(b"from the joiner")
         voters = (await joiner.node.remove(leader.node.id)).voters

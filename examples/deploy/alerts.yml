@@ -38,7 +38,8 @@ groups:
         annotations:
           summary: "The {{ $labels.file }} has {{ $value }} days left: renew it"
 
-      # A process that fails to start, for example on a damaged folder, serves no metrics.
+      # A process that fails to start, for example because its data folder is damaged, serves no
+      # metrics.
       - alert: RaftcoreHostGone
         expr: >-
           max by (job, instance) (last_over_time(raftcore_host_connections[1h]))
@@ -64,7 +65,8 @@ groups:
         annotations:
           summary: "A member of group {{ $labels.group }} has lost its disk: add it again"
 
-      # This uses the leader's view, because a host has no metrics for a group it has not opened.
+      # This alert uses the leader's metrics, because a host exports no metrics for a group that it
+      # has not opened.
       - alert: RaftcoreMemberNotRunning
         expr: raftcore_host_member_health{state="not_running"} == 1
         for: 5m
@@ -79,7 +81,8 @@ groups:
         annotations:
           summary: "This member of group {{ $labels.group }} does not keep up with its leader"
 
-      # `changes` counts the large term jump of a restore or a recovery as one election.
+      # Use `changes`, so that the large term jump after a backup restore or quorum recovery counts
+      # as one election.
       - alert: RaftcoreFrequentElections
         expr: changes(raftcore_host_term[15m]) > 5
         labels: {severity: warning}

@@ -1,5 +1,5 @@
-# For `promtool test rules`: each alert stays silent in a healthy or brief case, and fires in a
-# lasting one. Samples are a minute apart.
+# Tests for `promtool test rules`. Each alert must stay silent when its condition is absent or
+# brief, and must fire when the condition lasts. Samples are a minute apart.
 rule_files: [alerts.yml]
 tests:
   - name: an election is no alert, and a stopped group is only one

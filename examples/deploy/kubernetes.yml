@@ -6,13 +6,15 @@ metadata:
   name: store-peers
 spec:
   clusterIP: None
-  # A member becomes ready only after the other members have resolved its name.
+  # Publish DNS names of unready pods too: a member becomes ready only after the other members have
+  # resolved its name.
   publishNotReadyAddresses: true
   selector: {app: store}
   ports:
     - {name: raft, port: 7100}
 ---
-# The service for clients, which the example does not authenticate. It routes only to ready members.
+# The service that clients connect to. It routes only to ready members. This example does not
+# authenticate clients.
 apiVersion: v1
 kind: Service
 metadata:
@@ -76,10 +78,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
-            # Names, because a pod's IP address changes.
+            # Use DNS names, because a pod's IP address changes.
             - name: STORE_MEMBERS
               value: 1=store-1.store-peers:7100,2=store-2.store-peers:7100,3=store-3.store-peers:7100
-            # The pod's own name may not resolve yet, or may resolve to its previous address.
+            # Listen on all interfaces, because the pod's own DNS name may not resolve yet, or may
+            # resolve to its previous address.
             - {name: STORE_LISTEN, value: "0.0.0.0:7100"}
             - {name: STORE_HTTP, value: "0.0.0.0:8100"}
             - {name: STORE_FOLDER, value: /data/store}
@@ -93,8 +96,9 @@ spec:
               command: [raftcore, ready, /data/store]
             periodSeconds: 5
             timeoutSeconds: 15
-          # A missing quorum does not fail this probe. The ten minutes until a restart leave time to
-          # restore a large state, and to inspect a member that has stopped.
+          # Loss of quorum does not fail the liveness probe. The pod is restarted only after ten
+          # minutes of failures, which leaves time to restore a large state or to inspect a stopped
+          # member.
           livenessProbe:
             exec:
               command: [raftcore, alive, /data/store]
@@ -102,7 +106,8 @@ spec:
             timeoutSeconds: 15
             failureThreshold: 20
           lifecycle:
-            # This hook can only delay a stop. The disruption budget prevents unsafe evictions.
+            # Waits until this member can stop safely. A preStop hook can only delay the pod's
+            # termination, so the PodDisruptionBudget above is what prevents unsafe evictions.
             preStop:
               exec:
                 command: [raftcore, wait-safe-to-stop, /data/store, --timeout, "30"]
@@ -114,7 +119,7 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
-            # Without subPath, so that the pod sees renewed certificates.
+            # Mount without subPath, so that the pod sees renewed certificates.
             - {name: tls, mountPath: /tls, readOnly: true}
       volumes:
         - name: tls

@@ -1,15 +1,15 @@
-# A pod that mounts one host's volume, to run the tool raftcore while the StatefulSet of
-# kubernetes.yml is scaled to zero. docs/src/deployment.md has the steps.
+# A pod that mounts one host's volume. Use it to run the `raftcore` command-line tool while the
+# StatefulSet of kubernetes.yml is scaled to zero. docs/src/deployment.md has the steps.
 apiVersion: v1
 kind: Pod
 metadata:
-  # Without the label "app: store", so that the services and the disruption budget ignore this pod.
+  # This pod omits the label "app: store", so that the services and the disruption budget ignore it.
   name: store-1-tool
 spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   restartPolicy: Never
-  # As process 1, sleep ignores SIGTERM.
+  # Keep the grace period short, because `sleep` ignores SIGTERM when it runs as process 1.
   terminationGracePeriodSeconds: 1
   # The same user as in kubernetes.yml, so that the host can use the files that the tool writes.
   securityContext:

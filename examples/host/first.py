@@ -29,7 +29,8 @@ with suppress(KeyboardInterrupt), raftcore.Host(f"list-{id}", id=id, members=mem
     group = host.group(List())
     for line in filter(str.strip, sys.stdin):
         try:
-            print(group.propose(line.strip()), end=" ")  # returns when two members have it on disk
+            # returns once two members have the item on disk
+            print(group.propose(line.strip()), end=" ")
             print(group.read(lambda list: list.items), flush=True)
-        except raftcore.RaftError as error:  # for example, the others have not started yet
+        except raftcore.RaftError as error:  # for example, the other members have not started yet
             print(error, flush=True)

@@ -1,8 +1,8 @@
 """A replicated job queue: three processes, each of which takes commands from standard input.
 
-`job_queue.py 1`, `job_queue.py 2` and `job_queue.py 3` in one folder form the group. `push JOB`
-prints the number of the job, `pop` takes the oldest one, and `list` shows what is left. Three more
-arguments name the files for TLS: authority, certificate and key.
+Run `job_queue.py 1`, `job_queue.py 2` and `job_queue.py 3` in the same directory to form the group.
+`push JOB` prints the job's number, `pop` takes the oldest job, and `list` shows the remaining jobs.
+For TLS, pass three more arguments: the CA certificate, certificate and key files.
 """
 
 import sys

@@ -4,12 +4,12 @@
 usage: kills.py [--rounds N] [--seed S] [--tls AUTHORITY CERTIFICATE KEY]
                 COMMAND... [-- COMMAND... [-- COMMAND...]]
 
-COMMAND is the queue in any language; it gets the member's number as one more argument. Three
-members run in a new folder; with several commands the members take turns. In each round some or all
-are killed with SIGKILL while clients push and pop, and are then restarted. At the end every job
-whose push was acknowledged must be in the list, unless a pop has returned it, or a pop was killed
-before it responded. No member may exit by itself. With --tls the three files follow the number, and
-each member must complete a TLS handshake.
+COMMAND starts the job queue example, in any language; the member's id is appended as an argument.
+Three members run in a new directory. If several commands are given, they are assigned to the
+members in rotation. In each round some or all members are killed with SIGKILL while clients push
+and pop, and are then restarted. At the end, every acknowledged job must still be in the queue,
+unless a pop returned it or was killed before responding. No member may exit by itself. With --tls
+the three file names are passed after the id, and each member must complete a TLS handshake.
 """
 
 import argparse
@@ -25,7 +25,7 @@ import time
 from pathlib import Path
 
 MEMBERS = (1, 2, 3)
-# Member N of the queues listens on this port plus N.
+# Queue member N listens on this port plus N.
 BASE_PORT = 7100
 # The seconds that a member may take to respond, which allows for an election or two.
 PATIENCE = 60
@@ -74,13 +74,13 @@ class Member:
         lines: list[str] = []
         while line := self.process.stdout.readline():
             lines.append(line.rstrip("\n"))
-            # A list ends with an empty line.
+            # The response to `list` ends with an empty line.
             if command != "list" or not lines[-1]:
                 return lines if line.endswith("\n") else None
         return None
 
     def work(self, stop: threading.Event, seed: int) -> None:
-        """Pushes, and now and then pops, until told to stop or killed."""
+        """Pushes jobs and occasionally pops one, until `stop` is set or the member is killed."""
         choose = random.Random(seed)
         while not stop.is_set():
             if choose.random() < 0.05:
@@ -128,10 +128,11 @@ class Log:
         both = [number for number in self.taken if number in listed]
         if len(missing) > self.unknown_pops:
             self.errors.append(
-                f"{len(missing)} jobs are missing, and {self.unknown_pops} pops were killed: "
-                f"{missing[:10]}")
+                f"{len(missing)} jobs are missing, but only {self.unknown_pops} pops had no known "
+                f"outcome: {missing[:10]}")
         if wrong or both:
-            self.errors.append(f"changed: {wrong[:10]}, returned and still there: {both[:10]}")
+            self.errors.append(f"altered jobs: {wrong[:10]}; popped jobs still in the queue: "
+                               f"{both[:10]}")
 
 
 def run_round(members: list[Member], log: Log, choose: random.Random) -> None:
@@ -172,8 +173,8 @@ def main() -> int:
         if word == "--":
             commands.append([])
         else:
-            # Make paths absolute, because the members run in a new folder. Do not resolve symlinks,
-            # whose location may matter.
+            # Make paths absolute, because the members run in a new directory. Do not resolve
+            # symlinks: a program may depend on the path by which it is started.
             commands[-1].append(str(Path(word).absolute()) if Path(word).exists() else word)
     folder = Path(tempfile.mkdtemp(prefix="queue-"))
     log = Log()
@@ -193,7 +194,7 @@ def main() -> int:
         pairs = (line.split(" ", 1) for line in answer or [] if line[:1].isdecimal())
         log.check({int(number): job for number, job in pairs})
         for member in members if tls else []:
-            # Wait for a response first: a member that has responded is also listening for TLS.
+            # Once a member has answered a request, it is known to be listening for TLS connections.
             member.ask("list")
             member.check_tls(*tls)
     finally:
@@ -205,7 +206,7 @@ def main() -> int:
         print(f"seed {options.seed}, {folder}: {error}")
     if not log.errors:
         print(f"{options.rounds} rounds, {len(log.jobs)} jobs pushed, {len(log.taken)} returned, "
-              f"{log.unknown_pops} pops killed: nothing was lost")
+              f"{log.unknown_pops} pops of unknown outcome: nothing was lost")
     return bool(log.errors)
 
 

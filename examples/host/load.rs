@@ -1,9 +1,9 @@
-//! Measures a group of three hosts: `load ID FOLDER [PORT]`, three times. Host N listens at
-//! PORT + N; the default PORT is 7200.
+//! Benchmarks a group of three hosts. Run `load ID FOLDER [PORT]` once for each host. Host N
+//! listens at PORT + N; the default PORT is 7200.
 //!
-//! It reads commands from standard input, as the drivers of other libraries do: `leader`,
-//! `write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS`, `fill COUNT` and `quit`. Each call's
-//! callback starts the next call, so that FLIGHT calls are always in flight.
+//! Like the benchmark drivers for other Raft libraries, this program reads commands from standard
+//! input: `leader`, `write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS`, `fill COUNT` and `quit`.
+//! Each call's callback starts the next call, so that FLIGHT calls are always in flight.
 
 use raftcore_host::{Answer, ApplyError, At, Group, Host, Options, StateMachine};
 use std::io::{self, BufRead, Read, Write};
@@ -92,8 +92,8 @@ fn rank(took: &[u32], rank: u64) -> usize {
     took.iter().position(is_reached).unwrap_or_default()
 }
 
-/// Runs a load for `seconds`, after a warm-up of half that time, or until a given number of calls
-/// have completed.
+/// Runs a load until `total` calls have completed. If `total` is 0, runs it for `seconds` instead,
+/// after a warm-up of half that time.
 fn measure(group: &Group, flight: u32, bytes: Option<usize>, seconds: f64, total: u64) {
     let (done, is_done) = channel();
     let left = if total > 0 { total - u64::from(flight) } else { u64::MAX };

@@ -23,13 +23,14 @@ Index = Annotated[int | None, Query(ge=0, lt=2**64)]
 class Hold:
     name: str
     owner: str
-    seconds: float | None  # None releases the lock.
+    seconds: float | None  # The lease duration; None releases the lock.
 
 
 @dataclass(frozen=True)
 class Lease:
     owner: str
-    token: int  # It grows with each new holder, so that a resource can refuse an earlier one.
+    # A fencing token. It grows with each new holder, so that a resource can refuse earlier holders.
+    token: int
     expires: float
 
 
@@ -74,7 +75,8 @@ def service(host: aio.Host, group: aio.Group[Locks]) -> FastAPI:
 
     @app.get("/locks/{name}")
     async def watch(name: str, after: Index = None) -> dict[str, int | Lease | None]:
-        """Show a lock. Given the index of an earlier response, first wait for a later command."""
+        """Show a lock. If `after` is the index from an earlier response, first wait until a later
+        command is applied."""
         if after is not None:
             with suppress(raftcore.NotAccepted):
                 await group.wait_for_newer(after, timeout=30)

@@ -1,7 +1,7 @@
 // A replicated job queue: three processes, each of which takes commands from standard input.
 //
-// `queue 1`, `queue 2` and `queue 3` in one folder form the group. `push JOB` prints the number of
-// the job, `pop` takes the oldest one, and `list` shows what is left.
+// Run `queue 1`, `queue 2` and `queue 3` in the same directory to form the group. `push JOB` prints
+// the job's number, `pop` takes the oldest job, and `list` shows the remaining jobs.
 #include <cstdlib>
 #include <iostream>
 #include <raftcore_host.hpp>

@@ -1,8 +1,8 @@
 //! A store that splits its keys over 16 groups, whose leaders spread over three processes.
 //!
-//! `shards 1`, `shards 2` and `shards 3` in one folder form the cluster. Each takes commands from
-//! standard input: `put KEY VALUE`, `get KEY`, `count`, and `leaders`, which prints the host that
-//! leads each group.
+//! Run `shards 1`, `shards 2` and `shards 3` in the same directory to form the cluster. Each
+//! process takes commands from standard input: `put KEY VALUE`, `get KEY`, `count`, and `leaders`,
+//! which prints the host that leads each group.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -49,7 +49,8 @@ impl Store {
         Ok(Self { shards: host.typed_groups(groups)? })
     }
 
-    /// The hash is the same in every process and release, unlike that of a `HashMap`.
+    /// Returns the group that stores `key`. It uses CRC32C, which unlike the hash of a `HashMap` is
+    /// the same in every process and release.
     fn shard_of(&self, key: &str) -> &Group<Shard> {
         &self.shards[(crc32c::crc32c(key.as_bytes()) % SHARDS) as usize]
     }

@@ -1,8 +1,9 @@
 """Replicated SQLite. Start `sql.py ID ADDRESS...` once for each address.
 
-Each line of standard input is one statement, and is answered with its rows. All members must have
-the same version of SQLite. In a change, `now()` is the group's time in seconds since 1970.
-Do not use the largest rowid, 2**63 - 1: after it SQLite picks random ones, and members diverge.
+Each line of standard input is one SQL statement, and is answered with the resulting rows. All
+members must have the same version of SQLite. In a statement that writes, `now()` is the group's
+time in seconds since 1970. Do not use the largest rowid, 2**63 - 1: SQLite then picks random
+rowids, and the members diverge.
 """
 
 import argparse
@@ -29,7 +30,8 @@ READS = {
     sqlite3.SQLITE_FUNCTION,
     sqlite3.SQLITE_RECURSIVE,
 }
-# These actions change the connection, which is not replicated.
+# These SQL actions are forbidden because they change the state of the SQLite connection, which is
+# not replicated.
 FORBIDDEN = {
     sqlite3.SQLITE_TRANSACTION,
     sqlite3.SQLITE_SAVEPOINT,
@@ -51,7 +53,8 @@ def refuse(*arguments: object) -> None:
 
 
 def connect(path: Path) -> sqlite3.Connection:
-    # The host calls one method at a time, but from several threads.
+    # Turn off the thread check: the host calls the state machine from several threads, but only one
+    # method at a time.
     return sqlite3.connect(path, isolation_level=None, check_same_thread=False)
 
 
@@ -72,7 +75,7 @@ class Database(raftcore.StateMachine):
             self.db.create_function(name, -1, refuse)
 
     def run(self, sql: str, *, may_write: bool = False) -> Rows:
-        """Run a client's statement. Raises Rejected if it is wrong."""
+        """Run a client's SQL statement. Raises Rejected if the statement is invalid."""
 
         def authorize(action: int, *names: str | None) -> int:
             is_temporary = action == sqlite3.SQLITE_INSERT and names[2] == "temp"
@@ -84,7 +87,8 @@ class Database(raftcore.StateMachine):
         try:
             return self.db.execute(sql).fetchall()
         except sqlite3.Error as error:
-            # Errors that Python finds, such as two statements in one line, have no code.
+            # Errors raised by Python's sqlite3 module itself, such as two statements in one line,
+            # have no SQLite error code.
             if getattr(error, "sqlite_errorcode", sqlite3.SQLITE_ERROR) & 0xFF in BAD_STATEMENT:
                 raise raftcore.Rejected(str(error)) from None
             raise
@@ -93,7 +97,7 @@ class Database(raftcore.StateMachine):
 
     def apply(self, command: str, at: raftcore.At) -> Rows:
         if re.search(r"\brollback\b", command, re.IGNORECASE):
-            raise raftcore.Rejected("ROLLBACK, also on a conflict, would undo earlier commands")
+            raise raftcore.Rejected("ROLLBACK and ON CONFLICT ROLLBACK would undo earlier commands")
         self.time = at.time
         self.db.execute("SAVEPOINT command")
         try:
@@ -116,8 +120,9 @@ class Database(raftcore.StateMachine):
         return row[0] if row else None
 
     def freeze(self) -> Callable[[BinaryIO], None]:
-        # The host has just called persist, which committed. This second connection keeps seeing
-        # that state during later commands.
+        # The host has just called `persist`, which committed the transaction. Start a read
+        # transaction on a second connection: it keeps seeing this committed state while later
+        # commands are applied.
         reader = connect(self.path)
         reader.execute("BEGIN")
         reader.execute("SELECT count(*) FROM raft_mark").fetchall()
@@ -138,8 +143,9 @@ class Database(raftcore.StateMachine):
         self.freeze()(file)
 
     def restore_from(self, file: BinaryIO) -> None:
-        # The snapshot has no raft_mark row. So after a crash before the next persist, the host
-        # restores the snapshot again.
+        # The table raft_mark records how far this member has applied. Snapshots leave that table
+        # empty, so `persisted` returns None until the next `persist`. A crash in between is
+        # harmless: the host finds no mark and restores the snapshot again.
         with tempfile.TemporaryDirectory() as folder:
             with (path := Path(folder, "copy")).open("wb") as pages:
                 shutil.copyfileobj(file, pages)

@@ -15,7 +15,7 @@ static void drive(int n) {
     const raftcore_ready *ready;
     while (raftcore_node_ready(nodes[n], &ready, NULL) == RAFTCORE_OK && ready != NULL) {
         deliver(&ready->messages);
-        raftcore_node_persist(nodes[n], ready, NULL); /* stores it in memory, not on disk */
+        raftcore_node_persist(nodes[n], ready, NULL); /* stores the Ready, in memory only */
         deliver(&ready->messages_after_sync);
         for (const raftcore_entry *e = NULL; (e = raftcore_entry_next(&ready->committed, e));)
             if (e->kind != RAFTCORE_ENTRY_NORMAL)

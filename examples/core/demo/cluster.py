@@ -1,7 +1,8 @@
 """A cluster of key-value nodes as local processes. Standard library only.
 
-The nodes are started with the command line that all services share, and are called through the HTTP
-API of PROTOCOL.md, so the language of a node does not matter.
+The example services in all languages accept the same command line and serve the HTTP API of
+PROTOCOL.md. This module relies only on that command line and that API, so a node can be written in
+any language.
 """
 
 import atexit
@@ -18,11 +19,11 @@ import threading
 import time
 
 LANGUAGES = {"c": "C", "go": "Go", "python": "Python"}
-REQUEST_TIMEOUT = 8.0  # seconds; above a node's own --timeout-ms
+REQUEST_TIMEOUT = 8.0  # seconds; longer than a node's --timeout-ms
 
 
 class Failure(Exception):
-    """A check failed, or something did not happen in time."""
+    """Raised when a check fails or a wait times out."""
 
 
 class NoAnswer(Exception):
@@ -39,12 +40,12 @@ class Answer:
 
     @property
     def reason(self):
-        """The one-line body of an error."""
+        """The one-line error message in the response body."""
         return self.body.decode("utf-8", "replace").strip()
 
 
 class Client:
-    """One client of one node: a kept-alive connection, or a new one for every request."""
+    """An HTTP client of one node. It keeps its connection alive, or opens one per request."""
 
     def __init__(self, port, keep_alive=True, timeout=REQUEST_TIMEOUT):
         self.port = port
@@ -53,7 +54,7 @@ class Client:
         self.connection = None
 
     def request(self, method, path, body=None, headers=None):
-        """One request, tried once. Raises NoAnswer when no answer came."""
+        """Sends one request, without retrying. Raises NoAnswer if no response arrives."""
         if self.connection is None:
             self.connection = http.client.HTTPConnection(
                 "127.0.0.1", self.port, timeout=self.timeout
@@ -89,7 +90,7 @@ class Node:
         self.log_path = os.path.join(cluster.directory, f"node{number}.log")
         self.process = None
         self.frozen = False
-        self.language = ""  # from /_/status, once that was read
+        self.language = ""  # the node's language; set once /_/status is read
 
     def start(self, arguments, **popen):
         """Starts the process, in a process group of its own. Its output is appended to its log."""
@@ -140,13 +141,13 @@ class Node:
             raise Failure(f"node {self.id} did not stop within {seconds} s of SIGTERM") from None
 
     def ask(self, method, path, body=None, headers=None, timeout=REQUEST_TIMEOUT):
-        """One request on a new connection."""
+        """Sends one request to the node on a new connection."""
         return Client(self.client_port, keep_alive=False, timeout=timeout).request(
             method, path, body, headers
         )
 
     def status(self, timeout=5.0):
-        """The result of /_/status, or None when it does not respond in time."""
+        """The node's /_/status, or None if the node does not respond before the timeout."""
         try:
             answer = self.ask("GET", "/_/status", timeout=timeout)
             status = json.loads(answer.body) if answer.status == 200 else None
@@ -182,7 +183,8 @@ class Cluster:
             signal.signal(number, self._on_signal)
 
     def new_node(self, number):
-        """Adds a node without starting it. The commands are used in turn."""
+        """Adds a node without starting it. The nodes take their command lines from `self.commands`
+        in round-robin order."""
         node = Node(self, number, self.commands[(number - 1) % len(self.commands)])
         self.nodes[number] = node
         return node
@@ -200,7 +202,7 @@ class Cluster:
         return [n for n in self.nodes.values() if n.running]
 
     def awake(self):
-        """The running nodes that are not frozen."""
+        """The running nodes that are not suspended by SIGSTOP."""
         return [n for n in self.running() if not n.frozen]
 
     def find_leader(self):
@@ -256,8 +258,12 @@ class Cluster:
 
 
 def _own_ports():
-    """Reserves blocks of 100 ports by binding the first port of each block for UDP."""
-    # Avoid the ephemeral ports from 32768 on, which can be taken while a node is down.
+    """Yields port numbers from blocks of 100 that this process has claimed."""
+    # A process claims a block by keeping a UDP socket bound to its first port. Other processes
+    # that run this code then fail to bind that port, and skip the block. The nodes use TCP, so
+    # the UDP socket is not in their way.
+    # Avoid the ephemeral ports (32768 and up): the system could reassign one while its node is
+    # down.
     starts = range(10000, 30000, 100)
     for start in random.sample(starts, len(starts)):
         with socket.socket(type=socket.SOCK_DGRAM) as reservation:

@@ -6,8 +6,9 @@
     demo.py --binary kv-c --keep       the same with one service; the cluster stays up at the end
     demo.py --binary kv-c --kills 50   the soak: kill -9 of random nodes, at random moments
 
-Prints a timeline, draws it with --plot, ends with one line of verdict, and exits with 0 or 1.
-Standard library only.
+The demo prints a timeline of events, and also draws it if --plot is given. The last line of output
+reports success or failure, and the exit code is 0 or 1 accordingly. Only the standard library is
+needed.
 """
 
 import argparse
@@ -21,7 +22,8 @@ from plot import Plot
 from soak import soak
 from steps import Demo
 
-# Frequent snapshots, so that a node that was down for a moment needs one to catch up.
+# Take snapshots often, so that even a node that was down only briefly must catch up from a
+# snapshot.
 SNAPSHOT_ARGUMENTS = ["--snapshot-entries", "300", "--catch-up-entries", "50"]
 
 
@@ -33,11 +35,11 @@ def parse_arguments():
         "--binary",
         action="append",
         required=True,
-        help="the service's command; given several times, the nodes take turns",
+        help="the command that starts a node; if repeated, the nodes use the commands round-robin",
     )
     parser.add_argument("--keep", action="store_true", help="leave the cluster up at the end")
     parser.add_argument(
-        "--kills", type=int, default=0, help="run the soak test with this many kills instead"
+        "--kills", type=int, default=0, help="run the soak test instead, with this many kills"
     )
     parser.add_argument(
         "--seed", type=int, default=None, help="the seed of the soak test (default: a new one)"
@@ -80,7 +82,7 @@ def report(demo, path):
     )
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text, encoding="utf-8")
-    print(f"\n{path}: who led, what was written, and each fault")
+    print(f"\n{path}: a plot of the leaders, the write rate and the faults")
 
 
 def main():
@@ -111,8 +113,7 @@ def main():
         True,
         f"{len(demo.acknowledged):,} keys acknowledged, none lost; "
         f"{demo.keys_checked:,} values read and compared, "
-        f"{demo.checks:,} counters right at once{outage}; "
-        f"{seconds:.1f} s",
+        f"{demo.checks:,} counter reads up to date{outage}; {seconds:.1f} s",
     )
     if arguments.keep:
         keep(demo)

@@ -1,4 +1,4 @@
-"""Records which node led when. It polls, since a killed node loses its election history."""
+"""Records which node led when. It polls the nodes, because a killed node forgets its elections."""
 
 import threading
 import time
@@ -29,7 +29,7 @@ class Elections(threading.Thread):
                 )
 
     def leaderships(self, timeline):
-        """(from, to, node) of each leadership, in seconds of the timeline, in order."""
+        """Lists (start, end, node) for each leader's tenure, in order, in timeline seconds."""
         self.stopping.set()
         self.join()
         self.look()

@@ -16,8 +16,8 @@ class Writer(threading.Thread):
 
     An unacknowledged write is retried at another node, with the same Request-Id, until it is
     acknowledged. Only this client writes its counter, so a linearizable read must return exactly
-    the last acknowledged number: less is a lost write or a stale read, more is a write applied
-    twice.
+    the last acknowledged value. A lower value means a lost write or a stale read, and a higher one
+    means that a write was applied twice.
     """
 
     def __init__(self, load, number):
@@ -48,7 +48,7 @@ class Writer(threading.Thread):
                     time.sleep(max(0.0, self.load.pause - (time.monotonic() - began)))
         except Stopped:
             pass
-        except Exception as problem:  # the main thread raises it
+        except Exception as problem:  # reported later by the main thread
             self.load.problems.append(f"writer {self.number}: {problem!r}")
         for client in self.clients.values():
             client.close()
@@ -75,8 +75,8 @@ class Writer(threading.Thread):
         self.load.checks += 1
         if answer.status != 200 or answer.body.decode() != str(self.counter):
             self.load.problems.append(
-                f"{self.counter_key}: node {node} answered {answer.status} {answer.reason!r}, "
-                f"acknowledged was {self.counter}"
+                f"{self.counter_key}: node {node} answered {answer.status} {answer.reason!r}, but "
+                f"the last acknowledged value was {self.counter}"
             )
 
     def persist(self, method, path, body):
@@ -109,24 +109,25 @@ class Writer(threading.Thread):
 
 
 class Stopped(Exception):
-    """Ends a writer after a failed check. A normal stop lets it finish its last write."""
+    """Raised in a writer thread to abort it after a check has failed. A normal stop does not use
+    this exception: each writer then finishes its current write."""
 
 
 class Load:
-    """A set of writers, which run for a number of keys or until they are stopped."""
+    """Writer threads that run until they have written `writes` keys or `stop()` is called."""
 
     def __init__(self, nodes, name, writers=12, writes=None, seed=1, pause=0.0, patience=8.0):
-        self.name = name  # part of every key, so that no two loads write the same
-        self.targets = list(nodes)  # may be replaced at any time
-        self.pause = pause  # seconds from one key of a writer to its next, at least
-        self.patience = patience  # seconds until a client gives up a request
-        self.avoided = {}  # node -> until when, since it did not answer
+        self.name = name  # part of every key, so that two Loads never write the same key
+        self.targets = list(nodes)  # nodes to send requests to; may be replaced at any time
+        self.pause = pause  # minimum seconds between two keys of one writer
+        self.patience = patience  # a client's request timeout, in seconds
+        self.avoided = {}  # unresponsive node -> time until which it gets no requests
         self.seed = seed
         self.problems = []
-        self.checks = 0  # counters read, linearizably, and found right
-        self.retries = 0  # writes sent again because no answer or a 503 came
+        self.checks = 0  # number of linearizable counter reads that were checked
+        self.retries = 0  # number of writes resent after no response or a 503
         self.by_node = {}
-        self.times = []  # of each acknowledgement
+        self.times = []  # the time of each acknowledged write
         self.lock = threading.Lock()
         self.tickets = writes
         self.stopping = threading.Event()
@@ -147,7 +148,7 @@ class Load:
         return self.stopping.is_set() or bool(self.problems)
 
     def take_ticket(self):
-        """Claims the next key to write. Returns false if no more keys are to be written."""
+        """Reserves one key from the write quota. Returns false if the quota is used up."""
         with self.lock:
             if self.tickets is None:
                 return True
@@ -177,7 +178,7 @@ class Load:
             self.stopping.set()
 
     def acknowledged(self):
-        """key -> (value, node) of everything that was acknowledged."""
+        """Maps each acknowledged key to its value and the node that acknowledged it."""
         together = {}
         for writer in self.writers:
             together.update(writer.acknowledged)

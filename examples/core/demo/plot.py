@@ -102,7 +102,7 @@ class Plot:
 
     def faults(self, bottom):
         """Draws a vertical line for each fault, with its label above the chart."""
-        ends = [-1e9, -1e9, -1e9]  # of the labels in each row
+        ends = [-1e9, -1e9, -1e9]  # x at which the last label in each row ends
         for at, kind, node in self.events:
             if kind not in LABELS:
                 continue

@@ -42,7 +42,7 @@ def soak(demo, kills):
     demo.finish(load)
     line.say(
         f"{load.count():,} writes acknowledged, {load.retries:,} retries, "
-        f"{load.checks:,} counters read and right"
+        f"{load.checks:,} counter reads, all correct"
     )
     for node in nodes.values():
         demo.check_local(node)

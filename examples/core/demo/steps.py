@@ -10,8 +10,8 @@ from timeline import Timeline
 from elections import Elections
 
 WRITERS = 12
-PAUSE = 0.05  # seconds from one key of a writer to its next: a moderate load
-PATIENCE = 2.5  # seconds that a writer waits for a node: longer than an election
+PAUSE = 0.05  # seconds between two keys of one writer, for a moderate load
+PATIENCE = 2.5  # a writer's request timeout in seconds; longer than an election
 LED = 1.5  # seconds that each node leads before it is killed
 FROZEN = 2.5
 
@@ -25,11 +25,11 @@ class Demo:
         self.line = Timeline()
         self.elections = Elections(cluster)
         self.load = None
-        self.acknowledged = {}  # key -> (value, node)
+        self.acknowledged = {}  # key -> (value, node that acknowledged it)
         self.keys_checked = 0
         self.checks = 0
         self.outages = []
-        self.times = []  # of each acknowledgement
+        self.times = []  # the time of each acknowledged write
 
     # ---------------------------------------------------------------- helpers
 
@@ -49,7 +49,7 @@ class Demo:
         self.wait(lambda: self.load.count() >= goal, seconds, f"{count} more writes")
 
     def finish(self, load):
-        """Stops a set of writers and records their acknowledged writes."""
+        """Stops the writer threads of `load`, and records their acknowledged writes."""
         load.stop()
         if load.problems:
             raise Failure(load.problems[0])
@@ -58,7 +58,7 @@ class Demo:
         self.times += load.times
 
     def seconds_of(self, times):
-        """Converts times of the monotonic clock to seconds of the timeline."""
+        """Converts readings of the monotonic clock to seconds since the demo's timeline started."""
         return [at - self.line.started for at in times]
 
     def read_back(self, node, workers=8):
@@ -72,7 +72,7 @@ class Demo:
                 if answer.status != 200 or answer.body.decode() != value:
                     wrong.append(
                         f"{key}: node {node.id} answers {answer.status} {answer.reason[:60]!r}, "
-                        f"acknowledged by node {wrote} was {value!r}"
+                        f"but node {wrote} acknowledged {value!r}"
                     )
             client.close()
             return wrong
@@ -119,15 +119,18 @@ class Demo:
         asked = at = time.monotonic()
         if leader is not node:
             via = self.ask_any("PUT", "/_/leader", str(node.id))
-            self.line.say(f"is to lead: curl {via.url}/_/leader -XPUT -d {node.id}", node=node)
+            self.line.say(
+                f"is asked to take over as leader: curl {via.url}/_/leader -XPUT -d {node.id}",
+                node=node,
+            )
 
         def leads():
             nonlocal asked
             found = self.cluster.find_leader()
             if found and found[0] is node:
                 return found
-            # Ask again: a new leader may ignore the transfer, and so may a leader whose target
-            # lags.
+            # Repeat the transfer request. A new leader may ignore it, and so may a leader whose
+            # transfer target is behind.
             if time.monotonic() > asked + 2:
                 asked = time.monotonic()
                 self.ask_any("PUT", "/_/leader", str(node.id))
@@ -160,7 +163,7 @@ class Demo:
         return self.wait(cut, 30, f"the log to be compacted past index {index}")
 
     def wait_for_snapshot(self, node, maker, at):
-        """Waits until a node has caught up by a snapshot."""
+        """Waits until a node has caught up by installing a snapshot."""
         _, status = self.cluster.wait_for_leader()
         now = self.cluster.wait_caught_up(node, status["commit"])
         if now["snapshots"]["installed"] == 0:
@@ -168,8 +171,8 @@ class Demo:
         self.line.note("snapshot", node)
         self.line.say(
             f"caught up in {time.monotonic() - at:.2f} s: a snapshot of index "
-            f"{now['snapshots']['installed_index']:,}, made in {maker.language}, then the log to "
-            f"{now['applied']:,}",
+            f"{now['snapshots']['installed_index']:,}, made in {maker.language}, then the log up "
+            f"to {now['applied']:,}",
             node=node,
         )
 
@@ -212,8 +215,8 @@ class Demo:
         _, status = self.wait_for_successor(node, at)
         self.wait_for_writes(50)
         self.line.say(
-            f"writes go on: {self.load.longest_pause(at):.2f} s was the longest pause, "
-            f"{self.load.checks:,} counters read so far, each as it was last acknowledged"
+            f"writes continue: {self.load.longest_pause(at):.2f} s was the longest pause, "
+            f"{self.load.checks:,} counter reads so far, each returning the last acknowledged value"
         )
         maker, _ = self.wait_for_cut(status["last_index"])
         at = time.monotonic()
@@ -248,7 +251,7 @@ class Demo:
         )
 
     def step_join(self):
-        """A new member catches up by a snapshot that a service in another language made."""
+        """A new member catches up from a snapshot made by a node in another language."""
         node = self.cluster.new_node(len(self.cluster.nodes) + 1)
         others = [n for n in self.cluster.running() if n.command != node.command]
         self.line.title("A fourth node joins")
@@ -269,7 +272,7 @@ class Demo:
             return any(member["id"] == node.id and member["voter"] for member in members)
 
         self.wait(votes, 20, f"node {node.id} to become a voter")
-        self.line.say(f"votes, {time.monotonic() - at:.2f} s after it was added", node=node)
+        self.line.say(f"became a voter {time.monotonic() - at:.2f} s after it was added", node=node)
         self.load.targets = self.cluster.running()
         self.wait_for_writes(100)
 
@@ -290,7 +293,7 @@ class Demo:
                 f"node {node.id} was removed and exited with {node.process.returncode}\n"
                 f"{node.log_tail()}"
             )
-        self.line.say("found out and stopped by itself, exit code 0", node=node)
+        self.line.say("learnt of its removal and stopped by itself, exit code 0", node=node)
         self.wait_for_writes(100)
         leader, status = self.cluster.wait_for_leader()
         members = [m["id"] for m in status["members"]]

@@ -1,4 +1,4 @@
-"""Prints events with their time and node. Coloured on a terminal."""
+"""Prints the demo's events with their time and node, in colour on a terminal."""
 
 import os
 import sys
@@ -45,7 +45,7 @@ class Timeline:
         self.events.append((self.now(), kind, node.id))
 
     def title(self, text):
-        """The headline of a step."""
+        """Prints the heading of a demo step."""
         print(f"\n{INDENT}{self.paint(text, COLOURS['title'])}", flush=True)
 
     def verdict(self, passed, text):

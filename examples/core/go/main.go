@@ -1,5 +1,6 @@
-// A group of one member that keeps its log in the folder data. It proposes a greeting and prints
-// what is committed: after a restart, also what it proposed before.
+// This example runs a single-member group that keeps its log in the directory "data". It proposes a
+// greeting and prints all committed entries. After a restart, those include the greetings of
+// earlier runs.
 package main
 
 import (
@@ -27,7 +28,7 @@ func main() {
 		MaxInflightMsgs: 256,
 	}, []raft.Peer{{ID: 1}})
 	go func() {
-		// Waits until there is a leader.
+		// Propose blocks until there is a leader.
 		if err := node.Propose(context.Background(), []byte("hello")); err != nil {
 			log.Fatal(err)
 		}
@@ -38,7 +39,7 @@ func main() {
 			node.Tick()
 		case rd := <-node.Ready():
 			if err := storage.Persist(rd); err != nil {
-				log.Fatal(err) // No message of this Ready may be sent.
+				log.Fatal(err) // Messages must not be sent after a failed write.
 			}
 			send(rd.Messages)
 			for _, entry := range rd.CommittedEntries {
@@ -56,6 +57,6 @@ func main() {
 	}
 }
 
-// send passes messages to other members, whose programs call node.Step with them. This group has
-// none.
+// send would deliver messages to the other members, which pass them to node.Step. This group has no
+// other members, so send does nothing.
 func send([]*raftpb.Message) {}

@@ -77,7 +77,8 @@ void put_bytes(struct buffer *b, struct view bytes)
 
 struct reader reader_of(struct view bytes)
 {
-	/* Empty input needs a non-NULL pointer too, so that the arithmetic below is defined. */
+	/* Use a non-NULL pointer even for empty input, because pointer arithmetic on NULL is
+	 * undefined. */
 	const uint8_t *start = bytes.data ? bytes.data : (const uint8_t *)"";
 	return (struct reader){ start, start + bytes.len, false };
 }

@@ -7,7 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Borrowed bytes. The function that returns a view says how long it is valid. */
+/* A non-owning reference to bytes. Each function that returns a view documents how long the view is
+ * valid. */
 struct view {
 	const uint8_t *data;
 	size_t len;
@@ -34,7 +35,7 @@ void put_bytes(struct buffer *b, struct view bytes);
 void set_u32(struct buffer *b, size_t at, uint32_t value);
 void set_u64(struct buffer *b, size_t at, uint64_t value);
 
-/* Reading beyond the end sets `bad`. From then on, everything reads as zero. */
+/* A cursor over bytes. Reading beyond the end sets `bad`, and all further reads return zero. */
 struct reader {
 	const uint8_t *at;
 	const uint8_t *end;
@@ -54,7 +55,7 @@ bool view_equal(struct view a, struct view b);
 uint32_t crc32_of(struct view bytes);
 uint32_t crc32_add(uint32_t crc, struct view bytes); /* extends `crc` by these bytes */
 bool parse_u64(const char *text, size_t len,
-	uint64_t *out); /* decimal digits alone, no sign, no overflow */
+	uint64_t *out); /* accepts only decimal digits; fails on a sign or on overflow */
 bool is_visible(const char *text, size_t min,
 	size_t max); /* min to max characters, each in '!' to '~' */
 

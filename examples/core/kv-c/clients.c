@@ -152,7 +152,9 @@ static void on_write(struct kv *kv, struct parsed *a, uint8_t operation, struct 
 	};
 	struct buffer entry = { 0 };
 	write_encode(&entry, &w);
-	evbuffer_drain(body, len); /* the request is kept until it is applied, its body is not needed */
+	/* Free the request body early, because the request itself is not freed until the write is
+	 * applied. */
+	evbuffer_drain(body, len);
 	if (node_propose(kv->node, (struct view){ entry.data, entry.len }, why, sizeof why))
 		requests_await_write(kv->requests, a->http, w.serial,
 			(struct view){ entry.data, request_id ? entry.len : 0 });
@@ -172,8 +174,8 @@ static void on_read(struct kv *kv, struct parsed *a, struct view key)
 		requests_await_read(kv->requests, a->http, key);
 }
 
-/* Handles a request for a key. `DELETE /ID` removes a member, so only the long form of the path,
- * /_/kv/KEY, deletes a key. */
+/* Handles a request for a key. A key can be deleted only through the long form of the path,
+ * /_/kv/KEY, because `DELETE /ID` removes a member. */
 static void on_key(struct kv *kv, struct parsed *a, struct view key, bool long_form)
 {
 	const struct evkeyval *parameter;

@@ -27,7 +27,7 @@ bool write_decode(struct view bytes, struct write *w); /* the views point into `
 
 /* The data that this service attaches to a membership change as its context. */
 struct change {
-	uint64_t origin; /* 0: a bootstrap entry */
+	uint64_t origin; /* id of the proposing node; 0 in a bootstrap entry */
 	uint64_t serial;
 	struct view url;
 };
@@ -35,7 +35,8 @@ struct change {
 void change_encode(struct buffer *out, const struct change *c);
 bool change_decode(struct view bytes, struct change *c);
 
-/* A snapshot's data consists of records of the following structs, in this order. */
+/* A snapshot's data consists of `member` records, then `request_seen` records, then `pair`
+ * records. */
 struct member {
 	uint64_t id;
 	bool removed;
@@ -50,16 +51,18 @@ struct pair {
 	struct view value;
 };
 
-size_t snapshot_begin(struct buffer *out); /* returns where the first count goes */
+/* writes the magic bytes; returns the offset after them */
+size_t snapshot_begin(struct buffer *out);
 void snapshot_put_member(struct buffer *out, const struct member *m);
 void snapshot_put_request(struct buffer *out, const struct request_seen *s);
 void snapshot_put_pair(struct buffer *out, const struct pair *p);
-void snapshot_end(struct buffer *out, uint32_t crc); /* crc covers all of `out` */
+void snapshot_end(struct buffer *out, uint32_t crc); /* crc: checksum of all bytes in `out` */
 
-/* True if the data is valid. Then the snapshot_take_ functions cannot fail, if they are called as
- * often as the counts say. */
+/* Returns true if the snapshot data is valid. The data stores the number of records of each kind.
+ * On valid data, a snapshot_take_ function cannot fail if it is called exactly once per record of
+ * its kind. */
 bool snapshot_check(struct view data);
-struct reader snapshot_reader(struct view data); /* at the first count */
+struct reader snapshot_reader(struct view data); /* skips the magic bytes at the start */
 struct member snapshot_take_member(struct reader *r);
 struct request_seen snapshot_take_request(struct reader *r);
 struct pair snapshot_take_pair(struct reader *r);

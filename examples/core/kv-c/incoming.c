@@ -31,7 +31,8 @@ static bool header_id(struct evhttp_request *http, const char *name, uint64_t *i
 	return text && parse_u64(text, strlen(text), id) && *id != 0 && *id <= NODE_ID_MAX;
 }
 
-/* Whether the sender has the secret. The comparison takes constant time. */
+/* Whether the sender gave the cluster's shared secret. The time that the comparison takes does not
+ * depend on how much of the secret was right. */
 static bool has_secret(const char *secret, const char *given)
 {
 	size_t len = strlen(secret), given_len = given ? strlen(given) : 0;
@@ -58,7 +59,8 @@ static bool admit_member(struct kv *kv, struct evhttp_request *http, struct send
 	return true;
 }
 
-/* Identifies the sender and checks whether it may send. If not, responds with the error. */
+/* Identifies the sender of a peer request and checks whether it is allowed to send to this node. If
+ * not, responds with an error. */
 static bool admit(struct kv *kv, struct evhttp_request *http, struct sender *sender)
 {
 	const char *cluster = header(http, "Raft-Cluster");
@@ -83,8 +85,9 @@ static bool admit(struct kv *kv, struct evhttp_request *http, struct sender *sen
 	return false;
 }
 
-/* A node that was down does not know the newest members, and one of them may be the leader. So a
- * non-member may send the messages of leaders and candidates. */
+/* Whether leaders or candidates send this kind of message. Such messages are accepted even from an
+ * unknown sender: a node that was down does not know the newest members, and one of them may be the
+ * leader. */
 static bool is_from_leader_or_candidate(raftcore_message_kind kind)
 {
 	return kind == RAFTCORE_MESSAGE_APPEND || kind == RAFTCORE_MESSAGE_HEARTBEAT ||
@@ -172,7 +175,8 @@ static bool step_messages(struct kv *kv, const struct sender *sender, const stru
 		peers_learn(kv->peers, sender->id, sender->url);
 	raftcore_status status = raftcore_node_step_many(kv->node->raft, frames->items, frames->count,
 		NULL, NULL);
-	/* A proposal is dropped while there is no leader. That is not the sender's fault. */
+	/* Report success to the sender even if the library dropped a proposal. Proposals are dropped
+	 * while there is no leader, which is not the sender's fault. */
 	if (status == RAFTCORE_OK || status / 100 == RAFTCORE_ERR_DROPPED / 100)
 		return true;
 	return refuse(refusal, 400, "a message is refused: %s", raftcore_last_error());
@@ -200,8 +204,8 @@ static void on_messages(struct kv *kv, struct evhttp_request *http)
 	}
 }
 
-/* A stream cannot carry an error back to the sender. Messages that cannot be accepted now are
- * dropped, and Raft repeats them. */
+/* Handles messages from a peer's stream, which cannot carry an error back to the sender. Messages
+ * that cannot be accepted at the moment are dropped, and Raft resends them. */
 bool incoming_on_frames(struct kv *kv, uint64_t from, struct view bytes)
 {
 	const struct member_row *row = members_find(&kv->node->members, from);

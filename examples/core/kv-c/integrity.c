@@ -1,13 +1,13 @@
 /* Detects corrupted data on the disk.
  *
  * SQLite detects damage to its own structure, but not to the stored values. So each row has a CRC
- * over its other columns, as a constraint, and `PRAGMA integrity_check` checks all of them at the
- * start.
+ * over its other columns, enforced by a constraint. At startup, `PRAGMA integrity_check` verifies
+ * the CRCs of all rows.
  *
  * SQLite treats the first invalid frame of its write-ahead log as the end of the log. After a power
- * loss that is right: the later frames were never synced. But a flipped bit drops synced
- * transactions in the same way. So a separate file, the sync mark, records what the database must
- * contain. */
+ * loss that is correct, because the later frames were never synced. But a flipped bit would
+ * silently drop synced transactions. To detect that, a separate file (the sync mark) records what
+ * the database must contain. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -16,7 +16,8 @@
 
 #include "store_impl.h"
 
-/* crc32(column, ...) in SQL: an integer as eight bytes, anything else as its length and bytes. */
+/* Implements the SQL function crc32(column, ...). It hashes an integer as eight bytes, and any
+ * other value as its length followed by its bytes. */
 static void sql_crc32(sqlite3_context *context, int count, sqlite3_value **values)
 {
 	struct buffer all = { 0 };
@@ -58,7 +59,8 @@ enum store_open_result mark_open(struct mark *m, const char *path, char *why, si
 			snprintf(why, why_size, "%s: %s", path, strerror(errno));
 		return in_use ? STORE_REFUSED : STORE_BROKEN;
 	}
-	/* A directory from an older release has no sync mark (the record of the last sync). */
+	/* Read the sync mark (the record of the last sync), if there is one. A data directory written
+	 * by an older release has none. */
 	if (pread(m->file, bytes, sizeof bytes, 0) == sizeof bytes) {
 		struct reader r = reader_of((struct view){ bytes, sizeof bytes });
 		uint64_t term = take_u64(&r), vote = take_u64(&r);

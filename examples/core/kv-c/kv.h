@@ -1,8 +1,9 @@
 /* kv.h: declarations that the modules of the service share.
  *
- * examples/core/SERVICES.md lists the modules. kv-go and kv-python have all but bytes.c.
+ * examples/core/SERVICES.md lists the modules. kv-go and kv-python have the same modules, except
+ * for bytes.c.
  *
- * Everything runs on one thread, in one libevent loop. Only the disk blocks it. */
+ * The service runs on one thread, in one libevent loop. Only disk I/O blocks the loop. */
 #ifndef KV_H
 #define KV_H
 
@@ -19,10 +20,10 @@
 #define KV_VERSION "0.1.0"
 
 enum {
-	EXIT_STOPPED = 0, /* as asked, or removed from the cluster */
+	EXIT_STOPPED = 0, /* stopped on request, or removed from the cluster */
 	EXIT_BROKEN = 1,  /* a fatal error */
 	EXIT_USAGE = 2,
-	EXIT_REFUSED = 3, /* it may not use this data directory */
+	EXIT_REFUSED = 3, /* the node may not use this data directory */
 };
 
 #define ELECTION_TICKS 10
@@ -31,9 +32,9 @@ enum {
 
 struct options {
 	uint64_t id;
-	struct members cluster; /* as --cluster gives it */
+	struct members cluster; /* the members listed in --cluster */
 	const char *listen;
-	const char *listen_peers; /* or NULL: at this node's own URL */
+	const char *listen_peers; /* if NULL, listen at this node's own URL */
 	const char *data;
 	const char *cluster_id;
 	const char *secret_file;
@@ -98,8 +99,8 @@ void reply(struct evhttp_request *http, int code);
 /* Responds with a one-line text. The connection stays open. */
 void reply_text(struct evhttp_request *http, int code, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* 503 with Retry-After and, if it is known, the leader. `outcome` is for requests that change
- * something; otherwise it is NULL. */
+/* Responds with 503 and Retry-After, and names the leader if it is known. `outcome` reports the
+ * outcome of a request that changes state, such as "refused"; it is NULL for other requests. */
 void reply_not_now(const struct kv *kv, struct evhttp_request *http, const char *outcome,
 	const char *why);
 
@@ -109,24 +110,25 @@ bool requests_full(const struct requests *r);
 void requests_count(const struct requests *r, size_t *writes, size_t *reads);
 uint64_t requests_next_serial(struct requests *r);
 /* Holds an HTTP request until the log entry with this serial number is applied on this node.
- * `entry` is given if it may be proposed again, which is safe only with a request id; otherwise it
- * is empty. */
+ * `entry` is the encoded log entry, which is kept so that it can be proposed again. Proposing again
+ * is safe only for a write with a request id, so pass an empty view for other writes. */
 void requests_await_write(struct requests *r, struct evhttp_request *http, uint64_t serial,
 	struct view entry);
 /* Keeps an HTTP request until the read index is confirmed and applied. */
 void requests_await_read(struct requests *r, struct evhttp_request *http, struct view key);
 void requests_write_applied(struct requests *r, uint64_t serial, uint64_t index);
 void requests_read_confirmed(struct requests *r, struct view context, uint64_t index);
-/* Proposals that were forwarded to the previous leader may be lost. Proposes the pending writes
- * that have a request id again. */
+/* Call this when the leader changes. Proposals that were forwarded to the previous leader may be
+ * lost, so every pending write that has a request id is proposed again. */
 void requests_new_leader(struct requests *r);
-/* Call this when an entry of this term is applied. All surviving proposals of earlier terms precede
- * it in the log, so any that are still pending are lost: their requests fail. */
+/* Call this when an entry of the given term is applied. It responds with "outcome unknown" to every
+ * pending write that was proposed in an earlier term. Terms in the log never decrease, so all
+ * surviving entries of earlier terms have already been applied. */
 void requests_term_applied(struct requests *r, uint64_t term);
 void requests_applied(struct requests *r,
 	uint64_t index); /* everything up to index is applied and durable */
 void requests_tick(struct requests *r);
-void requests_answer_all(struct requests *r, const char *why); /* the process stops */
+void requests_answer_all(struct requests *r, const char *why); /* called at shutdown */
 
 /* Responds to a read, linearizable or not, with the key's value. */
 void reply_value(struct kv *kv, struct evhttp_request *http, struct view key);
@@ -136,8 +138,8 @@ void status_reply(struct kv *kv, struct evhttp_request *http);
 
 void page_reply(struct evhttp_request *http);
 struct relays *relays_new(void);
-void relays_free(struct relays *r); /* after the HTTP server whose requests wait for them */
-/* Responds with the status of the member with this id; NULL is this node. */
+void relays_free(struct relays *r); /* call after freeing the HTTP server */
+/* Responds with the status of the member whose id is `of`, or of this node if `of` is NULL. */
 void status_reply_of(struct kv *kv, struct evhttp_request *http, const char *of);
 
 /* ---- peers.c, incoming.c */
@@ -146,20 +148,20 @@ struct peers *peers_new(struct kv *kv);
 void peers_free(struct peers *p);
 /* Connects to new members, and disconnects from removed ones. */
 void peers_follow(struct peers *p, const struct members *members);
-/* Adds a sender that is not a member yet, as far as this node knows. */
+/* Records the URL of a node that has sent a message but is not in this node's member table yet. */
 void peers_learn(struct peers *p, uint64_t id, const char *url);
 void peers_send(struct peers *p, uint64_t to, bool is_snapshot,
-	struct view message);          /* queues a copy */
+	struct view message);          /* queues a copy of the message */
 void peers_flush(struct peers *p); /* sends what is queued */
 void peers_tick(struct peers *p);
 /* Adds the headers that identify sender and receiver. */
 void peers_add_headers(const struct kv *kv, struct evhttp_request *request, uint64_t to,
 	const char *url);
 uint64_t peers_snapshots_sent(const struct peers *p);
-/* Stops this node if the response says that it was removed. */
+/* Stops this node if a peer's response reports that this node was removed from the cluster. */
 void peers_check_removed(struct kv *kv, struct evhttp_request *answer, const char *url);
-/* Sends all further Raft messages for this peer in the endless response to its GET /stream. Returns
- * false if there is no such peer. */
+/* Handles GET /stream from peer `to`. The HTTP response stays open, and carries all further Raft
+ * messages for that peer. Returns false if there is no such peer. */
 bool peers_stream(struct peers *p, uint64_t to, struct evhttp_request *http);
 
 void incoming_on_request(struct evhttp_request *http, void *kv);

@@ -1,4 +1,4 @@
-/* Start, signals, stop. */
+/* Start-up, signal handling and shutdown of the process. */
 #include <event2/util.h>
 #include <inttypes.h>
 #include <signal.h>

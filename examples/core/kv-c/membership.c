@@ -1,5 +1,7 @@
-/* Membership changes: validates requests and applies committed changes. Each change is applied to
- * the library once, before the transaction that stores the result. */
+/* Membership changes: validates requests and applies committed changes.
+ *
+ * Each change is passed to the Raft node exactly once, before the database transaction that stores
+ * the resulting membership. */
 #include <event2/event.h>
 #include <event2/http.h>
 #include <inttypes.h>
@@ -77,8 +79,9 @@ bool url_parse(const char *url, char **host, uint16_t *port)
 
 /* ---- changes of members */
 
-/* Checks a change against this node's member table, which may be out of date. The final decision is
- * made by the leader and when the entry is applied. */
+/* Checks a requested membership change against this node's member table, which may be out of date.
+ * The result is only preliminary: the leader may still refuse the change, and its effect is decided
+ * when its entry is applied. */
 int node_check_change(const struct node *n, uint64_t id, const char *url, char *why,
 	size_t why_size)
 {
@@ -131,7 +134,8 @@ static bool in_conf_state(const raftcore_conf_state *c, uint64_t id)
 	return contains(c->voters, id) || contains(c->learners, id) || contains(c->voters_outgoing, id);
 }
 
-/* Keeps the encoded ConfState, which is stored and then read at the next start. */
+/* Encodes the ConfState into n->conf_state. Those bytes are later written to the database, and read
+ * back at the next start. */
 static bool keep_conf_state(struct node *n, const raftcore_conf_state *conf_state)
 {
 	raftcore_buffer encoded = { 0 };
@@ -158,7 +162,7 @@ static void follow_change(struct node *n, const raftcore_conf_change *change,
 		if (in_conf_state(now, id)) {
 			struct view known = row ? view_of(row->url) : (struct view){ 0 };
 			struct view url = decoded && context.url.len ? context.url : known;
-			/* A copy, because `known` points into the row that is replaced. */
+			/* Copy the URL, because `known` points into the table row that members_set replaces. */
 			char *copy = xstrndup((const char *)url.data, url.len);
 			members_set(&n->members, id, false, view_of(copy));
 			free(copy);
@@ -178,11 +182,13 @@ static bool apply_change(struct node *n, const raftcore_entry *entry)
 	raftcore_status status = raftcore_conf_change_decode(entry->kind, entry->data.data,
 		entry->data.len, &change, NULL);
 	if (status != RAFTCORE_OK) {
-		/* The library skips a change that cannot be decoded, on every node. */
+		/* The membership change cannot be decoded. Pass it to the library anyway, which skips it on
+		 * every node. */
 		status = raftcore_node_apply_conf_change_entry(n->raft, entry, &now, NULL);
 	} else {
-		/* The id of a removed member cannot be added again. Every node has the same member table at
-		 * this entry, and so rejects the same steps. */
+		/* A removed member's id must not be reused. Cancel each step that would add such an id, by
+		 * setting the step's node id to 0. All nodes cancel the same steps, because they have the
+		 * same member table when they apply this entry. */
 		raftcore_conf_change_step *steps = xmalloc(change->step_count * sizeof *steps);
 		for (size_t i = 0; i < change->step_count; i++) {
 			steps[i] = change->steps[i];
@@ -262,8 +268,9 @@ void node_promote_learner(struct node *n)
 		n->promotion_ticks = 0;
 		return;
 	}
-	/* Under load a learner is always a little behind, so it gets some ticks to reach a fixed
-	 * index. */
+	/* Take the commit index as a fixed target, and give the learner ELECTION_TICKS ticks to reach
+	 * it. Under load, a learner is always slightly behind, so it would never reach a moving
+	 * target. */
 	if (n->promotion_ticks == 0) {
 		n->promotion_ticks = ELECTION_TICKS;
 		n->promotion_index = n->commit;
@@ -274,7 +281,8 @@ void node_promote_learner(struct node *n)
 		return;
 	const struct member_row *learner = find_caught_up(n, &details->progress);
 	if (learner) {
-		/* If this proposal is dropped, it is repeated after promotion_index is next updated. */
+		/* If this proposal is dropped, the leader tries again after promotion_ticks has run out,
+		 * with a new target index for the learner. */
 		node_propose_step(n, learner->id, RAFTCORE_CONF_CHANGE_ADD_VOTER, learner->url,
 			requests_next_serial(n->kv->requests), NULL);
 		n->promotion_proposed = true;
@@ -282,8 +290,8 @@ void node_promote_learner(struct node *n)
 	raftcore_details_destroy(details);
 }
 
-/* Skips the election timeout after the leader was removed: all members forget the leader, so that
- * they may vote, and the first voter campaigns at once. */
+/* Starts an election right after the leader was removed, without waiting for the election timeout.
+ * All members forget the leader so that they may vote, and the first voter campaigns at once. */
 void node_replace_removed_leader(struct node *n)
 {
 	const struct member_row *leader = members_find(&n->members, n->leader);

@@ -35,9 +35,10 @@ static void load_member(void *arg, const struct member *m)
 	members_set(arg, m->id, m->removed, m->url);
 }
 
-/* Fills the in-memory log from the file: a snapshot in place of the compacted entries, then the
- * log, then a snapshot of the applied state. The library starts from that last snapshot, and sends
- * it to members that are far behind. */
+/* Fills the in-memory log from the database, in three steps. First, store a snapshot that stands in
+ * for the compacted entries. Second, append the remaining log entries. Third, create a snapshot of
+ * the applied state. The library starts from the newest snapshot, and sends it to members that are
+ * far behind. */
 static bool load_log(struct node *n, const struct stored_state *state)
 {
 	raftcore_hard_state hard = { state->term, state->vote, state->commit };
@@ -79,7 +80,8 @@ static bool load_log(struct node *n, const struct stored_state *state)
 	return ok;
 }
 
-/* All initial members create the same entries, sorted by id, so their logs are equal. */
+/* Bootstraps a new cluster. Every initial member creates the same membership entries, sorted by id,
+ * so their logs are equal. */
 static bool bootstrap(struct node *n)
 {
 	const struct members *cluster = &n->kv->options.cluster;
@@ -99,7 +101,7 @@ static bool bootstrap(struct node *n)
 	return ok;
 }
 
-/* The stored membership has this node's URL. A new node takes it from --cluster. */
+/* Finds this node's own URL in the stored membership or, for a new node, in --cluster. */
 static bool find_own_url(struct node *n)
 {
 	struct kv *kv = n->kv;
@@ -152,7 +154,7 @@ static bool make_raft(struct node *n, const struct stored_state *state)
 		return false;
 	config.id = kv->options.id;
 	config.applied = state->applied;
-	config.membership_index = state->applied; /* one transaction stores both */
+	config.membership_index = state->applied; /* the stored membership is as of this index */
 	config.election_timeout_ticks = ELECTION_TICKS;
 	config.heartbeat_interval_ticks = HEARTBEAT_TICKS;
 	config.message_forms = RAFTCORE_FORM_ENCODED;
@@ -329,7 +331,8 @@ bool node_read_index(struct node *n, struct view context)
 	return raftcore_node_read_index(n->raft, context.data, context.len, NULL) == RAFTCORE_OK;
 }
 
-/* The status is ignored: it is an error only when the member was removed meanwhile. */
+/* Reports an unreachable peer to the library. The returned status is ignored, because the call
+ * fails only on a node that has stopped. The library ignores an id that is not a member. */
 void node_report_unreachable(struct node *n, uint64_t peer)
 {
 	raftcore_node_report_unreachable(n->raft, peer, NULL);

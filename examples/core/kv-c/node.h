@@ -6,13 +6,15 @@
 
 #include "kv.h"
 
-/* A write or membership change that this node proposed and that the current Ready applies. */
+/* The result for a client whose write or membership change this node proposed. It is recorded when
+ * the current Ready applies the proposal. */
 struct answer {
 	uint64_t serial;
 	uint64_t index;
 };
 
-/* A leader that this node learned of, and when. */
+/* The result of an election: the term, the leader's id, and the time at which this node learned of
+ * it. */
 struct election {
 	uint64_t term, leader, at_unix_ms;
 };
@@ -29,53 +31,56 @@ struct node {
 	struct event *leave_event;
 	struct event *snapshot_event;
 
-	/* The membership as of the last applied entry. */
+	/* The node's state as of the last applied entry. */
 	struct members members;
 	struct buffer conf_state; /* encoded */
 	uint64_t commit, applied, applied_term;
-	uint64_t last_stored; /* the last index of the log in the file */
+	uint64_t last_stored; /* the index of the last log entry stored on disk */
 	uint64_t snapshot_index, snapshot_bytes;
-	uint64_t members_changed_at; /* the last change of members is at this index or before */
+	uint64_t members_changed_at; /* upper bound on the index of the last membership change */
 	uint64_t term, leader;
 	raftcore_role role;
 	struct election elections[ELECTIONS_KEPT]; /* oldest first */
 	size_t election_count;
 
-	/* The snapshot in progress, and the log compaction that follows it. */
-	struct dump *dump; /* NULL: none */
+	/* Fields for the snapshot being written, and for the log compaction that follows it. */
+	struct dump *dump; /* NULL if no snapshot is in progress */
 	uint64_t dump_index;
 	struct buffer dump_conf_state;
-	uint64_t log_bytes; /* applied since the last snapshot began */
-	uint64_t postponed; /* no snapshot could be made at this index */
-	uint64_t cut_index; /* the log is compacted up to here, in steps */
+	uint64_t log_bytes; /* bytes of entry data applied since the last snapshot began */
+	uint64_t postponed; /* the applied index at which creating a snapshot last failed */
+	/* The log is compacted in batches, up to this index. 0 if no compaction is in progress. */
+	uint64_t cut_index;
 
 	/* The state of learner promotion, used while this node leads. */
-	unsigned promotion_ticks; /* until promotion_index is set again */
-	uint64_t promotion_index; /* a learner that has the log up to here becomes a voter */
-	bool promotion_proposed;  /* since promotion_index was set */
+	unsigned promotion_ticks; /* ticks until promotion_index is next updated */
+	uint64_t promotion_index; /* a learner whose log reaches this index is promoted to voter */
+	bool promotion_proposed;  /* whether a promotion was proposed since promotion_index was set */
 
 	/* The current Ready, from raftcore_node_ready to raftcore_node_advance. */
 	const raftcore_ready *ready;
 	bool membership_changed;
 	struct answer *answers;
 	size_t answer_count, answer_cap;
-	size_t change_answers; /* the first ones, which are for changes of members */
-	bool stalled;          /* the last attempt to commit it failed */
-	char stalled_why[320]; /* the reason */
+	size_t change_answers; /* how many leading `answers` are for membership changes */
+	bool stalled;          /* the last attempt to store the current Ready failed */
+	char stalled_why[320]; /* why the current Ready could not be stored */
 	unsigned retry_ms;
 
 	uint64_t snapshots_made, snapshots_installed, snapshot_installed_index;
 };
 
-/* Starts from the stored state. NULL on failure: the reason is logged and kv->exit_code set. */
+/* Starts the node from its stored state. On failure it logs the reason, sets kv->exit_code and
+ * returns NULL. */
 struct node *node_start(struct kv *kv);
 void node_free(struct node *n);
 
-/* Proposes an entry that carries a serial number of this node. Returns false if it was dropped and
- * will not be applied. `why` gets the reason and may be NULL. */
+/* Proposes an entry, which carries a serial number assigned by this node. If the proposal is
+ * dropped, returns false and writes the reason to `why`, unless `why` is NULL. A dropped proposal
+ * is never applied. */
 bool node_propose(struct node *n, struct view entry, char *why, size_t why_size);
-/* Proposes to add (url) or remove (NULL) a member. Returns 0, or the HTTP status of the error. A
- * new member is a learner until the leader promotes it. */
+/* Proposes to add member `id` at `url`, or to remove it if `url` is NULL. Returns 0, or the HTTP
+ * status of the error. A new member is a learner until the leader promotes it. */
 int node_propose_change(struct node *n, uint64_t id, const char *url, uint64_t serial, char *why,
 	size_t why_size);
 /* Asks the leader to transfer its leadership. Returns 0, or the HTTP status of the error. */
@@ -87,7 +92,7 @@ const char *node_unavailable(const struct node *n);
 
 void node_report_unreachable(struct node *n, uint64_t peer);
 void node_report_snapshot(struct node *n, uint64_t peer, bool arrived);
-/* This node is no longer a member: it stops after its last messages are sent. */
+/* Handles this node's removal from the cluster: the node stops after its last messages are sent. */
 void node_leave(struct node *n, const char *source);
 
 /* ---- between node.c, ready.c and membership.c */
@@ -101,7 +106,8 @@ bool node_force_new_cluster(struct node *n, const struct stored_state *state, bo
 void node_on_ready(evutil_socket_t fd, short what, void *node);
 /* Commits the current Ready's SQLite transaction. */
 void node_on_commit(evutil_socket_t fd, short what, void *node);
-/* Proposes one step of a membership change. `proposed` may be NULL. */
+/* Proposes one step of a membership change, such as adding a learner. The output parameter
+ * `proposed` may be NULL. */
 bool node_propose_step(struct node *n, uint64_t id, raftcore_conf_change_kind kind, const char *url,
 	uint64_t serial, raftcore_proposed *proposed);
 /* Does the next step of creating a snapshot or of compacting the log. */

@@ -30,7 +30,7 @@ static const char USAGE[] =
 	"  --max-key N            the longest key in bytes (1024)\n"
 	"  --max-value N          the longest value in bytes (1048576)\n"
 	"  --max-pending N        how many requests may wait at once (4096)\n"
-	"  --max-gap N            refuse writes above N committed but unapplied entries (5000)\n"
+	"  --max-gap N            refuse requests above N committed but unapplied entries (5000)\n"
 	"  --max-peer-body N      the longest body from a peer; a snapshot must fit (268435456)\n"
 	"  --peer-queue N         how many bytes may wait for one peer (16777216)\n"
 	"  --verbose              log what the library does\n"
@@ -41,7 +41,8 @@ static const char USAGE[] =
 
 enum { NUMBERS = 256 };
 
-/* The numeric options; getopt_long returns NUMBERS + the index in this table. */
+/* The numeric options. For each one, getopt_long returns the constant NUMBERS plus the option's
+ * index in this table. */
 static const struct number_option {
 	const char *name;
 	size_t offset;
@@ -98,7 +99,7 @@ static bool set_cluster(struct options *o, const char *text)
 		if (ok)
 			members_set(&o->cluster, id, false, view_of(equals + 1));
 		else
-			wrong("--cluster: '%s' is not ID=http://host:port with an id and a URL of its own",
+			wrong("--cluster: '%s' is not ID=http://host:port with a unique id and a unique URL",
 				item);
 		free(item);
 		if (!ok)

@@ -1,5 +1,5 @@
-/* GET /_/: the page, and the status of other members for it. This node fetches their status for the
- * browser. */
+/* GET /_/: a web page that shows the cluster's status. This node fetches the other members' status
+ * on the browser's behalf. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 #define STATUS_TIMEOUT_MS 1000
 #define STATUS_BYTES (1 << 20)
 
-/* The bytes of page.html, which the Makefile generates. */
+/* The bytes of page.html. The Makefile converts that file to page.inc. */
 static const uint8_t page[] = {
 #include "page.inc"
 };
@@ -31,7 +31,7 @@ struct relay {
 	struct kv *kv;
 	uint64_t to;
 	struct evhttp_request *http;
-	struct evhttp_connection *connection; /* NULL: it could not be made */
+	struct evhttp_connection *connection; /* NULL if the connection could not be created */
 };
 
 LIST_HEAD(relays, relay);
@@ -53,7 +53,8 @@ static void drop(evutil_socket_t fd, short what, void *arg)
 	free(r);
 }
 
-/* Frees the relays. Their waiting browser requests were already freed with the HTTP server. */
+/* Frees the relays (status requests forwarded to other members). The browser requests that waited
+ * for them were already freed with the HTTP server. */
 void relays_free(struct relays *r)
 {
 	if (!r)
@@ -81,8 +82,9 @@ static void on_status(struct evhttp_request *answer, void *arg)
 		snprintf(why, sizeof why, "node %" PRIu64 " answers %s", r->to, number);
 		reply_not_now(r->kv, r->http, NULL, why);
 	}
-	/* libevent still uses the connection after this callback, so it is freed a moment later.
-	 * evhttp_connection_free_on_completion would leak a connection that failed to connect. */
+	/* libevent still uses the connection after this callback returns, so free the connection from a
+	 * timer with zero delay. Do not use evhttp_connection_free_on_completion: it would leak a
+	 * connection that failed to connect. */
 	struct timeval at_once = { 0, 0 };
 	event_base_once(r->kv->base, -1, EV_TIMEOUT, drop, r, &at_once);
 }
@@ -110,7 +112,7 @@ static void fetch_status(struct kv *kv, struct evhttp_request *http,
 	evhttp_connection_set_max_body_size(r->connection, STATUS_BYTES);
 	peers_add_headers(kv, request, member->id, member->url);
 	if (evhttp_make_request(r->connection, request, EVHTTP_REQ_GET, "/status") != 0)
-		on_status(NULL, r); /* the request is freed already */
+		on_status(NULL, r); /* libevent has already freed the failed request */
 }
 
 void status_reply_of(struct kv *kv, struct evhttp_request *http, const char *of)

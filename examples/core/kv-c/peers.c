@@ -1,4 +1,4 @@
-/* Messages to the other nodes.
+/* Sends messages to the other nodes.
  *
  * A member that has opened a stream gets its messages on the stream; other members get them by
  * POST. Each peer has two kept-alive connections, one for messages and one for snapshots, so that a
@@ -32,7 +32,7 @@ struct channel {
 	TAILQ_HEAD(, message) queue;
 	size_t queued_bytes;
 	bool carries_snapshots;
-	bool busy; /* a request is under way */
+	bool busy; /* an HTTP request is in flight */
 };
 
 struct peer {
@@ -42,11 +42,11 @@ struct peer {
 	char *url;
 	struct channel messages;
 	struct channel snapshots;
-	struct stream_writer *writer; /* the stream that it has opened here, or NULL */
+	struct stream_writer *writer; /* the stream on which this node sends to the peer, or NULL */
 	struct stream_reader
-		*reader; /* the stream that this node has opened there; NULL: not a member */
+		*reader; /* the stream on which the peer sends to this node; NULL for a non-member */
 	bool reachable;
-	unsigned retire_in; /* ticks until a removed member is forgotten; 0: it is not removed */
+	unsigned retire_in; /* ticks until this removed peer is deleted; 0 if it was not removed */
 };
 
 struct peers {
@@ -130,7 +130,7 @@ static bool is_from_our_cluster(struct evhttp_request *answer, const struct kv *
 	return cluster && strcmp(cluster, kv->options.cluster_id) == 0;
 }
 
-/* Stops this node if the response says that it was removed. */
+/* Stops this node if a peer's response reports that this node was removed from the cluster. */
 void peers_check_removed(struct kv *kv, struct evhttp_request *answer, const char *url)
 {
 	if (evhttp_request_get_response_code(answer) == 410 && is_from_our_cluster(answer, kv))
@@ -217,7 +217,8 @@ static void fill_body(struct channel *c, struct evbuffer *body)
 		evbuffer_get_length(body) + TAILQ_FIRST(&c->queue)->len <= limit);
 }
 
-/* A peer that reads too slowly loses the stream and all queued messages. */
+/* Sends the queued messages on the peer's stream. If the peer reads too slowly, the stream is
+ * closed and all queued messages are dropped. */
 static void send_on_stream(struct channel *c)
 {
 	struct peer *p = c->peer;
@@ -252,7 +253,7 @@ static void channel_flush(struct channel *c)
 	fill_body(c, evhttp_request_get_output_buffer(request));
 	c->busy = true;
 	if (evhttp_make_request(c->connection, request, EVHTTP_REQ_POST, "/raft") != 0) {
-		c->busy = false; /* the request is freed already */
+		c->busy = false; /* libevent has already freed the failed request */
 		report_lost(c);
 	}
 }
@@ -315,8 +316,8 @@ void peers_follow(struct peers *p, const struct members *members)
 		if (row->id == p->kv->options.id)
 			continue;
 		if (row->removed) {
-			/* A removed peer is kept for a while, so that an HTTP response can tell it of its
-			 * removal. */
+			/* Keep a removed peer for a while, so that it still gets the last messages and can
+			 * learn of its removal. */
 			if (peer && peer->retire_in == 0) {
 				peer->retire_in = RETIRE_TICKS;
 				stream_reader_free(peer->reader);
@@ -355,7 +356,8 @@ bool peers_stream(struct peers *p, uint64_t to, struct evhttp_request *http)
 	struct peer *peer = find(p, to);
 	if (!peer)
 		return false;
-	stream_writer_free(peer->writer); /* the peer opens a new one only when the old one is broken */
+	/* a peer opens a new stream only if its old stream is broken */
+	stream_writer_free(peer->writer);
 	peer->writer = stream_writer_new(http, on_writer_broken, peer);
 	return true;
 }

@@ -1,6 +1,6 @@
-/* Handles each Ready: stores, sends, applies and answers requests. node_on_ready takes a Ready. Its
- * messages are sent, it is committed, the other messages are sent, requests are answered, and it is
- * advanced: the order that raftcore.h requires. */
+/* Handles each Ready: stores, sends, applies and answers requests. node_on_ready follows the order
+ * that raftcore.h requires. It sends the messages that need no sync, commits the Ready to disk,
+ * sends the remaining messages, answers client requests and advances the node. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,9 +9,13 @@
 #include "node.h"
 
 #define RETRY_MS_MOST 5000
-#define SMALL_SNAPSHOT_BYTES (4 << 20) /* up to this size the size of the log does not matter */
-#define DUMP_BYTES (1 << 20)           /* of a snapshot, in one step */
-#define CUT_ENTRIES 2000               /* of the log, in one step */
+/* Large snapshots are expensive, so they are made less often. A periodic snapshot needs a minimum
+ * number of newly applied entries. Their bytes must also add up to the size of the last snapshot,
+ * less this allowance. For example, after a 10 MiB snapshot, the next one waits for 6 MiB of
+ * entries. */
+#define SMALL_SNAPSHOT_BYTES (4 << 20)
+#define DUMP_BYTES (1 << 20)           /* snapshot bytes produced per step */
+#define CUT_ENTRIES 2000               /* log entries compacted per step */
 
 /* ---- one Ready, one transaction */
 
@@ -78,7 +82,8 @@ static enum store_commit_result commit_ready(struct node *n)
 {
 	struct store *s = n->kv->store;
 	const raftcore_entries *committed = &n->ready->committed;
-	n->answer_count = n->change_answers; /* drops the answers of a failed attempt */
+	/* discard the write results of any earlier, failed commit attempt */
+	n->answer_count = n->change_answers;
 	/* Applied entries need no sync: they are in the synced log and are applied again after a power
 	 * loss. */
 	store_begin(s, n->ready->must_sync || n->ready->snapshot || n->membership_changed);
@@ -106,8 +111,9 @@ static void send_all(struct node *n, const raftcore_messages *messages)
 	for (size_t i = 0; i < messages->count; i++) {
 		const raftcore_message *m = raftcore_message_at(messages, i);
 		bool is_snapshot = m->kind == RAFTCORE_MESSAGE_SNAPSHOT;
-		/* A new member ignores a snapshot from before it was added. A newer snapshot is in
-		 * progress. */
+		/* Do not send a snapshot that is older than the last membership change, because a newly
+		 * added member would ignore it. Report the transfer as failed instead. A newer snapshot is
+		 * already being made. */
 		if (is_snapshot && n->members_changed_at > n->snapshot_index)
 			node_report_snapshot(n, m->to, false);
 		else
@@ -152,8 +158,8 @@ static void stop_broken(struct node *n)
 
 /* ---- snapshots, for members that are too far behind for the log, and cutting the log
  *
- * Reading a large store and compacting a large log take long. Both are done in steps, and the
- * clients and peers are served in between. */
+ * Reading a large store and compacting a large log both take a long time. So the node does them in
+ * small steps, and serves clients and peers between the steps. */
 
 /* Whether to create a snapshot now, by the rules of PROTOCOL.md. */
 static bool snapshot_is_due(const struct node *n)
@@ -210,7 +216,8 @@ static void finish_snapshot(struct node *n)
 		n->snapshot_index = n->dump_index;
 		n->snapshot_bytes = data.len;
 		n->snapshots_made++;
-		/* Members that are only a little behind still need the end of the log. */
+		/* Keep `keep` entries before the snapshot, so that members that are only a little behind
+		 * can catch up from the log. */
 		n->cut_index = n->snapshot_index > keep ? n->snapshot_index - keep : 0;
 		kv_log(n->kv, "snapshot at index %" PRIu64 ", %zu bytes", n->snapshot_index, data.len);
 	}
@@ -218,8 +225,8 @@ static void finish_snapshot(struct node *n)
 	drop_dump(n);
 }
 
-/* Compacts some entries, in the file and then in memory. A power loss may undo this.
- */
+/* Compacts one batch of log entries, in the database and then in memory. The transaction is not
+ * synced, so a power loss may undo it. */
 static void cut_log(struct node *n)
 {
 	uint64_t first = 0, term = 0, cut = n->cut_index;
@@ -267,7 +274,8 @@ void node_on_snapshot(evutil_socket_t fd, short what, void *arg)
 {
 	struct node *n = arg;
 	(void)fd, (void)what;
-	/* The current Ready may refer to the in-memory log, so finish_ready resumes the work later. */
+	/* Skip this snapshot step while a Ready is pending, because the Ready may refer to the
+	 * in-memory log. finish_ready resumes the steps later. */
 	if (!n->ready && !n->kv->stopping)
 		snapshot_step(n);
 }
@@ -335,9 +343,9 @@ static void finish_ready(struct node *n)
 		node_leave(n, "the log");
 }
 
-/* If the commit fails, nothing has changed. The same Ready is committed again later, and nothing
- * that depends on it is sent or answered before. Meanwhile the other nodes may elect another
- * leader. */
+/* Commits the current Ready to SQLite and finishes handling it. A failed commit changes nothing and
+ * is retried later. Until it succeeds, no message or response that depends on the Ready is sent,
+ * and the other nodes may elect another leader. */
 static void commit_and_finish(struct node *n)
 {
 	enum store_commit_result result = commit_ready(n);
@@ -377,7 +385,7 @@ void node_on_ready(evutil_socket_t fd, short what, void *arg)
 	struct timeval at_once = { 0, 0 };
 	(void)fd, (void)what;
 	if (n->kv->stopping) {
-		event_del(n->ready_event); /* it may stay readable */
+		event_del(n->ready_event); /* stop polling: the library's descriptor may stay readable */
 		return;
 	}
 	if (n->ready)
@@ -393,8 +401,9 @@ void node_on_ready(evutil_socket_t fd, short what, void *arg)
 	send_all(n, &n->ready->messages);
 	if (!node_apply_membership(n))
 		return;
-	/* The loop writes to the sockets, and COMMIT blocks it. So the loop runs once before the
-	 * commit: the followers then write to their disks at the same time as this node. */
+	/* The SQLite COMMIT blocks the event loop. Let the loop run once before the COMMIT, so that it
+	 * sends the queued messages. The followers then write to their disks in parallel with this
+	 * node. */
 	if (n->ready->messages.count > 0)
 		evtimer_add(n->commit_event, &at_once);
 	else

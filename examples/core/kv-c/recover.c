@@ -1,5 +1,5 @@
-/* --force-new-cluster: after a permanently lost quorum, one node continues alone with its data.
- * The library appends the changes of members that this needs. */
+/* --force-new-cluster: after a permanently lost quorum, one node continues alone with its data. The
+ * library appends the membership changes that remove the other members. */
 #include <inttypes.h>
 
 #include "node.h"
@@ -9,7 +9,8 @@ struct search {
 	bool removes_this;
 };
 
-/* Whether a change that is not applied yet removes this node. */
+/* Called for each log entry. Sets `removes_this` if the entry is an unapplied membership change
+ * that removes this node. */
 static bool look_at_entry(void *arg, uint64_t index, uint64_t term, uint32_t kind, struct view data)
 {
 	struct search *s = arg;
@@ -43,8 +44,8 @@ bool node_force_new_cluster(struct node *n, const struct stored_state *state, bo
 		kv_log(kv, "%s", store_error(kv->store));
 		return false;
 	}
-	if (search.removes_this) /* and its id cannot be used again */
-		return refuse(kv, "the log removes this node; use another");
+	if (search.removes_this) /* the id of a removed node cannot be used again */
+		return refuse(kv, "this node was removed; use another node");
 	for (size_t i = 0; i < n->members.count; i++)
 		if (!n->members.rows[i].removed && n->members.rows[i].id != kv->options.id)
 			kv_log(kv, "node %" PRIu64 " is removed by force", n->members.rows[i].id);

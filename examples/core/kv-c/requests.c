@@ -1,9 +1,9 @@
 /* The clients' requests that wait for an answer.
  *
  * A write waits until the log entry with its serial number is applied on this node. A read waits
- * until the leader has confirmed a read index and that index is applied. Reads that arrive during a
- * read index request share the next one, so that a thousand reads need one round of heartbeats, not
- * a thousand. */
+ * until the leader has confirmed a read index and that index is applied. Reads that arrive while a
+ * read index request is in flight share the next request. A thousand reads thus need only one round
+ * of heartbeats. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,20 +18,20 @@ struct request {
 	TAILQ_ENTRY(request) link;
 	struct evhttp_request *http;
 	uint64_t deadline_ms;
-	uint64_t serial;     /* of a write: its entry; of a read: its read index request */
-	bool confirmed;      /* of a read: `read_index` is known */
-	uint64_t read_index; /* of a read */
-	uint64_t term;       /* of a write: the term in which it was proposed */
+	uint64_t serial;     /* identifies a write's log entry, or a read's read index request */
+	bool confirmed;      /* for reads: whether `read_index` is known */
+	uint64_t read_index; /* for reads: the index that must be applied before responding */
+	uint64_t term;       /* for writes: the term in which the write was proposed */
 	size_t len;
-	uint8_t bytes[]; /* of a read: the key; of a write that may be proposed again: its entry */
+	uint8_t bytes[]; /* for reads: the key; for writes that may be retried: the entry */
 };
 
 TAILQ_HEAD(request_list, request);
 
 struct requests {
 	struct kv *kv;
-	/* Both lists are in order of arrival, which is the order of their deadlines and nearly the
-	 * order of their responses. */
+	/* The waiting writes and reads, each in order of arrival. That is also the order of their
+	 * deadlines, and nearly the order in which they are answered. */
 	struct request_list writes, reads;
 	size_t write_count, read_count;
 	uint64_t next_serial;
@@ -47,10 +47,11 @@ struct requests *requests_new(struct kv *kv)
 	r->kv = kv;
 	TAILQ_INIT(&r->writes);
 	TAILQ_INIT(&r->reads);
-	/* Start at a random number, so that no number from before a restart is used again: see
-	 * PROTOCOL.md. */
+	/* Start the write and read counters at random values, so that numbers from before a restart are
+	 * not reused: see PROTOCOL.md. */
 	r->next_serial = random_u64();
-	r->next_read_request = random_u64() >> 1; /* compared by size, so it must not wrap */
+	/* read request numbers are compared with < and >, so they must not wrap */
+	r->next_read_request = random_u64() >> 1;
 	return r;
 }
 
@@ -110,7 +111,7 @@ void requests_await_write(struct requests *r, struct evhttp_request *http, uint6
 void requests_write_applied(struct requests *r, uint64_t serial, uint64_t index)
 {
 	struct request *q;
-	/* Entries are applied nearly in the order of arrival, so this search is short. */
+	/* Writes are applied nearly in their order of arrival, so this linear search ends early. */
 	TAILQ_FOREACH(q, &r->writes, link)
 	{
 		if (q->serial != serial)
@@ -148,8 +149,9 @@ void requests_term_applied(struct requests *r, uint64_t term)
 
 /* ---- reads */
 
-/* A read index request may be lost when the leader changes. Then another is sent after some ticks,
- * and its response also confirms the earlier reads. */
+/* Sends a read index request. A request may be lost when the leader changes, so this function is
+ * called again if no response arrives within some ticks. The response to the new request also
+ * confirms the reads that waited for the lost one. */
 static void request_read_index(struct requests *r)
 {
 	struct buffer context = { 0 };
@@ -177,8 +179,8 @@ void requests_read_confirmed(struct requests *r, struct view context, uint64_t i
 	uint64_t number = take_u64(&reader);
 	struct request *q;
 	bool more = false;
-	/* No read request with this number was sent yet, so the response is from before a restart and
-	 * its index is stale. */
+	/* Ignore a response to a read request that this process has not sent yet. It answers a request
+	 * from before a restart, so its read index is stale. */
 	if (number > r->last_read_request)
 		return;
 	TAILQ_FOREACH(q, &r->reads, link)

@@ -1,5 +1,5 @@
-/* The applied state: members, remembered request ids, keys; and all of it as a snapshot. It is in
- * the node's file. */
+/* The applied state (members, remembered request ids and keys), and snapshots of that state.
+ * kv-c stores the state in the node's SQLite file. */
 #include "store_impl.h"
 
 #include <stdlib.h>
@@ -37,9 +37,9 @@ uint64_t state_count(const struct store *s) { return s->keys; }
 struct dump {
 	struct store *reader;
 	struct buffer data;
-	uint32_t crc; /* of the first `summed` bytes of data */
+	uint32_t crc; /* checksum of the first `summed` bytes of `data` */
 	size_t summed;
-	uint64_t left; /* keys that are not read yet */
+	uint64_t left; /* number of keys not yet read into the snapshot */
 };
 
 static void dump_request(struct buffer *out, sqlite3_stmt *st)
@@ -73,7 +73,8 @@ static void add_to_crc(struct dump *d)
 	d->summed = d->data.len;
 }
 
-/* The members and the request ids are few enough to be read at once. */
+/* Starts dumping the state for a snapshot. The members and the request ids are few, so they are
+ * read at once, not in steps. */
 struct dump *dump_new(struct store *s)
 {
 	struct store *reader = store_open_reader(s);
@@ -104,7 +105,8 @@ enum dump_result dump_step(struct dump *d, size_t bytes)
 	if (d->left > 0 && d->data.len - start >= bytes)
 		return DUMP_MORE;
 	if (d->left > 0 || store_row(d->reader, READ_PAIRS)) {
-		store_contradiction(d->reader, "the database's key count is not the expected one");
+		store_contradiction(d->reader,
+			"the number of keys in the database differs from the recorded key count");
 		return DUMP_FAILED;
 	}
 	snapshot_end(&d->data, d->crc);
@@ -172,8 +174,8 @@ bool state_seen_before(struct store *s, struct view request_id, uint64_t index, 
 {
 	if (s->failed || request_id.len == 0)
 		return false;
-	/* Expire old request ids here too, not only at the end of the transaction: the result must not
-	 * depend on how the entries are divided into transactions. */
+	/* Expire old request ids before each lookup. If they expired only at the end of a transaction,
+	 * the lookup's result would depend on how the entries are divided into transactions. */
 	if (index > REQUEST_ID_WINDOW) {
 		store_bind_number(s, FORGET, 1, index - REQUEST_ID_WINDOW);
 		store_run(s, FORGET);

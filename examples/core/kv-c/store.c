@@ -1,8 +1,9 @@
 /* Persistent storage: the log, Raft's hard state, and the applied state.
  *
- * The log and the applied state share a file, so one COMMIT, one fsync, makes a whole Ready
- * durable: the entries, the hard state, and the applied changes. The key-value tables are therefore
- * always exactly at `applied`. They serve as the snapshot, so the file has no separate copy. */
+ * The log and the applied state share one SQLite file. A single COMMIT with one fsync therefore
+ * makes a whole Ready durable: its entries, hard state and applied changes. The key-value tables
+ * always match the stored applied index exactly. They serve as the snapshot, so the file holds no
+ * separate snapshot. */
 #include "store_impl.h"
 
 #include <errno.h>
@@ -14,7 +15,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The CRC of the state row, over its current or its new column values. */
+/* Builds the SQL text `crc = crc32(...)` for the single row of the `state` table. Each argument is
+ * an SQL fragment: column names for values that stay unchanged, or expressions for the new
+ * values. */
 #define STATE_CRC(hard_state, applied, compacted, conf_state)               \
 	"crc = crc32(node_id, cluster_id, joined, " hard_state ", " applied ", " \
 		compacted ", " conf_state ")"
@@ -66,8 +69,8 @@ static const char *const SQL[STATEMENTS] = {
 	[UPDATE] = "UPDATE kv SET value = ?2, crc = crc32(?1, ?2) WHERE key = ?1",
 	[INSERT] = "INSERT INTO kv VALUES(?1, ?2, crc32(?1, ?2))",
 	[DELETE] = "DELETE FROM kv WHERE key = ?1",
-	/* Whether the database has the term, the vote and the last entry that were recorded at the last
-	 * sync, in the sync mark. */
+	/* Checks that the database still has the term, vote and last entry recorded in the sync mark (a
+	 * separate file written after each sync). */
 	[CHECK_MARK] = "SELECT 1 FROM state WHERE (term > ?1 OR term = ?1 AND ?2 IN (0, vote))"
 		"  AND (compacted_index >= ?3 OR EXISTS(SELECT 1 FROM log WHERE idx = ?3 AND term = ?4))",
 	[SEEN] = "SELECT idx FROM request WHERE id = ?1",
@@ -152,7 +155,8 @@ void store_run(struct store *s, enum statement which)
 
 /* ---- opening */
 
-/* Runs SQL whose first column, if it has rows, must be `expect` (NULL: anything). */
+/* Runs an SQL statement. If it returns rows, the first column must equal `expect`, unless `expect`
+ * is NULL. */
 static bool pragma(struct store *s, const char *sql, const char *expect)
 {
 	sqlite3_stmt *st = NULL;
@@ -239,8 +243,8 @@ static enum store_open_result open_failed(struct store *s, char *why, size_t why
 	return code == SQLITE_BUSY || code == SQLITE_LOCKED ? STORE_REFUSED : STORE_BROKEN;
 }
 
-/* Creates the directory if it does not exist. Its name is in the parent directory, which must be
- * synced so that a power loss cannot remove it. */
+/* Creates the directory if it does not exist. Also syncs the parent directory, so that a power loss
+ * cannot undo the creation. */
 static bool make_directory(const char *dir)
 {
 	bool is_new = mkdir(dir, 0777) == 0;
@@ -259,7 +263,9 @@ static bool make_directory(const char *dir)
 		close(fd);
 	free(parent);
 	errno = error;
-	/* If the directory already existed, this process may lack permission to read its parent. */
+	/* A new directory survives a power loss only if its parent is synced. So a failed sync is an
+	 * error if this call created the data directory. For an existing directory the failure is
+	 * tolerated, because this process may lack permission to read the parent. */
 	return synced || !is_new;
 }
 
@@ -313,7 +319,8 @@ enum store_open_result store_open(struct store **out, const char *dir,
 	}
 	struct store *s = xmalloc(sizeof *s);
 	s->path = file_in(dir, "kv.sqlite");
-	/* Lock the directory, because SQLite would let two processes write in turns. */
+	/* Lock the data directory, because SQLite alone would let two processes write to the database
+	 * alternately. */
 	char *mark = file_in(dir, "lock");
 	enum store_open_result locked = mark_open(&s->mark, mark, why, why_size);
 	free(mark);
@@ -337,7 +344,8 @@ enum store_open_result store_open(struct store **out, const char *dir,
 			return STORE_REFUSED;
 		}
 	}
-	/* The CRC constraints are only for the integrity check above. New rows have a correct CRC. */
+	/* Turn off the CRC constraints: only the integrity check at startup needs them. New rows are
+	 * written with a correct CRC. */
 	if (!pragma(s, "PRAGMA ignore_check_constraints = ON", NULL))
 		return open_failed(s, why, why_size);
 	if (!prepare(s, BEGIN, STATEMENTS))
@@ -528,8 +536,9 @@ void store_compact(struct store *s, uint64_t index, uint64_t term)
 	}
 }
 
-/* After a failed fsync it is unknown what is on the disk, and a damaged file stays damaged: these
- * end the process. A full disk, a quota or a read-only file system may be temporary. */
+/* Returns whether an SQLite error may be temporary, such as a full disk, an exceeded quota or a
+ * read-only file system. A damaged file is fatal. So is a failed fsync, which leaves the disk
+ * contents unknown. */
 static bool is_temporary(int code)
 {
 	switch (code & 0xff) {
@@ -556,8 +565,8 @@ enum store_commit_result store_commit(struct store *s)
 	}
 	s->keys = s->committed_keys;
 	s->mark = s->committed_mark;
-	/* SQLite rolls back by itself after some failures, but not after all. The first error is
-	 * kept. */
+	/* Roll back explicitly if needed, because SQLite does so automatically only after some
+	 * failures. `code` keeps the original error. */
 	int code = s->failed_code;
 	if (!sqlite3_get_autocommit(s->db)) {
 		sqlite3_step(s->statements[ROLLBACK]);

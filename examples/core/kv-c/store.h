@@ -10,8 +10,8 @@ struct store;
 
 enum store_open_result { STORE_OPENED, STORE_REFUSED, STORE_BROKEN };
 
-/* The node and cluster that own a database. They are written into a new file; an existing file must
- * match, except in `joined`. */
+/* The node and cluster that own a database. store_open writes these values into a new database. It
+ * refuses an existing database whose `node_id` or `cluster_id` differs. */
 struct store_identity {
 	uint64_t node_id;
 	const char *cluster_id;
@@ -29,14 +29,15 @@ struct stored_state {
 	uint64_t term, vote, commit;              /* Raft's hard state */
 	uint64_t applied;                         /* the last entry applied to the key-value state */
 	uint64_t compacted_index, compacted_term; /* the entry just before the first one in the log */
-	struct view conf_state; /* the membership at `applied`, encoded; lives until the next call */
+	/* the encoded membership at `applied`; valid until the next store_read_state call */
+	struct view conf_state;
 	bool joined;
 };
 typedef bool (
 	*store_entry_fn)(void *arg, uint64_t index, uint64_t term, uint32_t type, struct view data);
 typedef void (*store_member_fn)(void *arg, const struct member *m);
 
-/* The state_ functions are in state.c. */
+/* The functions whose names start with `state_` are defined in state.c. */
 
 /* The next three functions return false when the file cannot be read or is inconsistent;
  * store_error() has the reason. */
@@ -53,17 +54,18 @@ uint64_t state_count(const struct store *s);
  * steps, and does not include changes made between the steps. */
 struct dump;
 enum dump_result { DUMP_MORE, DUMP_DONE, DUMP_FAILED };
-struct dump *dump_new(struct store *s);                   /* NULL: store_error() says why */
-enum dump_result dump_step(struct dump *d, size_t bytes); /* reads about `bytes` bytes */
+/* returns NULL on failure; store_error() has the reason */
+struct dump *dump_new(struct store *s);
+enum dump_result dump_step(struct dump *d, size_t bytes); /* adds about `bytes` bytes to the dump */
 struct view dump_data(const struct dump *d);
 const char *dump_error(const struct dump *d);
 void dump_free(struct dump *d);
 
 /* ---- changing it
  *
- * Everything between store_begin and store_commit is one transaction. An operation that fails turns
- * the rest into no-ops, and the commit rolls all of it back: callers check only the commit. Without
- * `sync`, a power loss may undo the transaction. */
+ * Everything between store_begin and store_commit is one transaction. After an operation fails,
+ * later operations do nothing and store_commit rolls the transaction back. Callers therefore check
+ * only the result of store_commit. If `sync` is false, a power loss may undo the transaction. */
 void store_begin(struct store *s, bool sync);
 void store_append(struct store *s, uint64_t index, uint64_t term, uint32_t type, struct view data);
 void store_truncate(struct store *s, uint64_t from_index); /* deletes the log from this index on */
@@ -73,19 +75,18 @@ void store_set_conf_state(struct store *s, struct view conf_state);
 void state_set_member(struct store *s, const struct member *m);
 void state_put(struct store *s, struct view key, struct view value);
 void state_delete(struct store *s, struct view key);
-/* Returns true, and the earlier index, if this request id was applied within the window before
- * `index`. Otherwise records the id at `index`. */
+/* Returns true if this request id was applied in the REQUEST_ID_WINDOW entries before `index`, and
+ * sets `*seen_at` to the index at which it was applied. Otherwise records the id at `index`. */
 bool state_seen_before(struct store *s, struct view request_id, uint64_t index, uint64_t *seen_at);
-void state_restore(struct store *s,
-	struct view snapshot_data); /* replaces members, request ids and keys; checked data */
+/* Replaces the members, request ids and keys. The data must already be validated. */
+void state_restore(struct store *s, struct view snapshot_data);
 void store_compact(struct store *s, uint64_t index,
 	uint64_t term); /* deletes the log up to and including index */
 
 enum store_commit_result {
 	STORE_COMMITTED,
-	STORE_ROLLED_BACK, /* nothing was changed; trying again later may work (a full disk, a disk gone
-						  read-only) */
-	STORE_UNUSABLE,    /* what is on disk is not known any more, or is damaged: stop */
+	STORE_ROLLED_BACK, /* nothing changed; a retry may work, for example if the disk was full */
+	STORE_UNUSABLE,    /* the disk contents are unknown or damaged: the node must stop */
 };
 enum store_commit_result store_commit(struct store *s);
 

@@ -38,36 +38,40 @@ enum statement {
 	STATEMENTS
 };
 
-/* The sync mark: what the last sync made durable, in a file beside the database. It is written
- * after the sync and not synced itself: after a power loss it may be older than the database, but
- * not newer. The file is locked while the directory is in use. */
+/* The sync mark: a file beside the database that records the term, vote and last entry as of the
+ * last database sync. The mark is written after that sync and is not synced itself. After a power
+ * loss it may therefore be older than the database, but never newer. The file is locked while the
+ * data directory is in use. */
 struct mark {
-	int file; /* -1: none */
+	int file; /* file descriptor, or -1 if not open */
 	uint64_t term, vote;
-	uint64_t last_index, last_term; /* of the last log entry; 0: unknown */
+	uint64_t last_index, last_term; /* index and term of the last log entry; 0 if unknown */
 };
 
 struct store {
 	sqlite3 *db;
 	char *path;
-	struct mark mark; /* with what the current transaction changes */
+	/* The term, vote and last entry that the database will hold once the current transaction
+	 * commits. They are written to the mark file after the next database sync. */
+	struct mark mark;
 	struct mark committed_mark;
 	sqlite3_stmt *statements[STATEMENTS];
 	bool failed;     /* something in the current transaction failed */
-	int failed_code; /* and with this extended result code */
-	bool relaxed;    /* its commit does not sync */
-	uint64_t keys;   /* in the table */
+	int failed_code; /* SQLite's extended result code for the failure */
+	bool relaxed;    /* the current transaction commits without a sync */
+	uint64_t keys;   /* number of keys in the key-value table */
 	uint64_t committed_keys;
 	uint64_t errors;
 	char error[256];
-	struct buffer conf_state; /* backs stored_state.conf_state */
+	struct buffer conf_state; /* owns the bytes that stored_state.conf_state points to */
 };
 
 /* Records that the database is inconsistent. store_commit then rolls back. */
 void store_contradiction(struct store *s,
-	const char *what); /* the content of the file is inconsistent */
+	const char *what); /* `what` describes the inconsistency */
 
-/* Clears earlier failures outside a transaction. Inside one, a failure is kept until the commit. */
+/* Clears the store's failure flag. Does nothing while a transaction is open, so that the commit
+ * still sees any failure inside the transaction. */
 void store_fresh(struct store *s);
 
 void store_bind_number(struct store *s, enum statement which, int at, uint64_t value);
@@ -75,22 +79,26 @@ void store_bind_bytes(struct store *s, enum statement which, int at, struct view
 struct view store_column_bytes(sqlite3_stmt *st, int at);
 uint64_t store_column_number(sqlite3_stmt *st, int at);
 
-bool store_row(struct store *s, enum statement which); /* one step: true when there is a row */
+/* steps the statement once; true if it returned a row */
+bool store_row(struct store *s, enum statement which);
 void store_finish(struct store *s, enum statement which);
 void store_run(struct store *s, enum statement which); /* for statements that return no rows */
 
-/* A second connection, which sees the file as it is now until it is closed. NULL on failure; `s`
- * has the error. */
+/* Opens a second, read-only connection, which sees the database as of this call until it is closed.
+ * On failure, returns NULL and records the error in `s`. */
 struct store *store_open_reader(struct store *s);
 
 /* ---- integrity.c */
 
-bool integrity_add_crc32(struct store *s); /* crc32() in SQL */
-/* Locks the directory and reads its sync mark. */
+bool integrity_add_crc32(struct store *s); /* registers the SQL function crc32() */
+/* Locks the data directory and reads its sync mark (the record of the last database sync). */
 enum store_open_result mark_open(struct mark *m, const char *path, char *why, size_t why_size);
-/* Writes the sync mark; call it after a sync. A failure is harmless: an older mark is valid too. */
+/* Writes the sync mark. Call this function after each database sync. If the write fails, the mark
+ * stays older than the database, which is harmless. */
 bool mark_write(const struct mark *m);
-/* Call this before a part of the log is replaced: the sync mark must not name a deleted entry. */
+/* Call this function before overwriting log entries. The sync mark (see struct mark) names the last
+ * entry that was synced to the database. Overwriting may delete that entry, and the mark must never
+ * name a deleted entry. So this function clears the entry from the mark and syncs the mark file. */
 bool mark_forget_log(struct mark *m);
 
 #endif

@@ -12,8 +12,10 @@
 
 #include "node.h"
 
-#define SILENT_TICKS 20 /* without a frame; one is sent with each tick */
-#define PAUSE_TICKS 5   /* before a broken stream is opened again */
+/* A stream counts as broken after this many ticks without a frame. The sender sends a frame on
+ * every tick. */
+#define SILENT_TICKS 20
+#define PAUSE_TICKS 5   /* ticks to wait before reopening a broken stream */
 #define NO_TIMEOUT_S (365 * 24 * 3600)
 
 /* ---- the sending end */
@@ -43,7 +45,8 @@ struct stream_writer *stream_writer_new(struct evhttp_request *http, stream_brok
 	/* Disable Nagle's algorithm, which would delay small messages. */
 	setsockopt(bufferevent_getfd(evhttp_connection_get_bufferevent(connection)), IPPROTO_TCP,
 		TCP_NODELAY, &yes, sizeof yes);
-	evhttp_connection_set_timeout(connection, NO_TIMEOUT_S); /* the other end sends nothing */
+	/* disable the timeout, because the receiver of a stream never sends anything */
+	evhttp_connection_set_timeout(connection, NO_TIMEOUT_S);
 	evhttp_connection_set_closecb(connection, on_closed, s);
 	evhttp_add_header(evhttp_request_get_output_headers(http), "Content-Type",
 		"application/octet-stream");
@@ -58,10 +61,11 @@ void stream_writer_free(struct stream_writer *s)
 		return;
 	connection = evhttp_request_get_connection(s->http);
 	if (!connection) {
-		evhttp_send_reply_end(s->http); /* the connection is closed: this frees the request */
+		/* the connection is already closed; this call frees the request */
+		evhttp_send_reply_end(s->http);
 	} else if (!s->broken) {
 		evhttp_connection_set_closecb(connection, NULL, NULL);
-		evhttp_connection_free(connection); /* and the request */
+		evhttp_connection_free(connection); /* also frees the request */
 	}
 	free(s);
 }
@@ -85,10 +89,10 @@ struct stream_reader {
 	uint64_t from;
 	char *url;
 	struct evhttp_connection *connection;
-	struct evhttp_request *request; /* NULL: none is under way */
+	struct evhttp_request *request; /* NULL if no request is in flight */
 	struct evbuffer *received;      /* the last frame may be incomplete */
 	unsigned pause;                 /* ticks until the stream is opened again */
-	bool forbidden;                 /* the last response was 403 */
+	bool forbidden;                 /* the peer answered the last stream request with 403 */
 };
 
 static void close_stream(struct stream_reader *s)
@@ -119,8 +123,9 @@ static size_t whole_frames(const struct stream_reader *s, bool *too_long)
 	return end;
 }
 
-/* Logs once that a peer refused the stream with 403. A refused POST would log the reason too, but
- * this node may never send one. */
+/* Logs the reason when a peer starts refusing this node's stream requests with status 403. Refused
+ * POST requests log the same reason, but that is not enough, because this node may never send a
+ * POST to that peer. */
 static void note_forbidden(struct stream_reader *s, struct evhttp_request *answer)
 {
 	bool forbidden = evhttp_request_get_response_code(answer) == 403;
@@ -167,7 +172,7 @@ static void open_stream(struct stream_reader *s)
 	evhttp_request_set_chunked_cb(s->request, on_chunk);
 	peers_add_headers(s->kv, s->request, s->from, s->url);
 	if (evhttp_make_request(s->connection, s->request, EVHTTP_REQ_GET, "/stream") != 0) {
-		s->request = NULL; /* it is freed already */
+		s->request = NULL; /* libevent has already freed the request */
 		s->pause = PAUSE_TICKS;
 	}
 }
@@ -190,7 +195,8 @@ struct stream_reader *stream_reader_new(struct kv *kv, uint64_t from, const char
 		return NULL;
 	}
 	evhttp_connection_set_timeout_tv(s->connection, &timeout);
-	evhttp_connection_set_max_body_size(s->connection, -1); /* the response is endless */
+	/* no size limit, because the stream's response never ends */
+	evhttp_connection_set_max_body_size(s->connection, -1);
 	open_stream(s);
 	return s;
 }
@@ -200,7 +206,7 @@ void stream_reader_free(struct stream_reader *s)
 	if (!s)
 		return;
 	if (s->connection)
-		evhttp_connection_free(s->connection); /* and the request */
+		evhttp_connection_free(s->connection); /* also frees the request */
 	if (s->received)
 		evbuffer_free(s->received);
 	free(s->url);
@@ -209,7 +215,8 @@ void stream_reader_free(struct stream_reader *s)
 
 void stream_reader_tick(struct stream_reader *s)
 {
-	/* libevent buffers a chunk until it is complete. */
+	/* libevent keeps an HTTP chunk in the socket's input buffer until the chunk is complete. To
+	 * limit the size of a chunk, close the stream if that buffer grows too large. */
 	struct bufferevent *socket = evhttp_connection_get_bufferevent(s->connection);
 	size_t unread = evbuffer_get_length(bufferevent_get_input(socket));
 	if (s->request && unread > s->kv->options.max_peer_body + 64)

@@ -1,6 +1,6 @@
-// A replicated map: three members of a group, in one process. Each has a thread of its own with its
-// driver loop, and a message is a call to the receiver. Writes go through the leader. Linearizable
-// reads work at any member.
+// A replicated map: three members of a group, in one process. Each member runs its driver loop in
+// its own thread, and sends a message by calling the receiving member directly. Writes go through
+// the leader. Linearizable reads work at any member.
 #include <raftcore.hpp>
 
 #include <array>
@@ -33,7 +33,7 @@ public:
     // ANCHOR_END: member
 
     // ANCHOR: put
-    /// Returns whether the write was applied. It works only on the leader.
+    /// Writes a key and returns whether the write was applied. Succeeds only on the leader.
     bool put(const std::string &key, const std::string &value)
     {
         std::unique_lock lock(mutex_);
@@ -41,7 +41,8 @@ public:
         if (!taken || taken->outcome != RAFTCORE_OUTCOME_APPENDED) return false;
         const auto is_applied = [&] { return applied_index_ >= taken->first; };
         if (!changed_.wait_for(lock, 2s, is_applied)) return false;
-        // A different term means that another leader has overwritten this index.
+        // The write succeeded only if the applied entry has the term of the proposal. A different
+        // term means that another leader has overwritten the proposed entry.
         return terms_[taken->first] == taken->term;
     }
     // ANCHOR_END: put
@@ -62,7 +63,8 @@ private:
     // ANCHOR: application
     void send(const raftcore::message &m) override
     {
-        // Errors of the receiver are ignored: a network would not report them either.
+        // Ignore any error from the receiving member, because a real network would not report it to
+        // the sender.
         group_[m.to - 1]->node_.step(m.encoded).ignore();
     }
     raftcore::result<> apply(const raftcore::entry &entry) override
@@ -84,7 +86,7 @@ private:
     }
     raftcore::result<> restore(const raftcore::snapshot &) override
     {
-        // No log is compacted here, so no member needs a snapshot.
+        // This example never compacts the log, so no member needs a snapshot.
         return raftcore::error(RAFTCORE_ERR_STORAGE, "unexpected snapshot");
     }
     // ANCHOR_END: application
@@ -110,7 +112,7 @@ int main()
     for (uint64_t id = 1; id <= 3; ++id) group[id - 1] = std::make_unique<member>(id, group);
     for (auto &one : group) one->start();
 
-    // Retries while there is no leader, and after a change of leader.
+    // Retries an operation that fails because there is no leader or the leader changed.
     const auto eventually = [](auto attempt) {
         auto got = attempt();
         for (int n = 0; n < 500 && !got; ++n, got = attempt()) std::this_thread::sleep_for(10ms);

@@ -22,8 +22,8 @@ func replyText(w http.ResponseWriter, status int, format string, args ...any) {
 	fmt.Fprintf(w, format+"\n", args...)
 }
 
-// replyNotNow responds with 503, with the leader if it is known, and with the outcome if the
-// request was a write or a membership change.
+// replyNotNow responds with 503. The response names the leader if it is known. For a write or a
+// membership change it also states the outcome, "refused" or "unknown".
 func (n *node) replyNotNow(w http.ResponseWriter, outcome, why string) {
 	leader := raft.None
 	n.now(func() { leader = n.leader })
@@ -102,7 +102,7 @@ func (n *node) refusedByDisk() *refusal {
 	return nil
 }
 
-// refusedForNow returns the reason why the node cannot accept writes now, or nil.
+// refusedForNow returns the reason why the node cannot accept a client request now, or nil.
 func (n *node) refusedForNow() *refusal {
 	switch {
 	case n.stalled != "":
@@ -115,8 +115,8 @@ func (n *node) refusedForNow() *refusal {
 	return nil
 }
 
-// ask starts a request in the node's goroutine, unless it must be refused now, and waits for its
-// result.
+// ask calls start in the node's goroutine and waits for the result of the client request. If the
+// node cannot accept requests at the moment, ask returns a refusal without calling start.
 func (n *node) ask(start func(q *request) *refusal) answer {
 	q := n.requests.newRequest()
 	n.do(func() {
@@ -133,8 +133,10 @@ func (n *node) ask(start func(q *request) *refusal) answer {
 		return a
 	case <-n.stopped:
 	}
+	// The node answers its pending requests before it stops. So an answer may be waiting even
+	// though the select above chose n.stopped.
 	select {
-	case a := <-q.done: // the node answers all requests before it stops
+	case a := <-q.done:
 		return a
 	default:
 		return answer{refused: refuse(503, stopping), outcome: "refused"}
@@ -201,8 +203,8 @@ func (n *node) onRead(w http.ResponseWriter, r *http.Request, key string) {
 	replyValue(w, a.value, a.isFound)
 }
 
-// onKey handles a request for a key. `DELETE /ID` removes a member, so only the long form of the
-// path, /_/kv/KEY, deletes a key.
+// onKey handles a request for a key. isLong is true for the long form of the path, /_/kv/KEY. Only
+// the long form can delete a key, because DELETE on the short form (`DELETE /ID`) removes a member.
 func (n *node) onKey(w http.ResponseWriter, r *http.Request, key string, isLong bool) {
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
 	for parameter := range r.URL.Query() {

@@ -1,5 +1,5 @@
-// Encodes log entries, membership changes and snapshots, as in PROTOCOL.md. Any bytes decode to a
-// value or an error.
+// Encodes log entries, membership changes and snapshots, as in PROTOCOL.md. The decoders accept
+// arbitrary bytes and return either a value or an error.
 
 package main
 
@@ -28,7 +28,7 @@ const (
 type write struct {
 	operation      byte
 	origin, serial uint64
-	request        string // empty when the client gave none
+	request        string // the request id, or empty if the client sent none
 	key            string
 	value          []byte
 }
@@ -59,7 +59,7 @@ func decodeWrite(data []byte) (*write, error) {
 
 // change is the data that this service attaches to a membership change as its context.
 type change struct {
-	origin, serial uint64 // 0: a bootstrap entry
+	origin, serial uint64 // 0 in the entries that bootstrap the cluster
 	url            string
 }
 
@@ -83,8 +83,9 @@ func decodeChange(data []byte) *change {
 
 var magic = []byte("RKV1")
 
-// The fixed overhead of a snapshot in bytes: the magic, the counts and the checksum, and the
-// numeric fields of each member, request id and key.
+// The sizes in bytes of the fixed-length parts of a snapshot. snapshotOverhead covers the magic,
+// the counts and the checksum. The other constants cover the numeric fields of one member, one
+// request id and one key-value pair.
 const (
 	snapshotOverhead = 4 + 4 + 4 + 8 + 4
 	memberOverhead   = 8 + 1 + 2
@@ -92,7 +93,8 @@ const (
 	pairOverhead     = 2 + 4
 )
 
-// beginSnapshot allocates the whole size, so that a large snapshot is not copied while it grows.
+// beginSnapshot returns a snapshot buffer with its full capacity allocated, so that a large
+// snapshot is not copied while it grows.
 func beginSnapshot(size int) []byte { return append(make([]byte, 0, size), magic...) }
 
 func putU32(b []byte, count int) []byte { return binary.BigEndian.AppendUint32(b, uint32(count)) }
@@ -123,7 +125,8 @@ func endSnapshot(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
 }
 
-// readSnapshot checks a snapshot and returns a reader positioned at the first count.
+// readSnapshot verifies a snapshot's magic bytes and checksum, and returns a reader for the data
+// between them.
 func readSnapshot(data []byte) (*reader, error) {
 	if len(data) < len(magic)+4 || !bytes.HasPrefix(data, magic) {
 		return nil, errForm
@@ -152,7 +155,7 @@ func (r *reader) takePair() (key string, value []byte) {
 
 // ---- bytes
 
-// reader decodes bytes. If there are too few it sets failed.
+// reader decodes values from a byte slice. Reading past the end sets the field failed.
 type reader struct {
 	data   []byte
 	failed bool

@@ -33,7 +33,8 @@ func hasSecret(secret string, r *http.Request) bool {
 		subtle.ConstantTimeCompare([]byte(r.Header.Get("Raft-Secret")), []byte(secret)) == 1
 }
 
-// admitMember must be called in the node's goroutine.
+// admitMember refuses a sender that was removed or is known at another URL, and sets s.isMember. It
+// must be called in the node's goroutine.
 func (n *node) admitMember(s *sender) *refusal {
 	m, known := n.state.members[s.id]
 	s.isMember = known && !m.isRemoved
@@ -71,8 +72,9 @@ func (n *node) admit(r *http.Request) (s sender, refused *refusal) {
 	return s, refused
 }
 
-// A node that was down does not know the newest members, and one of them may be the leader. So a
-// non-member may send the messages of leaders and candidates.
+// isFromLeaderOrCandidate reports whether leaders or candidates send this message type. Such
+// messages are accepted even from unknown nodes: after downtime this node may not know the newest
+// members, and one of them may be the leader.
 func isFromLeaderOrCandidate(kind raftpb.MessageType) bool {
 	switch kind {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap, raftpb.MsgVote, raftpb.MsgPreVote:
@@ -87,7 +89,8 @@ func comesFromNode(kind raftpb.MessageType) bool {
 	return exists && !raft.IsLocalMsg(kind)
 }
 
-// A snapshot that cannot be restored must be refused before it is in a Ready.
+// snapshotIsWhole reports whether the snapshot in m can be restored. An invalid snapshot must be
+// refused before it reaches a Ready.
 func snapshotIsWhole(m *raftpb.Message) bool {
 	return newState().restore(0, m.GetSnapshot().GetData()) == nil
 }
@@ -107,7 +110,8 @@ func admitMessage(s sender, frame []byte, number int) (*raftpb.Message, *refusal
 	return m, nil
 }
 
-// decodeFrames decodes and checks all messages before the library gets the first one.
+// decodeFrames decodes and checks all messages of a body before any of them is passed to the
+// library.
 func decodeFrames(s sender, body []byte) (messages []*raftpb.Message, refused *refusal) {
 	frames := &reader{data: body}
 	for number := 1; len(frames.data) > 0; number++ {
@@ -116,7 +120,7 @@ func decodeFrames(s sender, body []byte) (messages []*raftpb.Message, refused *r
 			return nil, refuse(400, "the body ends within frame %d", number)
 		}
 		if len(frame) == 0 {
-			continue // It only shows that the stream is alive.
+			continue // An empty frame is only a keep-alive.
 		}
 		m, refused := admitMessage(s, frame, number)
 		if refused != nil {
@@ -127,13 +131,14 @@ func decodeFrames(s sender, body []byte) (messages []*raftpb.Message, refused *r
 	return messages, nil
 }
 
-// stepAll must be called in the node's goroutine.
+// stepAll passes a sender's messages to the Raft node. It must be called in the node's goroutine.
 func (n *node) stepAll(s sender, messages []*raftpb.Message) (refused *refusal) {
 	if !s.isMember {
 		n.peers.learn(s.id, s.url)
 	}
 	for _, err := range n.raw.StepMany(messages) {
-		// A proposal that is dropped because there is no leader is not an error.
+		// Report only invalid messages to the sender. Ignore other errors, such as a proposal that
+		// is dropped because there is no leader.
 		if _, isRefused := err.(*raft.RefusedError); isRefused {
 			refused = refuse(400, "a message is refused: %v", err)
 		}

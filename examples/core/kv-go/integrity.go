@@ -1,7 +1,8 @@
 // Detects corrupted data on the disk. Each record of etcd's log has a checksum over itself and all
-// earlier records, so damage in the middle is detected. The last record may be torn by a power loss
-// or a failed write, and is then truncated. A damaged record can look the same, so a separate file,
-// the sync mark, records what the log must contain.
+// earlier records, so damage in the middle is detected. A power loss or a failed write may leave
+// the last record incomplete, and such a record is truncated. But a record that was synced and
+// later damaged can look the same, and must not be truncated. To distinguish the two cases, a
+// separate file (the sync mark) records what the log must contain.
 
 package main
 
@@ -23,13 +24,13 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// mark is the sync mark: what the last sync made durable, in a file of its own. It is written after
-// the sync and is not synced itself: after a power loss it may be older than the log, but not
-// newer. Its file is locked while the process runs.
+// mark is the sync mark: a separate file that records the term, vote and last entry as of the last
+// log sync. The mark is written after that sync and is not synced itself. After a power loss it may
+// therefore be older than the log, but never newer. The file is locked while the process runs.
 type mark struct {
 	file                *fileutil.LockedFile
 	term, vote          uint64
-	lastIndex, lastTerm uint64 // of the last log entry; 0: unknown
+	lastIndex, lastTerm uint64 // index and term of the last log entry; 0 if unknown
 }
 
 const markBytes = 4*8 + 4
@@ -64,8 +65,9 @@ func (m *mark) write() error {
 	return err
 }
 
-// prepare must be called before a Ready is saved. If the Ready replaces a part of the log, the sync
-// mark must not name a deleted entry.
+// prepare must be called before a Ready is saved. The sync mark records the last synced log entry,
+// and must never refer to a deleted entry. So if the Ready overwrites entries or has a snapshot,
+// prepare clears the entry's index and term in the mark.
 func (m *mark) prepare(rd *raft.Ready) error {
 	isReplaced := !raft.IsEmptySnap(rd.Snapshot) ||
 		len(rd.Entries) > 0 && rd.Entries[0].GetIndex() <= m.lastIndex
@@ -79,8 +81,8 @@ func (m *mark) prepare(rd *raft.Ready) error {
 	return m.file.Sync()
 }
 
-// set records in the sync mark that a Ready was synced. An error is ignored: an older mark is valid
-// too.
+// set updates the sync mark (the record of the last sync) after a Ready was synced. A write error
+// is ignored, because an outdated mark is still valid.
 func (m *mark) set(rd *raft.Ready) {
 	before := *m
 	if s := rd.Snapshot; !raft.IsEmptySnap(s) {
@@ -97,8 +99,9 @@ func (m *mark) set(rd *raft.Ready) {
 	}
 }
 
-// isKeptBy reports whether a log, read from a snapshot on, contains the state that the mark
-// records.
+// isKeptBy reports whether no synced data was lost. The mark m records the term, vote and last
+// entry as of the last log sync. The stored hard state and log must still cover them. The entries
+// in `log` follow the snapshot `from`.
 func (m *mark) isKeptBy(hard *raftpb.HardState, from *walpb.Snapshot, log []*raftpb.Entry) bool {
 	hasVote := hard.GetTerm() > m.term ||
 		hard.GetTerm() == m.term && (m.vote == raft.None || m.vote == hard.GetVote())
@@ -120,10 +123,12 @@ func (s *store) repair() error {
 	return nil
 }
 
-// reopen reopens the log after a Ready could not be saved. It removes the partly written Ready, and
-// checks that the log still has everything in the memory storage. It fails while the disk is full.
+// reopen reopens the log after a Ready could not be saved. It removes the partly written Ready from
+// the log. It then checks that the log on disk still contains everything that the memory storage ms
+// holds. It fails while the disk is full.
 func (s *store) reopen(ms *raft.MemoryStorage, failed *raft.Ready) error {
-	// Closing the log flushes its buffered data to the file. cutTail then removes that data.
+	// Close the log before calling cutTail. Closing flushes any buffered part of the failed Ready
+	// to the file, and cutTail must remove that part too.
 	if err := s.closeLog(); err != nil {
 		return err
 	}
@@ -148,15 +153,16 @@ func (s *store) reopen(ms *raft.MemoryStorage, failed *raft.Ready) error {
 	}
 	last, err := ms.LastIndex()
 	if err != nil || end < last || hard.GetTerm() < known.GetTerm() {
-		return errors.Join(err, errors.New("the reopened log has lost entries"))
+		return errors.Join(err, errors.New("the reopened log has lost entries or its term"))
 	}
 	s.isBroken = false
 	return nil
 }
 
-// cutTail truncates the newest log file after the last whole record that does not belong to the
-// failed Ready. Whole records of the Ready are removed too: after a failed sync the kernel may
-// drop the data although it can still be read, and the next sync reports no error.
+// cutTail truncates the newest log file to remove the records of a Ready whose write failed. The
+// file then ends with the last complete record before that Ready. Even records that look complete
+// must be removed: after a failed sync, data may be readable without ever reaching the disk, and
+// the next sync would not report an error.
 func cutTail(logs string, failed *raft.Ready) error {
 	files, err := filepath.Glob(filepath.Join(logs, "*.wal"))
 	if err != nil || len(files) == 0 {
@@ -169,7 +175,7 @@ func cutTail(logs string, failed *raft.Ready) error {
 	defer file.Close()
 	decoder := wal.NewDecoder(fileutil.NewFileReader(file))
 	record := new(walpb.Record)
-	var end int64 // of the last record that stays
+	var end int64 // end offset of the last record to keep
 	for {
 		err := decoder.Decode(record)
 		if err != nil {
@@ -184,7 +190,7 @@ func cutTail(logs string, failed *raft.Ready) error {
 	}
 }
 
-// isPartOf reports whether a record was written for this Ready.
+// isPartOf reports whether a record of the write-ahead log was written while saving the Ready rd.
 func isPartOf(record *walpb.Record, rd *raft.Ready) bool {
 	switch record.GetType() {
 	case wal.EntryType:
@@ -197,8 +203,9 @@ func isPartOf(record *walpb.Record, rd *raft.Ready) bool {
 	case wal.StateType:
 		return proto.Equal(wal.MustUnmarshalState(record.GetData()), rd.HardState)
 	case wal.SnapshotType:
-		// The failed write may be this snapshot record. Without it, a restart uses the previous
-		// snapshot.
+		// The failed write may have been a snapshot record, so let cutTail remove any such record.
+		// cutTail only shortens the file, so a snapshot record stays if a later record stays.
+		// Removing one is safe, because a restart then uses the previous snapshot.
 		return true
 	}
 	return false

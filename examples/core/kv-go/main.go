@@ -3,7 +3,7 @@
 // specifies what it shares with kv-c and kv-python, and ../SERVICES.md describes the files.
 package main
 
-// Start, signals, stop.
+// Start-up, signal handling and shutdown of the process.
 
 import (
 	"cmp"
@@ -25,7 +25,7 @@ import (
 const (
 	exitBroken  = 1 // a fatal error
 	exitUsage   = 2
-	exitRefused = 3 // it may not use this data directory
+	exitRefused = 3 // this node may not use the given data directory
 )
 
 // A connection without requests is closed after this time.

@@ -26,8 +26,8 @@ func isURL(text string) bool {
 // ---- changes of members
 
 // checkChange returns the reason why a membership change is not allowed, or nil. A change without a
-// URL removes the member. This node's membership may be stale: the final decision is made by the
-// leader and when the entry is applied.
+// URL removes the member. This node's membership may be stale, so the result is only preliminary.
+// The leader may still refuse the change, and its effect is decided when its entry is applied.
 func (n *node) checkChange(id uint64, url string) *refusal {
 	m, known := n.state.members[id]
 	for other, at := range n.state.members {
@@ -50,7 +50,8 @@ func (n *node) checkChange(id uint64, url string) *refusal {
 	return nil
 }
 
-// changeOf returns the context and the steps of a change of members, or nil for other entries.
+// changeOf decodes a membership change entry, and returns its context and the change as a
+// ConfChangeV2. For other entries, both results are nil.
 func changeOf(e *raftpb.Entry) ([]byte, *raftpb.ConfChangeV2) {
 	v1, v2 := new(raftpb.ConfChange), new(raftpb.ConfChangeV2)
 	switch {
@@ -71,7 +72,7 @@ func inConfState(c *raftpb.ConfState, id uint64) bool {
 	return isVoter(c, id) || slices.Contains(c.GetLearners(), id)
 }
 
-// followChange updates an entry of the member table from the current membership.
+// followChange updates the member table's row for id to match the current Raft configuration.
 func (n *node) followChange(id uint64, url string) {
 	known, exists := n.state.members[id]
 	switch {
@@ -89,10 +90,10 @@ func (n *node) followChange(id uint64, url string) {
 func (n *node) applyChange(e *raftpb.Entry) {
 	context, change := changeOf(e)
 	if change == nil {
-		return // No node can decode it, so all of them skip it.
+		return // No node can decode this change, so every node skips it.
 	}
-	// The id of a removed member cannot be added again. All nodes decide the same, because they
-	// have the same member table at this entry.
+	// Cancel any step that adds the id of a removed member again. All nodes cancel the same steps,
+	// because they have the same member table at this entry.
 	var ids []uint64
 	for _, step := range change.Changes {
 		ids = append(ids, step.GetNodeId())
@@ -113,11 +114,13 @@ func (n *node) applyChange(e *raftpb.Entry) {
 
 // promotion is the state that a leader needs to promote learners to voters.
 type promotion struct {
-	// A commit index that the leader records every few ticks. A learner that has acknowledged it
-	// has caught up.
-	commit  uint64
-	ticks   int
-	isAsked bool // a promotion was proposed since commit was recorded
+	// The leader's commit index, sampled every few ticks. A learner that has acknowledged this
+	// index counts as caught up.
+	commit uint64
+	ticks  int
+	// Whether a promotion was proposed in the current period of promotionTicks ticks. The leader
+	// proposes at most one in each period.
+	isAsked bool
 }
 
 const promotionTicks = 10
@@ -144,9 +147,9 @@ func (n *node) promoteLearner() {
 	}
 }
 
-// replaceRemovedLeader starts an election after the leader was removed, without waiting for the
-// election timeout: the members forget the leader, so that they may vote, and the first voter
-// campaigns.
+// replaceRemovedLeader starts an election as soon as the leader has been removed, without waiting
+// for the election timeout. Every member calls ForgetLeader, because a member that still follows a
+// leader would not vote. Only the first voter in the member list campaigns.
 func (n *node) replaceRemovedLeader() {
 	if !n.state.members[n.leader].isRemoved || n.leader == n.options.id {
 		return

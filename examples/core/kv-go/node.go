@@ -23,7 +23,8 @@ const (
 )
 
 // node is a member of the cluster: a RawNode, the replicated state, and the waiting requests. One
-// goroutine owns it. Other goroutines run functions in it, with do and now.
+// goroutine owns the node. Other goroutines pass functions to that goroutine through the methods
+// `do` and `now`.
 type node struct {
 	options *options
 	ownURL  string
@@ -38,7 +39,7 @@ type node struct {
 	calls    chan func()
 	stopped  chan struct{}
 	started  time.Time
-	leaving  <-chan time.Time // when to stop after the node was removed, or nil
+	leaving  <-chan time.Time // fires when this removed node should stop; nil unless it was removed
 
 	// The node's state as of the last Ready.
 	term          uint64
@@ -50,22 +51,24 @@ type node struct {
 
 	promotion promotion
 
-	// The Ready that could not be stored yet because the disk is full, whether its messages were
-	// sent, and the error.
+	// ready is a Ready that could not be stored yet because the disk is full. isSent is whether
+	// that Ready's messages were already sent. stalled is the text of the error from storing it.
 	ready         *raft.Ready
 	isSent        bool
 	stalled       string
 	storageErrors int
-	storageError  *string // the last one
+	storageError  *string // the most recent storage error
 
 	snapshotsMade, snapshotsInstalled, snapshotInstalledIndex uint64
-	// The size of the last snapshot, the bytes of data applied since it was begun, and whether the
-	// membership changed since.
+	// snapshotBytes is the size of the last snapshot. bytesApplied is the size of the entry data
+	// applied since that snapshot began, and membersChanged is whether the membership has changed
+	// since then.
 	snapshotBytes, bytesApplied uint64
 	membersChanged              bool
 	isWritingSnapshot           bool
 	noSnapshotBefore            time.Time
-	// A fatal error from a function that was queued in the channel calls. It stops the node.
+	// A fatal error from a function that was queued on the `calls` channel. The error stops the
+	// node.
 	fatal error
 }
 
@@ -95,8 +98,8 @@ func (n *node) loadLog(stored *stored) error {
 	return n.memory.Append(stored.entries)
 }
 
-// bootstrap starts the cluster. Its entries are sorted by id, so that all initial members have the
-// same log.
+// bootstrap starts a new cluster. It adds the initial members in order of id, so that all of them
+// create the same log entries.
 func (n *node) bootstrap() error {
 	var founders []raft.Peer
 	for _, id := range slices.Sorted(maps.Keys(n.options.cluster)) {
@@ -106,8 +109,8 @@ func (n *node) bootstrap() error {
 	return n.raw.Bootstrap(founders)
 }
 
-// findOwnURL finds this node's URL in the stored membership and in the changes in the log. A new
-// node has it from --cluster.
+// findOwnURL finds this node's URL in the stored membership and in the log's membership changes. A
+// new node takes its URL from --cluster.
 func (n *node) findOwnURL(stored *stored) error {
 	id := n.options.id
 	known, given := n.state.members[id], n.options.cluster[id]
@@ -191,7 +194,8 @@ func startNode(o *options) (*node, error) {
 	}
 	if !stored.isNew() {
 		last, err := n.memory.LastIndex()
-		log.Printf("starts at term %d, snapshot %d, log to %d", n.term, n.snapshotIndex, last)
+		log.Printf("starts at term %d, snapshot index %d, last log index %d",
+			n.term, n.snapshotIndex, last)
 		return n, err
 	}
 	log.Printf("starts new")
@@ -250,7 +254,7 @@ func (n *node) do(f func()) bool {
 	}
 }
 
-// now is like do, and waits until the function has returned.
+// now runs f in the node's goroutine, like the method `do`, but waits until f has returned.
 func (n *node) now(f func()) bool {
 	done := make(chan struct{})
 	if !n.do(func() { f(); close(done) }) {
@@ -282,8 +286,8 @@ func (n *node) propose(entry []byte) *refusal {
 	return nil
 }
 
-// proposeChange proposes to add a member, or, without a URL, to remove it. A new member is a
-// learner first: a node that never answers must not count in a quorum.
+// proposeChange proposes to add a member, or to remove it if url is empty. A new member starts as a
+// learner, so that a node that never responds does not count towards the quorum.
 func (n *node) proposeChange(id uint64, url string, serial uint64) *refusal {
 	if wrong := n.checkChange(id, url); wrong != nil {
 		return wrong
@@ -293,7 +297,7 @@ func (n *node) proposeChange(id uint64, url string, serial uint64) *refusal {
 	case url == "":
 		kind = raftpb.ConfChangeRemoveNode
 	case isVoter(n.conf, id):
-		kind = raftpb.ConfChangeAddNode // It changes nothing.
+		kind = raftpb.ConfChangeAddNode // Adding an existing voter again changes nothing.
 	}
 	return n.proposeStep(kind, id, url, serial)
 }
@@ -339,7 +343,8 @@ func (n *node) reportSnapshot(peer uint64, hasArrived bool) {
 	n.raw.ReportSnapshot(peer, status)
 }
 
-// leave stops this node after it was removed, with a delay in which it sends its last messages.
+// leave stops this node after its removal from the cluster. The stop is delayed so that the node
+// can send its last messages.
 func (n *node) leave(source string) {
 	if n.leaving == nil {
 		log.Printf("removed from the cluster, according to %s: stopping", source)

@@ -85,7 +85,8 @@ func (n *node) put(t *testing.T, key string, value []byte) {
 // read, so the write blocks.
 func TestWritesDoNotWaitForASnapshot(t *testing.T) {
 	var pipe *os.File
-	// Closing the pipe fails the blocked write, after the node has stopped.
+	// Close the pipe after the node has stopped, so that the blocked snapshot write fails and
+	// returns.
 	t.Cleanup(func() { pipe.Close() })
 	n := alone(t, stateOf(200_000))
 	var err error
@@ -105,15 +106,19 @@ func TestWritesDoNotWaitForASnapshot(t *testing.T) {
 	var isWriting bool
 	n.now(func() { isWriting = n.isWritingSnapshot })
 	if !isWriting {
-		t.Error("the snapshot has ended before the writes")
+		t.Error(
+			"the snapshot finished before the client writes did; expected it to be still blocked")
 	}
 	if stack := stackOfDump(); stack == "" || strings.Contains(stack, "(*node).run") {
-		t.Errorf("the state must be encoded beside the node's loop, not in %q", stack)
+		t.Errorf(
+			"the snapshot must be encoded outside the node's event loop, but the call stack was %q",
+			stack)
 	}
 }
 
-// stackOfDump returns the call stack that allocated the data of a node's snapshot. The memory
-// profile samples twice per MiB, so it includes every allocation of 20 MiB.
+// stackOfDump returns the call stack that allocated the data of a node's snapshot. It finds the
+// stack in the memory profile. The profile takes about two samples per MiB allocated, so it does
+// not miss a snapshot of 20 MiB.
 func stackOfDump() (stack string) {
 	// The memory profile lags by up to two garbage collections.
 	runtime.GC()
@@ -160,10 +165,10 @@ func TestCostGrowsLinearlyWithTheWork(t *testing.T) {
 			data := stateOf(size).freeze().dump()
 			return func() { must(t, newState().restore(1, data)) }
 		}},
-		{"go on after a snapshot", 10_000, 3, func(size int) func() {
+		{"merge the changes made during a snapshot", 10_000, 3, func(size int) func() {
 			s := stateOf(size)
 			return func() {
-				for range 1000 { // while it is written 20 keys change
+				for range 1000 { // each iteration changes 20 keys during a snapshot
 					s.freeze()
 					for i := range 20 {
 						s.put(fmt.Sprint("key ", i), nil)
@@ -214,8 +219,8 @@ func TestCostGrowsLinearlyWithTheWork(t *testing.T) {
 				least := time.Duration(math.MaxInt64)
 				for range 3 {
 					act := operation.prepare(size)
-					// Keep garbage collection out of the measurement: only the larger runs would
-					// trigger it.
+					// Disable garbage collection during the measurement. Only the larger workloads
+					// would trigger it, which would distort the ratio.
 					runtime.GC()
 					percent := debug.SetGCPercent(-1)
 					before := cpuTime(t)
@@ -229,7 +234,8 @@ func TestCostGrowsLinearlyWithTheWork(t *testing.T) {
 			ratio := float64(tenfold) / float64(once)
 			t.Logf("%d: %v, tenfold: %v, ratio %.1f", operation.size, once, tenfold, ratio)
 			if ratio > operation.most {
-				t.Errorf("ten times the work costs %.1f times as much", ratio)
+				t.Errorf("CPU time grew by a factor of %.1f for ten times the work, which is "+
+					"above the limit", ratio)
 			}
 		})
 	}

@@ -19,9 +19,9 @@ import (
 // options holds the parsed command line.
 type options struct {
 	id                       uint64
-	cluster                  map[uint64]string // as --cluster gives it
+	cluster                  map[uint64]string // each member's URL by id, from --cluster
 	listen                   string
-	listenPeers              string // or empty: at this node's own URL
+	listenPeers              string // where to listen for peers; if empty, this node's own URL
 	data                     string
 	clusterID                string
 	secretFile               string
@@ -61,7 +61,7 @@ const usage = `kv-go: a node of a replicated key-value service
   --max-key N            the longest key in bytes (1024)
   --max-value N          the longest value in bytes (1048576)
   --max-pending N        how many requests may wait at once (4096)
-  --max-gap N            refuse writes above N committed but unapplied entries (5000)
+  --max-gap N            refuse requests above N committed but unapplied entries (5000)
   --max-peer-body N      the longest body from a peer; a snapshot must fit (268435456)
   --peer-queue N         how many bytes may wait for one peer (16777216)
   --verbose              log what the library does
@@ -92,7 +92,7 @@ func (o *options) setCluster(text string) error {
 		id, err := strconv.ParseUint(number, 10, 63)
 		isTaken := slices.Contains(slices.Collect(maps.Values(o.cluster)), address)
 		if err != nil || id == 0 || !isURL(address) || o.cluster[id] != "" || isTaken {
-			return fmt.Errorf("'%s' is not ID=http://host:port with an id and a URL of its own",
+			return fmt.Errorf("'%s' is not ID=http://host:port with a unique id and a unique URL",
 				item)
 		}
 		o.cluster[id] = address
@@ -173,8 +173,7 @@ func parseOptions(arguments []string) (*options, error) {
 	return o, o.readSecret()
 }
 
-// isVisible reports whether a text consists of visible ASCII characters: at least one, and no more
-// than the limit most.
+// isVisible reports whether text consists of 1 to `most` visible ASCII characters.
 func isVisible(text string, most int) bool {
 	for i := range len(text) {
 		if text[i] < 0x21 || text[i] > 0x7e {

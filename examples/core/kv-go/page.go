@@ -1,10 +1,10 @@
-// GET /_/: the page, and the status of other members for it. This node fetches their status for the
-// browser.
+// GET /_/: a web page that shows the cluster's status. This node fetches the other members' status
+// on the browser's behalf.
 
 package main
 
 import (
-	_ "embed" // the page
+	_ "embed" // for embedding the HTML status page
 	"io"
 	"net/http"
 	"strconv"

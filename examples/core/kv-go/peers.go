@@ -1,7 +1,8 @@
-// Messages to the other nodes. A member that has opened a stream gets its messages on the stream;
-// other members get them by POST, one request at a time. Messages that are queued meanwhile share
-// the next request, so a slow peer gets larger batches. A snapshot has a request of its own, so
-// that nothing waits for it.
+// Sends messages to the other nodes. If a peer has opened a stream to this node, its messages are
+// sent on that stream. Other peers get their messages by POST, one request at a time. Messages that
+// are queued while a request is in flight are sent together in the next request, so a slow peer
+// gets larger batches. A snapshot is sent in a separate request, so that it does not delay other
+// messages.
 
 package main
 
@@ -36,8 +37,8 @@ type peer struct {
 	url    string
 	queue  [][]byte // frames, oldest first
 	size   uint64
-	isBusy bool    // its queue is being delivered
-	stream *stream // on which it reads messages of this node, or nil
+	isBusy bool    // whether the peer's queue is being sent
+	stream *stream // the stream on which this node sends to the peer, or nil
 	// Stops reading the peer's stream; nil if the peer is not a member.
 	stopReading context.CancelFunc
 	isReachable bool
@@ -52,8 +53,8 @@ type peers struct {
 
 	mu   sync.Mutex
 	list map[uint64]*peer
-	// The number of non-members added as peers because they sent requests. It is limited, since any
-	// process can send requests.
+	// The number of non-members that were added as peers because they sent a request. This number
+	// is capped, because any process can send requests.
 	unknownSenders int
 }
 
@@ -65,8 +66,8 @@ func newPeers(n *node) *peers {
 	}
 }
 
-// peerClient makes a client for requests to peers. They contain the cluster's secret, so it uses no
-// proxy from the environment and follows no redirection.
+// peerClient makes an HTTP client for requests to peers. The requests contain the cluster's secret,
+// so the client ignores proxy settings and does not follow redirects.
 func peerClient(transport *http.Transport) *http.Client {
 	return &http.Client{
 		Transport: transport,
@@ -78,8 +79,8 @@ func peerClient(transport *http.Transport) *http.Client {
 
 // ---- requests
 
-// reportLost drops the queue after a message was lost. The queued messages will be out of date
-// when the peer is back.
+// reportLost handles a lost message: it drops the peer's queued messages, and reports the peer as
+// unreachable. The queued messages would be out of date by the time the peer is reachable again.
 func (p *peers) reportLost(to *peer) {
 	p.mu.Lock()
 	to.queue, to.size = nil, 0
@@ -87,8 +88,8 @@ func (p *peers) reportLost(to *peer) {
 	p.node.do(func() { p.node.reportUnreachable(to.id) })
 }
 
-// noteReachable logs when a peer's reachability changes. why is the reason why it is unreachable,
-// or empty. The lock must be held.
+// noteReachable logs when a peer's reachability changes. The argument `why` is the reason for the
+// peer being unreachable, or empty if it is reachable. The lock must be held.
 func (p *peers) noteReachable(to *peer, why string) {
 	if to.isReachable == (why == "") {
 		return
@@ -100,7 +101,8 @@ func (p *peers) noteReachable(to *peer, why string) {
 	log.Printf("peer %d at %s: %s", to.id, to.url, why)
 }
 
-// checkRemoved stops this node if a response says that it was removed.
+// checkRemoved stops this node if a peer's response reports that this node was removed from the
+// cluster.
 func (p *peers) checkRemoved(answer *http.Response, url string) {
 	if answer.StatusCode == http.StatusGone &&
 		answer.Header.Get("Raft-Cluster") == p.node.options.clusterID {
@@ -198,9 +200,9 @@ func (p *peers) flush(to *peer) {
 	}
 }
 
-// sendSnapshot sends a snapshot message with the contents of the snapshot's file. It skips a
-// snapshot whose membership lacks the receiver: the receiver would ignore it, and a newer snapshot
-// is in progress.
+// sendSnapshot sends a snapshot message with the contents of the snapshot's file. It sends nothing
+// if the snapshot's membership does not include the receiver, because the receiver would ignore
+// that snapshot. In that case a newer snapshot is already being created.
 func (p *peers) sendSnapshot(to *peer, m *raftpb.Message) {
 	hasArrived := false
 	if meta := m.GetSnapshot().GetMetadata(); inConfState(meta.GetConfState(), to.id) {
@@ -245,7 +247,7 @@ func (p *peers) add(id uint64, url string) *peer {
 	return p.list[id]
 }
 
-// learn adds a sender that is not a member, as far as this node knows.
+// learn adds a peer for a sender that is not in this node's member table.
 func (p *peers) learn(id uint64, url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -267,7 +269,8 @@ func (p *peers) follow() {
 			continue
 		}
 		if m.isRemoved {
-			// Keep a removed peer for a while, so that a response can tell it of its removal.
+			// Keep a removed peer for a while, so that it still gets the last messages and can
+			// learn of its removal.
 			if to != nil && to.retireIn == 0 {
 				to.retireIn = retireTicks
 				if to.stopReading != nil {
@@ -332,8 +335,8 @@ func (p *peers) onStreamBroken(to uint64, s *stream) {
 	}
 }
 
-// enqueue returns false if the queue was full. Then the oldest messages are dropped. The lock must
-// be held.
+// enqueue adds a frame to the peer's queue. If the queue is full, it drops the oldest messages and
+// returns false. The lock must be held.
 func (p *peers) enqueue(to *peer, frame []byte) bool {
 	hasRoom := true
 	to.queue = append(to.queue, frame)

@@ -8,7 +8,7 @@ import (
 )
 
 // Requests to a peer carry the cluster's secret, so they must not follow redirects or use proxies.
-func TestSecretGoesOnlyToThePeer(t *testing.T) {
+func TestPeerRequestsUseNoProxyAndFollowNoRedirect(t *testing.T) {
 	p := newPeers(&node{options: &options{id: 1, clusterID: "kv", secret: "the secret"}})
 	for name, client := range map[string]*http.Client{"posts": p.posts, "streams": p.streams} {
 		if client.Transport.(*http.Transport).Proxy != nil {
@@ -27,7 +27,9 @@ func TestSecretGoesOnlyToThePeer(t *testing.T) {
 	must(t, err)
 	must(t, answer.Body.Close())
 	if answer.StatusCode != http.StatusFound || heard != "" {
-		t.Errorf("status %d; a stranger heard %q", answer.StatusCode, heard)
+		t.Errorf(
+			"got status %d and the redirect target received the secret %q; want 302 and no secret",
+			answer.StatusCode, heard)
 	}
 }
 
@@ -36,6 +38,7 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 	must(t, err)
 	defer stop(server)
 	if server.IdleTimeout <= 0 || server.ReadHeaderTimeout <= 0 {
-		t.Errorf("idle connections stay for %v", server.IdleTimeout)
+		t.Errorf("the server needs idle and read-header timeouts; its idle timeout is %v",
+			server.IdleTimeout)
 	}
 }

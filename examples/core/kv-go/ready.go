@@ -1,6 +1,6 @@
-// Handles each Ready: stores, sends, applies and answers requests. onReady takes a Ready. Then its
-// messages are sent, its entries stored and applied, requests answered, and it is advanced. A
-// leader sends the messages before it stores the entries, other nodes after that.
+// Handles each Ready: stores, sends, applies and answers requests. onReady takes a Ready, sends its
+// messages, stores and applies its entries, answers client requests and advances the node. A leader
+// sends the messages before it stores the entries; other nodes send them afterwards.
 
 package main
 
@@ -14,8 +14,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// applyWrite applies an entry to the in-memory state. The state need not be stored, because the log
-// is.
+// applyWrite applies an entry to the in-memory state. The state is not written to disk, because it
+// can be rebuilt from the stored log.
 func (n *node) applyWrite(e *raftpb.Entry) {
 	if len(e.GetData()) == 0 {
 		return
@@ -39,8 +39,8 @@ func (n *node) applyWrite(e *raftpb.Entry) {
 	}
 }
 
-// commitReady stores the Ready and syncs it. After a failure the end of the log is not known, so
-// the log is opened again first.
+// commitReady stores the Ready and syncs it. If an earlier write failed, the end of the log is
+// unknown, so commitReady first reopens the log.
 func (n *node) commitReady() error {
 	if n.store.isBroken {
 		if err := n.store.reopen(n.memory, n.ready); err != nil {
@@ -58,7 +58,7 @@ func (n *node) sendAll(messages []*raftpb.Message) {
 	}
 }
 
-// election is a leader, with the time at which this node learned of it.
+// election records the leader of a term, and the time at which this node learned of that leader.
 type election struct {
 	Term   uint64 `json:"term"`
 	Leader uint64 `json:"leader"`
@@ -91,16 +91,17 @@ func (n *node) noteRoles(soft *raft.SoftState) {
 	}
 }
 
-// A snapshot is due when the data applied since the last snapshot, plus this many bytes, is as
-// large as the last snapshot.
+// Large snapshots are expensive, so they are made less often. A periodic snapshot waits until the
+// newly applied bytes add up to the last snapshot's size, less snapshotSlack. For example, after a
+// 10 MiB snapshot, the next one waits for 6 MiB of entries.
 const snapshotSlack = 4 << 20
 
 // How long to wait before the next attempt after a snapshot could not be written.
 const snapshotPause = 10 * time.Second
 
-// snapshotIsDue reports whether to create a snapshot. After a membership change it is due at once
-// if the log was compacted: a new member then needs a snapshot, and ignores a snapshot whose
-// membership lacks it.
+// snapshotIsDue reports whether to create a snapshot. Once the log has been compacted, a new member
+// can catch up only from a snapshot, and it ignores a snapshot that does not list it as a member.
+// So from then on, a snapshot is due right after each membership change.
 func (n *node) snapshotIsDue() bool {
 	since := n.state.index - n.snapshotIndex
 	if since == 0 || n.isWritingSnapshot || time.Now().Before(n.noSnapshotBefore) {
@@ -134,9 +135,12 @@ func (n *node) endSnapshot(meta *raftpb.SnapshotMetadata, size uint64, err error
 	n.isWritingSnapshot = false
 	n.state.thaw()
 	if meta.GetIndex() <= n.snapshotIndex {
-		return nil // The leader has sent a newer one meanwhile.
+		// A newer snapshot from the leader was installed while this one was being written.
+		return nil
 	}
-	isBroken := n.store.isBroken // The next Ready opens the log again.
+	// A failed write leaves the store broken, so it cannot record the snapshot now. The store
+	// reopens its log when it saves the next Ready.
+	isBroken := n.store.isBroken
 	if err == nil && !isBroken {
 		err = n.store.recordSnapshot(meta)
 	}
@@ -157,7 +161,8 @@ func (n *node) endSnapshot(meta *raftpb.SnapshotMetadata, size uint64, err error
 	return n.cutLog()
 }
 
-// cutLog compacts the log, but keeps entries for members that are a little behind.
+// cutLog compacts the in-memory log. It keeps the last options.catchUp entries that the snapshot
+// covers, so that a slightly lagging member can catch up without a snapshot.
 func (n *node) cutLog() error {
 	if n.snapshotIndex <= n.options.catchUp {
 		return nil
@@ -252,8 +257,8 @@ func (n *node) finishReady() error {
 	return nil
 }
 
-// commitAndFinish stores and finishes the Ready. While the disk is full the Ready stays pending:
-// each tick tries again, and nothing that depends on it is sent or answered. Meanwhile the other
+// commitAndFinish stores and finishes the Ready. While the disk is full, the Ready stays pending
+// and is retried on each tick. No message or response that depends on it is sent, and the other
 // nodes may elect another leader.
 func (n *node) commitAndFinish() error {
 	if err := n.commitReady(); err != nil {

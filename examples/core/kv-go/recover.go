@@ -1,5 +1,5 @@
-// --force-new-cluster: after a permanently lost quorum, one node continues alone with its data.
-// The library appends the changes of members that this needs.
+// --force-new-cluster: after a permanently lost quorum, one node continues alone with its data. The
+// library appends the membership changes that remove the other members.
 
 package main
 
@@ -18,8 +18,9 @@ func (n *node) forceNewCluster(stored *stored) error {
 		_, change := changeOf(e)
 		for _, step := range change.GetChanges() {
 			if step.GetNodeId() == n.options.id && step.GetType() == raftpb.ConfChangeRemoveNode {
-				// A removed id cannot be used again.
-				return refusedData("--force-new-cluster: the log removes this node; use another")
+				// This node would be the only member of the new cluster. But this entry removes it,
+				// and the id of a removed node cannot be used again.
+				return refusedData("--force-new-cluster: this node was removed; use another node")
 			}
 		}
 	}

@@ -1,7 +1,7 @@
 // The clients' requests that wait for an answer. A write waits until the log entry with its serial
-// is applied here. A read waits until the leader has confirmed its read index, and until that
-// index is applied. Reads that arrive while a read request is pending share the next one, so that
-// a thousand reads cost one round of heartbeats.
+// number is applied on this node. A read waits until the leader has confirmed its read index, and
+// until that index is applied. Reads that arrive while a read index request is in flight share the
+// next request. A thousand reads thus cost one round of heartbeats.
 
 package main
 
@@ -15,34 +15,35 @@ import (
 
 const readAgainTicks = 3
 
-// request is a waiting request of a client.
+// request is a client's request that is waiting for its result.
 type request struct {
 	deadline    time.Time
 	done        chan answer
-	term        uint64 // of a write: the term in which it was proposed
-	entry       []byte // of a write that may be proposed again
-	key         string // of a read
-	readRequest uint64 // of a read: the read request that covers it
-	isConfirmed bool   // of a read: its index is known
-	readIndex   uint64 // of a read
+	term        uint64 // for writes: the term in which the write was proposed
+	entry       []byte // for writes: the entry, kept only if it may be proposed again
+	key         string // for reads: the key to read
+	readRequest uint64 // for reads: the number of the read index request that covers this read
+	isConfirmed bool   // for reads: whether readIndex is known
+	readIndex   uint64 // for reads: the index that must be applied before responding
 }
 
 // answer is the result of a request: a refusal, the index at which a write was applied, or a value.
 type answer struct {
 	refused *refusal
-	outcome string // of a write that is refused: "refused" or "unknown"
+	outcome string // for a failed write: "refused" or "unknown"
 	index   uint64
 	value   []byte
 	isFound bool
 }
 
-// requests are the waiting requests. Only newRequest may be called outside the node's goroutine.
+// requests holds the client requests that are waiting for a result. Its methods must be called in
+// the node's goroutine, except for newRequest.
 type requests struct {
 	node   *node
-	writes map[uint64]*request // by serial
+	writes map[uint64]*request // waiting writes, by serial number
 	reads  []*request          // oldest first
 	serial uint64
-	// The numbers of the next read request, and of the last one that was sent.
+	// The sequence numbers of the next read index request and of the last one sent.
 	nextRead, sentRead uint64
 	isReadPending      bool // the last read index request has no response yet
 	sentTicksAgo       int
@@ -51,8 +52,9 @@ type requests struct {
 func newRequests(n *node) *requests {
 	return &requests{
 		node: n, writes: map[uint64]*request{},
-		// Start at random numbers, which this node did not use before a restart: see PROTOCOL.md.
-		// Read request numbers are compared by size, so they must not wrap.
+		// Start both counters at random values, so that numbers from before a restart are not
+		// reused: see PROTOCOL.md. Read request numbers are compared with < and >, so they must not
+		// wrap.
 		serial: rand.Uint64(), nextRead: rand.Uint64() >> 1,
 	}
 }
@@ -74,7 +76,8 @@ func (r *requests) newRequest() *request {
 // ---- writes
 
 // awaitWrite holds a request until the log entry with this serial number is applied on this node.
-// entry is nil unless it may be proposed again, which is safe only with a request id.
+// If entry is not nil, it may be proposed again. That is safe only for a write with a request id,
+// so pass nil for other writes.
 func (r *requests) awaitWrite(q *request, serial uint64, entry []byte) {
 	q.term, q.entry = r.node.term, entry
 	r.writes[serial] = q
@@ -105,8 +108,9 @@ func (r *requests) newLeader() {
 	}
 }
 
-// termApplied must be called when the first entry of a term is applied. Entries of earlier terms
-// are before it in the log, so a write of an earlier term that is still waiting may be lost.
+// termApplied must be called when the first entry of a term is applied. No entry of an earlier term
+// can be applied after that. So a write from an earlier term that is still waiting may have been
+// lost, and termApplied answers it with an unknown outcome.
 func (r *requests) termApplied(term uint64) {
 	for serial, q := range r.writes {
 		if q.term < term {
@@ -118,8 +122,8 @@ func (r *requests) termApplied(term uint64) {
 
 // ---- reads
 
-// sendRead sends a read index request. If it is lost in a leader change, tick sends another, whose
-// response confirms all earlier reads.
+// sendRead sends a read index request. A leader change may lose the request, and tick then sends a
+// new one. The response to the new request also confirms all earlier reads.
 func (r *requests) sendRead() {
 	r.sentRead, r.isReadPending, r.sentTicksAgo = r.nextRead, true, 0
 	r.nextRead++
@@ -139,8 +143,8 @@ func (r *requests) readConfirmed(context []byte, index uint64) {
 		return
 	}
 	number := binary.BigEndian.Uint64(context)
-	// No read request with this number was sent yet, so the response is from before a restart and
-	// its index is stale.
+	// Ignore a response to a read request number that this process has not used yet. That request
+	// was sent before a restart, so the read index is stale.
 	if number > r.sentRead {
 		return
 	}
@@ -167,7 +171,7 @@ func (r *requests) applied(index uint64) {
 	}
 }
 
-// dropRead answers the oldest read.
+// dropRead answers the oldest waiting read and removes it from the queue.
 func (r *requests) dropRead(a answer) {
 	r.reads[0].done <- a
 	r.reads = r.reads[1:]

@@ -1,5 +1,5 @@
-// The applied state: members, remembered request ids, keys; and all of it as a snapshot. kv-go
-// keeps it in memory.
+// The applied state (members, remembered request ids and keys), and snapshots of that state.
+// kv-go keeps the state in memory.
 
 package main
 
@@ -13,12 +13,13 @@ type state struct {
 	index   uint64
 	members map[uint64]member
 	keys    *table
-	// The remembered request ids with the indexes of their entries: by id, and oldest first.
+	// The remembered request ids and the log indexes at which they were applied. `requests` looks
+	// them up by id, and `order` lists them oldest first.
 	requests map[string]uint64
 	order    []requestID
 }
 
-// member is a present or removed member. Ids are never used again.
+// member is a current or removed cluster member. Member ids are never reused.
 type member struct {
 	url       string
 	isRemoved bool
@@ -29,18 +30,19 @@ type requestID struct {
 	id    string
 }
 
-// The number of log indexes for which a request id is remembered.
+// A request id is remembered for this many log entries.
 const requestIDWindow = 65_536
 
 func newState() *state {
 	return &state{members: map[uint64]member{}, keys: newTable(), requests: map[string]uint64{}}
 }
 
-// table has the keys and their values. While it is frozen for a snapshot, another goroutine may
-// read the map `all`, and new values go into the map `changes`.
+// table holds the keys and their values. While a snapshot is being written, another goroutine may
+// read the `all` map, so writes go to the `changes` map instead.
 type table struct {
-	all     map[string][]byte
-	changes map[string][]byte // nil unless frozen; a nil value is a deletion
+	all map[string][]byte
+	// This map exists only while a snapshot is being written. A deleted key has the value nil.
+	changes map[string][]byte
 	count   int
 }
 
@@ -73,7 +75,8 @@ func (t *table) set(key string, value []byte) {
 	}
 }
 
-// freeze returns the present keys and values. They do not change before thaw.
+// freeze returns the current keys and values for a snapshot. The returned map does not change until
+// thaw is called.
 func (t *table) freeze() map[string][]byte {
 	t.changes = map[string][]byte{}
 	return t.all
@@ -115,7 +118,7 @@ func (s *state) freeze() *frozen {
 
 func (s *state) thaw() { s.keys.thaw() }
 
-// dump returns the data of a snapshot. Equal states have equal bytes.
+// dump encodes the state as snapshot data. Equal states produce identical bytes.
 func (f *frozen) dump() []byte {
 	size := snapshotOverhead
 	for _, m := range f.members {
@@ -145,19 +148,20 @@ func (f *frozen) dump() []byte {
 
 // ---- changing
 
-// put copies the value, so that it does not keep the log entry in memory. The copy is never nil.
+// put stores a copy of the value, so that the state does not keep the whole log entry in memory.
+// The copy is never nil.
 func (s *state) put(key string, value []byte) { s.keys.set(key, append([]byte{}, value...)) }
 
 func (s *state) delete(key string) { s.keys.set(key, nil) }
 
-// remember records a request id. It only appends to the slice `order`, because a snapshot in
-// progress shares that slice.
+// remember records a request id. A snapshot that is being written shares the slice s.order, so
+// remember must only append to the slice and never change its elements.
 func (s *state) remember(id string, index uint64) {
 	s.requests[id] = index
 	s.order = append(s.order, requestID{index, id})
 }
 
-// forget removes the request ids that are too old at an index.
+// forget removes the request ids that have expired as of the given log index.
 func (s *state) forget(index uint64) {
 	gone := 0
 	for _, r := range s.order {
@@ -170,8 +174,9 @@ func (s *state) forget(index uint64) {
 	s.order = s.order[gone:]
 }
 
-// seenBefore reports whether a request id was applied in the window before an index, and at which
-// index. If not, it remembers the id.
+// seenBefore reports whether a write with this request id was already applied, and if so at which
+// index. It looks back only requestIDWindow log entries from index. If the id is new, seenBefore
+// records it for later calls.
 func (s *state) seenBefore(id string, index uint64) (at uint64, seen bool) {
 	if id == "" {
 		return index, false

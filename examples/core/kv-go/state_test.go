@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// A snapshot has the state as of its start, whatever is written meanwhile.
+// A snapshot contains the state from the moment it was started, even if keys change while it is
+// being written.
 func TestStateFrozenForASnapshotDoesNotChange(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	s, model := newState(), map[string]string{}
@@ -18,7 +19,7 @@ func TestStateFrozenForASnapshotDoesNotChange(t *testing.T) {
 			s.delete(key)
 			delete(model, key)
 		} else {
-			value := fmt.Sprint(random.IntN(12))[1:] // often an empty one
+			value := fmt.Sprint(random.IntN(12))[1:] // often the empty string
 			s.put(key, []byte(value))
 			model[key] = value
 		}

@@ -1,4 +1,4 @@
-// GET /_/status: this node's status, as JSON. PROTOCOL.md names the parts.
+// GET /_/status: this node's status, as JSON. PROTOCOL.md describes the fields.
 
 package main
 
@@ -53,7 +53,7 @@ func (n *node) addStorage(status object) {
 	}
 }
 
-// status must be called in the node's goroutine.
+// status returns this node's status report. It must be called in the node's goroutine.
 func (n *node) status() object {
 	s := n.raw.Status()
 	role := roles[s.RaftState]

@@ -1,6 +1,6 @@
-// Persistent storage: the log, Raft's hard state, and the applied state. It is in etcd's formats: a
-// write-ahead log and snapshots. The applied state is restored from the last snapshot and the log
-// after it.
+// Persistent storage: the log, Raft's hard state, and the applied state. The files use etcd's
+// formats for the write-ahead log and snapshots. The applied state is restored from the last
+// snapshot and the log after it.
 
 package main
 
@@ -211,8 +211,9 @@ func (s *store) readLog(from *walpb.Snapshot) (
 	}
 }
 
-// withoutReplaced removes entries that a snapshot has replaced. They are still in the file, and
-// their terms are lower than the snapshot's.
+// withoutReplaced drops stale entries. When a snapshot replaces the log, the old entries stay in
+// the log file. They can be recognised by their terms, which are lower than the term of the
+// snapshot `from`.
 func withoutReplaced(from *walpb.Snapshot, entries []*raftpb.Entry) []*raftpb.Entry {
 	for i, e := range entries {
 		if e.GetTerm() < from.GetTerm() {
@@ -284,8 +285,8 @@ func (s *store) loadSnapshot(meta *raftpb.SnapshotMetadata) (*raftpb.Snapshot, e
 	return snap.Read(silent, filepath.Join(s.snapsDir, name))
 }
 
-// purge deletes all snapshots but the last two, and the log files that end before these. The older
-// snapshot is used if the newer one is damaged.
+// purge deletes all but the two newest snapshots, and the log files that end before both. The older
+// of the two is a fallback in case the newer one is damaged.
 func (s *store) purge() error {
 	snaps, err := filepath.Glob(filepath.Join(s.snapsDir, "*.snap")) // sorted by term and index
 	if err != nil || len(snaps) < 2 {
@@ -311,7 +312,8 @@ func (s *store) purge() error {
 		}
 		old = append(old, logs[i])
 	}
-	for _, pattern := range []string{s.logs, s.snapsDir} { // copies that a repair left
+	// Also delete the *.broken files left by repairs.
+	for _, pattern := range []string{s.logs, s.snapsDir} {
 		broken, _ := filepath.Glob(filepath.Join(pattern, "*.broken"))
 		old = append(old, broken...)
 	}

@@ -50,7 +50,7 @@ func open(t *testing.T, folder string) (*store, *stored, error) {
 	return openStore(&options{id: 1, clusterID: "kv", data: folder})
 }
 
-// written makes a store with these Readies and returns its folder.
+// written creates a store, saves the given Readies in it, closes it, and returns its data folder.
 func written(t *testing.T, all ...*raft.Ready) string {
 	t.Helper()
 	folder := filepath.Join(t.TempDir(), "data")
@@ -98,9 +98,12 @@ func offsets(t *testing.T, path string) []int64 {
 // A flipped bit anywhere in the log is detected or harmless: synced entries are never truncated.
 func TestFlippedBitLosesNoEntry(t *testing.T) {
 	smallFiles(t, 1<<14)
-	zeros := string(make([]byte, 2000)) // a sector of zeros looks as if it had not been written
+	// a payload whose sectors look as if they had never been written
+	zeros := string(make([]byte, 2000))
 	last := ready(1, 4, "last")
-	last.HardState.Commit = ref(uint64(3)) // the leader counts it before it is committed here
+	// This node does not know that entry 4 is committed, but must not lose it: the leader already
+	// counts this copy towards its quorum.
+	last.HardState.Commit = ref(uint64(3))
 	folder := written(t, ready(1, 1, "a"), ready(1, 2, "b", zeros), last)
 	path := newestLog(t, folder)
 	whole, err := os.ReadFile(path)
@@ -108,7 +111,7 @@ func TestFlippedBitLosesNoEntry(t *testing.T) {
 	starts := offsets(t, path)
 	var bits []int64
 	for _, start := range starts[:len(starts)-1] {
-		for bit := range int64(64) { // the length before a record
+		for bit := range int64(64) { // test a flip of each bit in the record's length prefix
 			bits = append(bits, 8*start+bit)
 		}
 	}
@@ -140,7 +143,7 @@ func TestFlippedBitLosesNoEntry(t *testing.T) {
 }
 
 // A partly written record was never synced, so it is truncated and does not count as damage.
-func TestTornRecordIsCutOff(t *testing.T) {
+func TestTornLastRecordIsTruncatedOnOpen(t *testing.T) {
 	smallFiles(t, 1<<14)
 	folder := written(t, ready(1, 1, "a", "b"))
 	path := newestLog(t, folder)
@@ -155,7 +158,7 @@ func TestTornRecordIsCutOff(t *testing.T) {
 	must(t, s.close())
 	longer, err := os.ReadFile(path)
 	must(t, err)
-	// A disk writes whole sectors.
+	// Tear the record at each sector boundary, because a disk writes whole sectors.
 	at := end[len(end)-1]
 	for sectors := range int64(6) {
 		length := 512*(at/512+1+sectors) - at
@@ -165,10 +168,11 @@ func TestTornRecordIsCutOff(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(folder, "lock"), before, 0o600))
 		s, found, err := open(t, folder)
 		if err != nil {
-			t.Fatalf("%d bytes of a record: %v", length, err)
+			t.Fatalf("opening a log whose last record was torn after %d bytes: %v", length, err)
 		}
 		if !slices.Equal(texts(found.entries), []string{"a", "b"}) {
-			t.Errorf("%d bytes of a record: %q", length, texts(found.entries))
+			t.Errorf("with the last record torn after %d bytes, the entries are %q; want a and b",
+				length, texts(found.entries))
 		}
 		must(t, s.close())
 	}
@@ -186,8 +190,9 @@ func TestOverwrittenEntriesDoNotCountAsDamage(t *testing.T) {
 	must(t, s.close())
 }
 
-// A directory from a release without the sync mark can be opened.
-func TestLogWithoutASyncMarkOpens(t *testing.T) {
+// Older releases wrote no sync mark (the record of the last sync). Their data directories must
+// still open.
+func TestStoreOpensALogThatHasNoRecordOfTheLastSync(t *testing.T) {
 	folder := written(t, ready(1, 1, "a"))
 	must(t, os.Remove(filepath.Join(folder, "lock")))
 	s, found, err := open(t, folder)
@@ -198,8 +203,8 @@ func TestLogWithoutASyncMarkOpens(t *testing.T) {
 	must(t, s.close())
 }
 
-// The sync mark, which records the last sync, is not synced itself. After a power loss it can have
-// any of its recent earlier values.
+// The store records its last sync in a mark file, but does not sync that file each time. After a
+// power loss, the mark file can therefore hold any of its recent earlier values.
 func TestLogOpensWithAnOutdatedRecordOfTheLastSync(t *testing.T) {
 	smallFiles(t, 1<<14)
 	noVote := &raft.Ready{HardState: &raftpb.HardState{Term: ref(uint64(2))}}
@@ -217,7 +222,10 @@ func TestLogOpensWithAnOutdatedRecordOfTheLastSync(t *testing.T) {
 		must(t, err)
 		marks = append(marks, before)
 		must(t, s.save(rd))
-		// These Readies sync the mark file itself, so a power loss cannot bring back older marks.
+		// A power loss could bring back any older version of the mark file. `marks` collects those
+		// versions, and the loop below opens the store with each one. But the store syncs the mark
+		// file when a Ready overwrites entries or has a snapshot. The older versions cannot come
+		// back after that, so forget them.
 		if len(rd.Entries) > 0 && rd.Entries[0].GetIndex() == 2 || rd.Snapshot != nil {
 			marks = nil
 		}
@@ -236,8 +244,8 @@ func TestLogOpensWithAnOutdatedRecordOfTheLastSync(t *testing.T) {
 	must(t, s.close())
 }
 
-// The data of a failed save is written again even if it is readable, because the kernel may have
-// dropped it.
+// After a failed save, the kernel may drop the write without putting it on disk, although reads
+// still return the data. So the store must write the Ready again.
 func TestAReadyIsWrittenAgainAfterItsSaveFailed(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "new", "data")
 	s, _, err := open(t, folder)
@@ -249,7 +257,7 @@ func TestAReadyIsWrittenAgainAfterItsSaveFailed(t *testing.T) {
 	must(t, memory.Append(first.Entries))
 	must(t, memory.SetHardState(first.HardState))
 	end := slices.Max(offsets(t, newestLog(t, folder)))
-	must(t, s.write(second)) // as if the sync at its end had failed
+	must(t, s.write(second)) // simulates a save whose final sync failed
 	s.isBroken = true
 	must(t, s.reopen(memory, second))
 	if now := slices.Max(offsets(t, newestLog(t, folder))); now != end || s.isBroken {
@@ -272,7 +280,7 @@ func snapshotAt(index, term uint64, data []byte) *raftpb.Snapshot {
 }
 
 // Disk usage stays a small multiple of the state's size, however much was written.
-func TestOldFilesAreDeleted(t *testing.T) {
+func TestPurgeDeletesOldSnapshotsAndLogFiles(t *testing.T) {
 	smallFiles(t, 1<<16)
 	folder := written(t)
 	s, _, err := open(t, folder)
@@ -302,7 +310,8 @@ func TestOldFilesAreDeleted(t *testing.T) {
 		must(t, err)
 		index := found.snapshot.GetMetadata().GetIndex()
 		if index != want || index+uint64(len(found.entries)) != 200 {
-			t.Errorf("snapshot %d and %d entries, not %d", index, len(found.entries), want)
+			t.Errorf("got snapshot index %d and %d entries; want snapshot index %d and a log "+
+				"ending at 200", index, len(found.entries), want)
 		}
 		must(t, s.close())
 		snaps, err := filepath.Glob(filepath.Join(folder, "snap", "*.snap"))
@@ -312,7 +321,7 @@ func TestOldFilesAreDeleted(t *testing.T) {
 }
 
 // Entries that a snapshot replaced do not reappear after a restart.
-func TestLogThatASnapshotReplacedIsGone(t *testing.T) {
+func TestEntriesReplacedByASnapshotDoNotReappearAfterRestart(t *testing.T) {
 	rd := &raft.Ready{Snapshot: snapshotAt(2, 5, nil), HardState: &raftpb.HardState{
 		Term: ref(uint64(5)), Vote: ref(uint64(1)), Commit: ref(uint64(2)),
 	}}

@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// In ticks: the silence after which a stream counts as broken, and the pause before a broken stream
-// is requested again. A frame is sent with each tick.
+// A stream counts as broken after silentTicks ticks without a frame; the sender sends a frame on
+// every tick. A broken stream is requested again after pauseTicks ticks.
 const (
 	silentTicks = 20
 	pauseTicks  = 5
@@ -25,7 +25,8 @@ const (
 
 // ---- the sender
 
-// stream is the endless HTTP response in which a member receives this node's Raft messages.
+// stream is a long-lived HTTP response, through which this node sends its Raft messages to one
+// peer.
 type stream struct {
 	out     http.ResponseWriter
 	control *http.ResponseController
@@ -97,8 +98,9 @@ func wholeFrames(in *bufio.Reader, most uint64) ([]byte, error) {
 	return frames, err
 }
 
-// readStream requests a stream from a peer and steps its messages until it breaks or is silent for
-// too long. It returns the reason if the peer refuses the request with 403.
+// readStream requests a stream from a peer and passes the received messages to Raft, until the
+// stream breaks or is silent for too long. If the peer refuses the request with 403, readStream
+// returns the reason.
 func (p *peers) readStream(ctx context.Context, from *peer) (refusal string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -137,8 +139,8 @@ func (p *peers) keepReading(ctx context.Context, from *peer) {
 	isForbidden := false
 	for {
 		refusal := p.readStream(ctx, from)
-		// Log the refusal once. A refused POST would log the reason too, but this node may never
-		// send one.
+		// Log the reason when the peer starts refusing stream requests. A refused POST would log
+		// the same reason, but this node may never send a POST to this peer.
 		if refusal != "" && !isForbidden {
 			log.Printf("peer %d at %s: refuses a stream: %s", from.id, from.url, refusal)
 		}

@@ -26,7 +26,8 @@ def reply_text(status: int, text: str, headers: dict[str, str] | None = None) ->
 
 
 def reply_refusal(node: Node, refused: Refused) -> web.Response:
-    """Build the error response. A 503 has Retry-After, and the leader if it is known."""
+    """Build the error response. A 503 response has a Retry-After header, and names the leader if it
+    is known."""
     headers = dict(refused.headers)
     if refused.status == 503:
         headers["Retry-After"] = "1"
@@ -57,7 +58,7 @@ def has_body(request: web.Request) -> bool:
 
 
 def refused_for_now(node: Node, outcome: str = "") -> None:
-    """Refuse the request if the node cannot accept writes now."""
+    """Refuse the request if the node cannot accept writes or linearizable reads now."""
     reason = node.unavailable()
     if not reason and node.requests.full():
         reason = "too many requests are waiting"
@@ -105,7 +106,8 @@ async def on_read(node: Node, request: web.Request, key: bytes) -> web.Response:
 
 
 async def on_key(node: Node, request: web.Request, key: bytes, long_form: bool) -> web.Response:
-    """`DELETE /ID` removes a member, so only the long form, /_/kv/KEY, deletes a key."""
+    """Handle a request for a key. `long_form` is true if the path is /_/kv/KEY rather than /KEY.
+    Only the long form can delete a key, because `DELETE /ID` removes a member."""
     method = request.method
     for name in request.query:
         if name != "stale" or method not in READS:

@@ -30,7 +30,7 @@ class Malformed(ValueError):
 
 
 class Reader:
-    """Reads values from bytes, in order. Raises Malformed at their end."""
+    """Reads values from a byte string, in order. Reading past the end raises Malformed."""
 
     def __init__(self, data: bytes) -> None:
         self.data = data
@@ -91,7 +91,7 @@ class Write:
 class Change:
     """The data that this service attaches to a membership change as its context."""
 
-    origin: int = 0  # 0: a bootstrap entry
+    origin: int = 0  # the proposing node's id; 0 in the entries that bootstrap the cluster
     serial: int = 0
     url: str = ""
 
@@ -117,7 +117,8 @@ class Member(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """The contents of a snapshot's data, in this order."""
+    """The contents of a snapshot's data. The fields are listed in the order in which they are
+    encoded."""
 
     members: list[Member]
     requests: list[tuple[int, bytes]]  # (index, request id)
@@ -138,7 +139,7 @@ class Snapshot:
 
     @classmethod
     def decode_members(cls, data: bytes) -> list[Member]:
-        """The members of a snapshot that was checked before."""
+        """Decode only the members from snapshot data that was already validated."""
         reader = Reader(data)
         reader.take_bytes(len(MAGIC))
         return [cls.take_member(reader) for _ in range(*reader.take(">I"))]

@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 
     Door = Callable[[Node, web.Request], Awaitable[web.StreamResponse]]
 
-# A node that was down does not know the newest members, and one of them may be the leader. So a
-# non-member may send the messages of leaders and candidates.
+# The message kinds that leaders and candidates send. They are accepted even from unknown nodes:
+# after downtime this node may not know the newest members, and one of them may be the leader.
 FROM_LEADER_OR_CANDIDATE = {
     MessageKind.APPEND,
     MessageKind.HEARTBEAT,
@@ -37,7 +37,7 @@ FROM_LEADER_OR_CANDIDATE = {
     MessageKind.PRE_VOTE,
 }
 
-LARGE_BYTES = 1 << 20  # in a request
+LARGE_BYTES = 1 << 20  # request bodies above this size are decoded in a separate thread
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +50,7 @@ class Sender:
 
 
 def has_secret(secret: str, given: str) -> bool:
-    """Compare the secrets in constant time, wherever the first difference is."""
+    """Compare the secrets in constant time, so that timing does not reveal a partial match."""
     return hmac.compare_digest(given.encode("utf-8", "surrogateescape"), secret.encode())
 
 
@@ -86,7 +86,8 @@ def admit(node: Node, request: web.Request) -> Sender:
 
 
 def snapshot_is_whole(message: Message) -> bool:
-    """A snapshot that cannot be restored must not reach the library."""
+    """Return whether the message has a snapshot whose data can be decoded. Any other snapshot could
+    not be restored, and must not be passed to the library."""
     if message.snapshot is None:
         return False
     try:
@@ -109,7 +110,7 @@ def admit_message(sender: Sender, frame: bytes, number: int) -> Message:
 
 
 def collect(sender: Sender, body: bytes) -> list[Message]:
-    """Decode the frames of a body, and check all messages before the first is used."""
+    """Decode the frames of a request body, and check all messages before any of them is used."""
     reader, number, messages = Reader(body), 0, []
     while reader.at < len(body):
         number += 1
@@ -117,7 +118,7 @@ def collect(sender: Sender, body: bytes) -> list[Message]:
             frame = reader.take_bytes(*reader.take(">I"))
         except Malformed as error:
             raise Refused(400, f"the body ends within frame {number}") from error
-        if frame:  # an empty one has no message
+        if frame:  # an empty frame is only a keep-alive
             messages.append(admit_message(sender, frame, number))
     return messages
 
@@ -128,7 +129,8 @@ def hand_over(node: Node, sender: Sender, messages: list[Message]) -> None:
     refused = node.raft.step_many(messages)
     node.wake.set()
     for error in refused:
-        # A proposal without a leader is dropped, which counts as ordinary message loss.
+        # A proposal that is dropped because there is no leader is ordinary message loss, not an
+        # error.
         if not isinstance(error, raftcore.ProposalDropped | raftcore.NotLeader):
             raise Refused(400, f"a message is refused: {error}")
 
@@ -141,7 +143,8 @@ async def on_messages(node: Node, request: web.Request) -> web.Response:
     if reason := node.unavailable():
         raise not_now(reason)
     if len(body) > LARGE_BYTES:
-        # Decode in a thread: a snapshot takes long, and this node must keep responding.
+        # Decode a large body in a thread: decoding a snapshot is slow, and this node must keep
+        # responding.
         messages = await asyncio.to_thread(collect, sender, body)
     else:
         messages = collect(sender, body)

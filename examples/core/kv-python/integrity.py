@@ -1,11 +1,13 @@
 """Detects corrupted data on the disk.
 
-SQLite detects damage to its own structure, but not to the data in it. So each row has a CRC over
-its other columns, as a constraint: `PRAGMA integrity_check` reads them all at the start.
+SQLite detects damage to its own structure, but not to the stored values. Each row therefore has a
+CRC over its other columns, declared as a constraint. At startup, `PRAGMA integrity_check` verifies
+every row's CRC.
 
-SQLite treats the first invalid frame of its write-ahead log as the end of that log. After a power
-loss that is right: the later frames were never synced. But a flipped bit drops synced transactions
-in the same way. So a separate file, the sync mark, records what the database must contain.
+SQLite treats the first invalid frame of its write-ahead log as the end of that log. This is correct
+after a power loss, because the later frames were never synced. But after a flipped bit, SQLite
+would silently drop synced transactions. A separate file, the sync mark, therefore records what the
+database must contain.
 """
 
 import os
@@ -18,7 +20,8 @@ MARK_FORMAT = ">QQQQ"
 
 
 def crc32(*columns: int | str | bytes) -> int:
-    """The SQL function crc32: an integer as eight bytes, anything else as its length and bytes."""
+    """Implements the SQL function crc32. An integer column is hashed as eight bytes, and any other
+    column as its length followed by its bytes."""
     crc = 0
     for column in columns:
         if isinstance(column, int):
@@ -30,7 +33,9 @@ def crc32(*columns: int | str | bytes) -> int:
 
 
 def check_rows(db: sqlite3.Connection) -> None:
-    """Check the CRC of every row. Later writes need no check, so checking is then turned off."""
+    """Verify the CRC of every stored row, once at startup. Each table declares its CRC as a CHECK
+    constraint, so SQLite's integrity check verifies it. Then turn the constraints off. Every write
+    computes a fresh CRC, so checking it would only repeat that work."""
     (verdict,) = db.execute("PRAGMA integrity_check(1)").fetchone()
     if verdict != "ok":
         raise sqlite3.DatabaseError(f"the database is damaged: {verdict}")
@@ -38,15 +43,16 @@ def check_rows(db: sqlite3.Connection) -> None:
 
 
 class Mark(NamedTuple):
-    """The sync mark: what the last sync made durable, in a file beside the database.
+    """The sync mark: a file beside the database that records the term, vote and last entry as of
+    the last database sync.
 
-    It is written after the sync and not synced itself: after a power loss it may be older than the
-    database, but not newer.
+    The sync mark file is written after each database sync, but is not synced itself. After a power
+    loss it may therefore be older than the database, but never newer.
     """
 
     term: int = 0
     vote: int = 0
-    last_index: int = 0  # of the last log entry; 0: unknown
+    last_index: int = 0  # index of the last log entry; 0 if unknown
     last_term: int = 0
 
     @classmethod
@@ -54,7 +60,7 @@ class Mark(NamedTuple):
         size = struct.calcsize(MARK_FORMAT)
         data = os.pread(file, size + 4, 0)
         if data[size:] != struct.pack(">I", zlib.crc32(data[:size])):
-            return cls()  # older releases have none
+            return cls()  # the file is damaged or empty (older releases did not write it)
         return cls(*struct.unpack(MARK_FORMAT, data[:size]))
 
     def write(self, file: int) -> None:

@@ -1,4 +1,4 @@
-"""Start, signals, stop.
+"""Start-up, signal handling and shutdown of the process.
 
 kv-python is a node of a replicated key-value service; `main.py --help` has the options.
 """
@@ -25,7 +25,7 @@ log = logging.getLogger("kv-python")
 STOPPED, REFUSED = 0, 3
 LAST_ANSWERS_SECONDS = 0.5
 IDLE_SECONDS = 180.0  # an idle connection is closed after this time
-LINE_BYTES = 8_190  # of a request line, without its key
+LINE_BYTES = 8_190  # maximum length of an HTTP request line, excluding the key
 
 
 def on_signal(node: Node, number: signal.Signals) -> None:

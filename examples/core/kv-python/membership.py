@@ -1,6 +1,7 @@
 """Membership changes: validates requests and applies committed changes.
 
-Each change is applied to the library once, before the transaction that stores the result.
+Each membership change is applied to the Raft node once, before the SQLite transaction that stores
+the new membership.
 """
 
 from __future__ import annotations
@@ -48,7 +49,8 @@ def is_removed(members: dict[int, Member], id_: int) -> bool:
 def check_change(
     members: dict[int, Member], conf_state: ConfState, id_: int, url: str | None
 ) -> None:
-    """This node's membership may be stale: the leader and the applied log decide in the end."""
+    """Check a requested membership change. This node's membership may be stale, so the change is
+    checked again by the leader and when its entry is applied."""
     left = [member for member in members.values() if not member.removed]
     if is_removed(members, id_):
         why = f"node {id_} was removed; an id is never used again"
@@ -67,7 +69,8 @@ def in_conf_state(conf_state: ConfState, id_: int) -> bool:
 
 
 def steps_of(entry: Entry) -> Sequence[Step]:
-    """The steps of a membership change. An undecodable change has no steps, on every node."""
+    """Return the steps of a membership change. A change that cannot be decoded has no steps, so all
+    nodes treat it alike."""
     try:
         change = entry.conf_change()
     except DecodeError:
@@ -78,7 +81,8 @@ def steps_of(entry: Entry) -> Sequence[Step]:
 
 
 def follow_change(node: Node, steps: Sequence[Step], context: Change) -> None:
-    """Update the table of members from the membership that the library returned."""
+    """Update `node.members` for each node that `steps` names, according to the new membership in
+    `node.conf_state`."""
     for step in steps:
         id_ = step.node
         if not 0 < id_ <= NODE_ID_MAX:
@@ -93,13 +97,16 @@ def follow_change(node: Node, steps: Sequence[Step], context: Change) -> None:
 def apply_change(node: Node, entry: Entry) -> None:
     steps = steps_of(entry)
     if not steps:
-        # Without steps, the library either skips an undecodable change or leaves a joint
-        # membership.
+        # `steps_of` returns no steps in two cases, and the library handles both. It skips an entry
+        # that cannot be decoded. It treats an empty change as a request to leave the joint
+        # configuration.
         node.conf_state = node.raft.apply_conf_change(entry).conf_state
         return
     change = entry.conf_change()
     assert change is not None
-    # The id of a removed member cannot be added again. Every node decides the same here.
+    # A removed member's id must not be reused. Cancel each step of this change that would add such
+    # an id, by setting the step's node id to 0. Every node cancels the same steps when it applies
+    # this entry.
     allowed = [
         ConfChangeSingle(step.kind, 0)
         if step.kind is not ConfChangeKind.REMOVE and is_removed(node.members, step.node)
@@ -121,7 +128,8 @@ def apply_change(node: Node, entry: Entry) -> None:
 
 
 def apply_membership(node: Node, ready: Ready) -> None:
-    """Apply the membership changes of a Ready to the library and to the table of members."""
+    """Apply the membership changes of a Ready to the Raft node and to the service's own member
+    table, `node.members`."""
     node.membership_changed = False
     node.answers = []
     if ready.snapshot is not None:
@@ -136,8 +144,9 @@ def apply_membership(node: Node, ready: Ready) -> None:
 
 
 def replace_removed_leader(node: Node) -> None:
-    """Replace a removed leader without waiting for the election timeout: the members forget it, so
-    that they may vote, and the first voter campaigns at once."""
+    """Replace a removed leader without waiting for the election timeout. Each member calls
+    `forget_leader`, so that it can grant votes again. The voter with the lowest id campaigns at
+    once."""
     if node.leader == node.options.id or not is_removed(node.members, node.leader):
         return
     node.raft.forget_leader()
@@ -149,8 +158,9 @@ class Promotion:
     """On a leader: makes a learner a voter when it has caught up (PROTOCOL.md, "New members")."""
 
     def __init__(self) -> None:
-        # Under load a learner is always a little behind, so the index that it must reach stays
-        # fixed for some ticks.
+        # A learner has caught up when it reaches `index`, a recent commit index. `index` is updated
+        # only when `ticks_left` runs out, because under load a learner would never reach the very
+        # latest commit index.
         self.index, self.ticks_left = 0, 0
         self.is_proposed = False
 
@@ -176,6 +186,6 @@ class Promotion:
     def propose(self, node: Node, id_: int) -> None:
         self.is_proposed = True
         serial, url = node.requests.next_serial(), node.members[id_].url
-        # If the promotion is refused, it is proposed again after the target index is next updated.
+        # Ignore a refusal: `tick` tries the promotion again once `self.ticks_left` has run out.
         with contextlib.suppress(ProposalDropped, NotLeader, ConfChangeRefused):
             node.propose_step(ConfChangeKind.ADD_VOTER, id_, url, serial)

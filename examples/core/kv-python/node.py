@@ -28,7 +28,7 @@ from store import NotOurs, Store, StoredState
 log = logging.getLogger("kv-python")
 Result = TypeVar("Result")
 
-BROKEN = 1  # exit code
+BROKEN = 1  # the process's exit code after a fatal error
 ELECTION_TICKS = 10
 ELECTIONS_KEPT = 16
 NOT_TAKEN = raftcore.ProposalDropped, raftcore.NotLeader
@@ -52,8 +52,9 @@ class Node:
         self.elections: deque[dict[str, int]] = deque(maxlen=ELECTIONS_KEPT)
         self.snapshots = ready.Snapshots(stored.applied)
         self.snapshots_made = self.snapshots_installed = self.snapshot_installed_index = 0
-        # `answers` has (serial, index) of this node's own writes and changes in the current Ready.
         self.membership_changed = False
+        # `answers` lists this node's own proposals (writes and membership changes) that the current
+        # Ready applies, as (serial number, log index) pairs.
         self.answers: list[tuple[int, int]] = []
         self.stalled = ""  # why the present Ready is not stored yet
         self.storage_errors, self.storage_error = 0, ""
@@ -76,9 +77,11 @@ class Node:
         self.start_task(self.tick())
 
     def load_log(self, stored: StoredState) -> raftcore.MemoryStorage:
-        """Rebuild the in-memory log: a snapshot in place of the compacted entries, then the log,
-        then a snapshot of the applied state. The library starts from that last snapshot, and sends
-        it to members that are far behind."""
+        """Rebuild the in-memory log from the database. After compaction, the stored entries no
+        longer start at index 1. A MemoryStorage accepts such entries only after a snapshot that
+        covers the gap. So install a placeholder snapshot first, and then append the entries.
+        Finally, replace the placeholder with a real snapshot at the applied index. The library
+        starts from that snapshot, and sends it to members that are far behind."""
         memory = raftcore.MemoryStorage()
         self.store.state.begin_dump()
         data = self.store.state.dump()
@@ -94,12 +97,14 @@ class Node:
         return memory
 
     def bootstrap(self) -> None:
-        """All initial members create the same entries, sorted by id."""
+        """Bootstrap a new cluster. The initial members are added in order of id, so that all of
+        them create the same log entries."""
         cluster = sorted(self.options.cluster.items())
         self.raft.bootstrap([raftcore.Peer(id_, Change(url=url).encode()) for id_, url in cluster])
 
     def find_own_url(self) -> str:
-        """Find this node's URL in the stored membership. A new node takes it from --cluster."""
+        """Find this node's URL in the stored membership. A new node takes its URL from
+        --cluster."""
         this = self.options.id
         stored = self.members[this].url if this in self.members else ""
         given = self.options.cluster.get(this, "")
@@ -126,7 +131,8 @@ class Node:
         config = raftcore.Config(
             id=self.options.id,
             applied=stored.applied,
-            membership_index=stored.applied,  # one transaction stores both
+            # The stored membership is valid at `applied`, because one transaction stores both.
+            membership_index=stored.applied,
             election_timeout_ticks=ELECTION_TICKS,
             max_uncommitted_bytes=64 << 20,
         )
@@ -166,8 +172,8 @@ class Node:
         return "this node is stopping" if self.stopped.done() else self.stalled
 
     def forward(self, entry: bytes) -> bool:
-        """Propose an entry, which a follower forwards. False: it was dropped, and will not be
-        applied."""
+        """Propose an entry; a follower forwards it to the leader. Returns False if the proposal was
+        dropped and will not be applied."""
         try:
             self.raft.forward(entry)
         except NOT_TAKEN:
@@ -232,7 +238,8 @@ class Node:
         self.wake.set()
 
     def leave(self, source: str) -> None:
-        """This node is no longer a member: it stops, after its last messages were sent."""
+        """Handle this node's removal from the cluster: stop after the last messages have been
+        sent."""
         if self.leaving or self.stopped.done():
             return
         self.leaving = True

@@ -73,7 +73,7 @@ def cluster(text: str) -> dict[int, str]:
         member, _, url_ = item.partition("=")
         id_ = node_id(member)
         if id_ is None or not is_url(url_) or id_ in members or url_ in members.values():
-            why = f"'{item}' is not ID=http://host:port with an id and a URL of its own"
+            why = f"'{item}' is not ID=http://host:port with a unique id and a unique URL"
             raise argparse.ArgumentTypeError(why)
         members[id_] = url_
     return members
@@ -118,26 +118,63 @@ def make_parser() -> argparse.ArgumentParser:
     add("--id", type=number(1, NODE_ID_MAX), required=True, help="never used before")
     add("--cluster", type=cluster, default={}, help="the first members, ID=URL,...")
     add("--listen", type=url, required=True, help="where clients are served, http://host:port")
-    add("--listen-peers", type=url, help="where peers are served, if not at its URL")
+    add("--listen-peers", type=url, help="where to listen for peers, if not at this node's URL")
     add("--data", required=True, help="this node's directory; created if it does not exist")
-    add("--join", action="store_true", help="wait for a running cluster to which it was added")
-    add("--cluster-id", type=name, default="kv", help="other clusters are refused")
-    add("--secret-file", type=read_secret, dest="secret", help="the same for all nodes")
+    add("--join", action="store_true", help="join a running cluster to which this node was added")
+    add(
+        "--cluster-id",
+        type=name,
+        default="kv",
+        help="the cluster's name; other clusters are refused",
+    )
+    add(
+        "--secret-file",
+        type=read_secret,
+        dest="secret",
+        help="file with the secret shared by all nodes",
+    )
     add(
         "--force-new-cluster",
         action="store_true",
         help="after a permanently lost quorum: continue alone, with this data",
     )
     add("--tick-ms", type=number(1, 60_000), default=100, help="the heartbeat interval")
-    add("--timeout-ms", type=number(1, 3_600_000), default=5_000, help="for a request's answer")
+    add(
+        "--timeout-ms",
+        type=number(1, 3_600_000),
+        default=5_000,
+        help="how long a client request may wait for its answer",
+    )
     add("--snapshot-entries", type=count, default=10_000, help="entries between snapshots")
-    add("--catch-up-entries", type=number(0, 2**32 - 1), default=5_000, help="kept before one")
-    add("--max-key", type=number(1, 2**16 - 1), default=1_024, help="bytes")
-    add("--max-value", type=number(0, 1 << 30), default=1 << 20, help="bytes")
-    add("--max-pending", type=count, default=4_096, help="requests that may wait at once")
-    add("--max-gap", type=number(0, 2**32 - 1), default=5_000, help="entries not yet applied")
-    add("--max-peer-body", type=number(1 << 16, 2**31 - 1), default=256 << 20, help="bytes")
-    add("--peer-queue", type=number(1, 2**31 - 1), default=16 << 20, help="bytes for each peer")
+    add(
+        "--catch-up-entries",
+        type=number(0, 2**32 - 1),
+        default=5_000,
+        help="log entries kept behind a snapshot for slow members",
+    )
+    add("--max-key", type=number(1, 2**16 - 1), default=1_024, help="the longest key, in bytes")
+    add("--max-value", type=number(0, 1 << 30), default=1 << 20, help="the largest value, in bytes")
+    add(
+        "--max-pending", type=count, default=4_096, help="maximum number of waiting client requests"
+    )
+    add(
+        "--max-gap",
+        type=number(0, 2**32 - 1),
+        default=5_000,
+        help="refuse writes and non-stale reads above this many committed but unapplied entries",
+    )
+    add(
+        "--max-peer-body",
+        type=number(1 << 16, 2**31 - 1),
+        default=256 << 20,
+        help="the largest request body from a peer, in bytes",
+    )
+    add(
+        "--peer-queue",
+        type=number(1, 2**31 - 1),
+        default=16 << 20,
+        help="maximum bytes of queued messages for each peer",
+    )
     add("--verbose", action="store_true", help="log what the library does")
     return parser
 

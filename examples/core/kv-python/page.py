@@ -1,4 +1,4 @@
-"""GET /_/: the page, and the status of other members for it.
+"""GET /_/: a web page that shows the cluster's status.
 
 This node fetches the other members' status for the browser.
 """
@@ -47,7 +47,7 @@ async def ask(node: Node, member: Member) -> web.Response:
 
 
 async def reply_of(node: Node, of: str | None) -> web.Response:
-    """The status of the member with this id; None is this node."""
+    """Respond with the status of the member whose id is `of`, or of this node if `of` is None."""
     id_ = node.options.id if of is None else node_id(of)
     if id_ is None:
         raise Refused(400, "of= is not a node id")

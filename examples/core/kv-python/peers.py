@@ -1,9 +1,9 @@
-"""Messages to the other nodes.
+"""Sends messages to the other nodes.
 
-A member that has opened a stream gets its messages on the stream; other members get them by POST,
-one request at a time on a kept-alive connection. Messages that come meanwhile are sent together in
-the next request, so a slow peer gets larger batches. A snapshot has a request of its own, so that
-heartbeats do not wait behind it.
+If a member has opened a stream, its messages are sent on that stream. Messages for other members
+are sent by POST, one request at a time on a kept-alive connection. Messages queued during a request
+are sent together in the next one, so a slow peer gets larger batches. A snapshot is sent in a
+separate request, so that heartbeats do not wait behind it.
 """
 
 from __future__ import annotations
@@ -39,8 +39,11 @@ class Peer:
         self.queued_bytes = 0
         self.some = asyncio.Event()
         self.reachable = True
-        self.retire_in = 0  # ticks until a removed member is forgotten; 0: it is not removed
-        # The streams to and from the peer. Only a member has them.
+        self.retire_in = 0  # ticks until this removed peer is deleted; 0 if it was not removed
+        # Messages travel in the endless response to GET /stream, so the receiver must request them.
+        # `writer` is this node's response to the peer's request. It is None while that stream is
+        # not open. `reader` makes this node's request, and repeats it when the stream breaks. It is
+        # None unless the peer is a member.
         self.writer: StreamWriter | None = None
         self.reader: StreamReader | None = None
         self.posting = peers.node.start_task(self.flush())
@@ -98,8 +101,8 @@ class Peer:
         return bytes(body)
 
     def say(self, frame: bytes) -> None:
-        """Send a frame on the stream. A peer that reads too slowly loses the stream and its
-        messages."""
+        """Send a frame on the stream. If the peer reads too slowly, the stream is closed and its
+        unsent messages are dropped."""
         assert self.writer is not None
         self.writer.say(frame)
         if self.writer.waiting > self.peers.node.options.peer_queue:
@@ -155,14 +158,15 @@ class Peers:
             peer.close()
 
     def check_removed(self, answer: aiohttp.ClientResponse, url: str) -> None:
-        """Stop if this response says that this node was removed."""
+        """Stop this node if a peer's response reports that this node was removed from the
+        cluster."""
         is_ours = answer.headers.get("Raft-Cluster") == self.node.options.cluster_id
         if answer.status == 410 and is_ours:
             self.node.leave(url)
 
     def headers(self, to: int) -> dict[str, str]:
-        """The headers of a request to another node. They may have the cluster's secret, so no
-        request follows a redirection."""
+        """Return the headers for a request to another node. They may contain the cluster's secret,
+        so such requests never follow redirects."""
         options = self.node.options
         headers = {
             "Raft-Cluster": options.cluster_id,
@@ -181,7 +185,7 @@ class Peers:
         self.peers[id_] = Peer(self, id_, url)
 
     def learn(self, id_: int, url: str) -> None:
-        """Add a sender that is not a member as far as this node knows."""
+        """Add a peer for a sender that is not in this node's member table."""
         if id_ not in self.peers and self.unknown_senders < UNKNOWN_SENDERS_MAX:
             self.unknown_senders += 1
             self.add(id_, url)
@@ -194,7 +198,9 @@ class Peers:
             if id_ == self.node.options.id:
                 continue
             if removed:
-                # Keep a removed peer for a while, so that a response can tell it of its removal.
+                # Keep a removed peer for RETIRE_TICKS more ticks, so that the last messages can
+                # still reach it. If it misses them, it learns of its removal from the 410 response
+                # to its next request.
                 if peer is not None and not peer.retire_in:
                     peer.retire_in = RETIRE_TICKS
                     if peer.reader is not None:
@@ -220,12 +226,13 @@ class Peers:
                     self.forget(peer.id)
 
     async def stream(self, to: int, request: web.Request) -> web.StreamResponse | None:
-        """Send all later messages for this peer in the endless response to its GET /stream."""
+        """Handle a GET /stream request from peer `to`. The response stays open, and carries all
+        later messages for that peer."""
         peer = self.peers.get(to)
         if peer is None:
             return None
         if peer.writer is not None:
-            peer.writer.close()  # a peer that asks again has lost the old one
+            peer.writer.close()  # the peer has requested a new stream, so the old one is broken
         writer = peer.writer = StreamWriter(self.node)
         try:
             return await writer.answer(request)

@@ -1,7 +1,8 @@
 """Handles each Ready: stores, sends, applies and answers requests.
 
-`run` takes a Ready, sends its early messages, commits it to disk, sends the other messages, answers
-requests, and advances: the order that the library requires.
+The function `run` follows the order that the library requires. It sends the messages that need no
+sync, commits the Ready to disk, sends the remaining messages, answers client requests and advances
+the node.
 """
 
 from __future__ import annotations
@@ -33,12 +34,16 @@ if TYPE_CHECKING:
 log = logging.getLogger("kv-python")
 
 RETRY_SECONDS_FIRST, RETRY_SECONDS_MOST = 0.1, 5.0
-SMALL_BYTES = 4 << 20  # a store of this size may be written again for any change
-CUT_ENTRIES = 5_000  # in one transaction, which writes have to wait for
+# Snapshots of a large store are expensive, so they are taken less often. A periodic snapshot waits
+# until the newly applied bytes add up to the last snapshot's size, less SMALL_BYTES. For example,
+# after a 100 MiB snapshot, the next one waits for 96 MiB of entries.
+SMALL_BYTES = 4 << 20
+# The number of log entries compacted per transaction. Client writes wait for each transaction.
+CUT_ENTRIES = 5_000
 
 Answers = list[tuple[int, int]]
 
-# Storing a Ready: one transaction, in the disk thread.
+# The functions below store a Ready. They run in the disk thread, in one transaction.
 
 
 def store_log_of(store: Store, ready: Ready) -> None:
@@ -76,7 +81,8 @@ def store_write_of(node: Node, index: int, data: bytes, answers: Answers) -> Non
 def commit_ready(node: Node, ready: Ready) -> Answers:
     """Store and apply a Ready. Returns the results of this node's own writes."""
     store, answers, applied_bytes = node.store, Answers(), 0
-    # Applied entries are in the synced log: after a power loss they are applied again.
+    # Applying entries needs no sync: they are in the synced log, and are applied again after a
+    # power loss.
     sync = ready.must_sync or ready.snapshot is not None or node.membership_changed
     with store.transaction(sync):
         store_log_of(store, ready)
@@ -94,7 +100,7 @@ def commit_ready(node: Node, ready: Ready) -> Answers:
     return answers
 
 
-# The loop.
+# The driver loop, which handles each Ready.
 
 
 def send_all(node: Node, messages: Iterable[Message]) -> None:
@@ -121,31 +127,34 @@ def note_roles(node: Node, soft_state: SoftState) -> None:
         node.requests.new_leader()
 
 
-# Snapshots, for members that are too far behind for the log. A separate thread creates them, and
-# the log is then compacted in small steps, so clients and peers are served meanwhile.
+# A member gets a snapshot if it needs entries that were compacted from the log. A separate thread
+# creates each snapshot, and the log is then compacted in small steps, so that the node keeps
+# serving clients and peers.
 
 
 class Snapshots:
     """Decides when a snapshot is due, and makes it."""
 
     def __init__(self, index: int) -> None:
-        self.index = index  # of the last one
-        self.size = 0  # of its data, in bytes
-        self.applied_bytes = 0  # the data of the entries applied since
+        self.index = index  # log index of the last snapshot
+        self.size = 0  # size of the last snapshot's data, in bytes
+        self.applied_bytes = 0  # bytes of entry data applied since the last snapshot began
         self.members_changed = 0  # the index of the last change of members
         self.making: asyncio.Task[None] | None = None
 
     def is_due(self, node: Node) -> bool:
-        """A snapshot is due after --snapshot-entries entries, once they are as large as the store,
-        so that the cost per write does not grow with the store. It is due at once if the membership
-        changed after a compaction: a new member then needs a snapshot whose membership includes
-        it."""
+        """Return whether a snapshot is due. Normally two conditions must hold. At least
+        --snapshot-entries entries were applied since the last snapshot, and their total size is
+        about that snapshot's size or more. The size condition keeps the cost per write independent
+        of the store's size. A snapshot is also due if one exists and the membership has changed
+        since, because a new member needs a snapshot that lists it."""
         is_long = node.applied - self.index >= node.options.snapshot_entries
         is_large = self.applied_bytes + SMALL_BYTES >= self.size
         return (is_long and is_large) or 0 < self.index < self.members_changed
 
     def update(self, node: Node) -> None:
-        """Begin a snapshot if one is due. The store must be idle and at `node.applied`."""
+        """Begin a snapshot if one is due. The store must be idle, and must hold the state as of log
+        index `node.applied`."""
         if self.making is not None or not self.is_due(node):
             return
         node.store.state.begin_dump()
@@ -166,7 +175,8 @@ class Snapshots:
             self.making = None
 
     async def cut_log(self, node: Node) -> None:
-        """Compact the log in the file and then in memory, except for what slower members need."""
+        """Compact the log in the database and then in memory, but keep some entries for members
+        that are a little behind."""
         end = self.index - node.options.catch_up_entries
         while (first := node.memory.first_index()) <= end:
             cut = min(end, first + CUT_ENTRIES - 1)
@@ -223,8 +233,9 @@ def finish_ready(node: Node, ready: Ready) -> None:
 
 
 async def commit_and_finish(node: Node, ready: Ready) -> None:
-    """A failed SQLite commit changes nothing, and the same Ready is retried. Nothing that depends
-    on it is sent or answered before. Meanwhile the other nodes may elect another leader."""
+    """Commit the Ready to SQLite and finish handling it. A failed commit changes nothing and is
+    retried. Until it succeeds, no message or response that depends on the Ready is sent, and the
+    other nodes may elect another leader."""
     pause = RETRY_SECONDS_FIRST
     while True:
         try:

@@ -1,6 +1,7 @@
 """--force-new-cluster: after a permanently lost quorum, one node continues alone with its data.
 
-The library appends the membership changes, which are stored and applied as usual.
+The library appends membership changes that remove the other members. These changes are stored and
+applied like any others.
 """
 
 from __future__ import annotations
@@ -20,12 +21,13 @@ log = logging.getLogger("kv-python")
 
 
 def check_log(node: Node) -> None:
-    """A removed id cannot be used again, so the log must not remove this node."""
+    """Refuse the recovery if a log entry removes this node, because a removed id cannot be used
+    again."""
     memory, this = node.memory, node.options.id
     for entry in memory.entries(node.applied + 1, memory.last_index() + 1):
         for step in steps_of(entry):
             if step.kind is ConfChangeKind.REMOVE and step.node == this:
-                raise NotOurs("--force-new-cluster: the log removes this node; use another")
+                raise NotOurs("--force-new-cluster: this node was removed; use another node")
 
 
 def force_new_cluster(node: Node) -> None:

@@ -1,8 +1,9 @@
 """The clients' requests that wait for an answer.
 
-A write waits until the log entry with its serial is applied here. A read waits for two things: the
-leader confirms an index, and that index is applied here. Reads that arrive while a read request is
-under way share the next one, so a thousand reads cost one round of heartbeats.
+A write waits until the log entry with its serial number is applied on this node. A read waits until
+the leader confirms a read index and this node has applied that index. Reads that arrive while a
+read index request is in flight share the next request. A thousand reads thus cost one round of
+heartbeats.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from node import Node
 
 ASK_AGAIN_TICKS = 3
-BODY_SECONDS = 120.0  # a snapshot is the longest
+BODY_SECONDS = 120.0  # time limit for receiving a request body; snapshots take the longest
 
 
 async def read_body(request: web.Request) -> bytes:
@@ -41,7 +42,7 @@ class Refused(Exception):
 
 
 def not_now(why: str, outcome: str = "") -> Refused:
-    """A 503 response. For a write, `outcome` is refused or unknown."""
+    """Build a 503 response. For a write, `outcome` is "refused" or "unknown"."""
     return Refused(503, why, {"Raft-Outcome": outcome} if outcome else {})
 
 
@@ -51,11 +52,11 @@ def unknown(why: str) -> Refused:
 
 @dataclass(slots=True)
 class WaitingWrite:
-    """A write, or a membership change, that waits for its entry."""
+    """A write or membership change that is waiting for its log entry to be applied."""
 
     answer: asyncio.Future[int]
-    term: int  # in which it was proposed
-    entry: bytes  # of a write that may be proposed again; else nothing
+    term: int  # the term in which the write was proposed
+    entry: bytes  # the entry to propose again, or empty if the write must not be retried
 
 
 @dataclass(slots=True, eq=False)
@@ -74,12 +75,13 @@ class Requests:
         self.node = node
         self.writes: dict[int, WaitingWrite] = {}
         self.reads: deque[WaitingRead] = deque()
-        # Start at random numbers, which this node did not use before a restart: see PROTOCOL.md.
-        # Read request numbers are compared by size, so they must not wrap.
+        # Start both counters at random values, so that numbers from before a restart are not
+        # reused: see PROTOCOL.md. Read request numbers are compared with < and >, so they must not
+        # wrap.
         chance = random.SystemRandom()
         self.serial = chance.getrandbits(64)
         self.next_request = chance.getrandbits(63)
-        self.asked = 0  # the last read request
+        self.asked = 0  # the number of the last read index request sent
         self.asking = False  # the last read request has no response yet
         self.asked_ticks_ago = 0
 
@@ -95,7 +97,8 @@ class Requests:
     async def await_write(self, serial: int, entry: bytes = b"") -> int:
         """Wait until this node applies the entry with this serial number, and return its index.
 
-        `entry` is given if it may be proposed again, which is safe only with a request id.
+        If `entry` is given, it is proposed again after a leader change. Pass it only for a write
+        with a request id, because any other write could then be applied twice.
         """
         answer: asyncio.Future[int] = asyncio.get_running_loop().create_future()
         self.writes[serial] = WaitingWrite(answer, self.node.term, entry)
@@ -116,15 +119,17 @@ class Requests:
             write.answer.set_result(index)
 
     def new_leader(self) -> None:
-        """Propose the pending writes with a request id again: the last leader may have lost
-        them."""
+        """Propose again each pending write that has a request id, because the previous leader may
+        have lost it."""
         for write in self.writes.values():
             if write.entry and self.node.forward(write.entry):
                 write.term = self.node.term
 
     def term_applied(self, term: int) -> None:
-        """Call this when an entry of this term is applied. Surviving proposals of earlier terms
-        precede it in the log, so any that are still pending are lost."""
+        """Fail the pending writes from terms before `term`. Call this when an entry of `term` is
+        applied. By then, all committed entries of earlier terms have been applied. A write from
+        such a term that is still pending may have been lost, so its outcome is reported as
+        unknown."""
         for write in self.writes.values():
             if write.term < term and not write.answer.done():
                 why = "the leader changed, the write may be lost with the old one"
@@ -133,8 +138,8 @@ class Requests:
     # Reads.
 
     def ask(self) -> None:
-        """Send a read index request. It may be lost in a leader change, so another follows after a
-        while, whose response confirms all earlier reads."""
+        """Send a read index request. The request may be lost in a leader change, so a new one is
+        sent after a while. The response to the new request confirms all earlier reads."""
         self.asked = self.next_request
         self.next_request += 1
         self.asked_ticks_ago = 0
@@ -175,7 +180,7 @@ class Requests:
             if not answer.done():
                 answer.set_result(None)
 
-    # Timeouts.
+    # The methods below retry read index requests, and answer pending requests at shutdown.
 
     def tick(self) -> None:
         self.asked_ticks_ago += 1

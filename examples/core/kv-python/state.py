@@ -1,4 +1,4 @@
-"""The applied state: members, remembered request ids, keys; and all of it as a snapshot."""
+"""The applied state (members, remembered request ids and keys), and snapshots of that state."""
 
 import sqlite3
 
@@ -32,7 +32,7 @@ class State:
         return self.db.execute("SELECT 1 FROM kv WHERE key = ?", (key,)).fetchone() is not None
 
     def begin_dump(self) -> None:
-        """Fix the state that the next `dump` returns, whatever is written meanwhile."""
+        """Pin the current state, so that the next `dump` returns it regardless of later writes."""
         self.dumper.execute("BEGIN")
         self.dumper.execute("SELECT count(*) FROM members").fetchone()
 
@@ -58,11 +58,13 @@ class State:
         self.keys -= self.db.execute("DELETE FROM kv WHERE key = ?", (key,)).rowcount
 
     def forget(self, index: int) -> None:
-        """Drop old request ids. The result must depend only on the log, so all nodes agree."""
+        """Drop expired request ids. Which ids expire must depend only on the log, so that all nodes
+        agree."""
         self.db.execute("DELETE FROM seen WHERE idx <= ?", (index - REQUEST_ID_WINDOW,))
 
     def seen_before(self, request_id: bytes, index: int) -> int | None:
-        """The index at which this request id was applied. A new id is recorded and gives None."""
+        """Return the index at which this request id was applied. If the id is new, record it and
+        return None."""
         if not request_id:
             return None
         self.forget(index)

@@ -1,4 +1,4 @@
-"""GET /_/status: this node's status, as JSON. PROTOCOL.md names the parts."""
+"""GET /_/status: this node's status, as JSON. PROTOCOL.md describes the fields."""
 
 from __future__ import annotations
 

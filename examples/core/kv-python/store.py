@@ -1,8 +1,8 @@
 """Persistent storage: the log, Raft's hard state, and the applied state.
 
-All of it is in one SQLite file, so one COMMIT with one sync makes a whole Ready durable: the
-entries, the hard state, and the changes of the applied state. The tables of the applied state are
-always exactly at `applied`; the file has no separate snapshot.
+The log, the hard state and the applied state share one SQLite file. A single COMMIT with one sync
+therefore makes a whole Ready durable. The tables of the applied state always match the stored
+applied index exactly, so the file holds no separate snapshot.
 
 Only one thread writes: see `Node.in_disk_thread`.
 """
@@ -35,8 +35,8 @@ CREATE TABLE IF NOT EXISTS kv (key BLOB PRIMARY KEY, value BLOB,
 """
 SET = "INSERT OR REPLACE INTO meta VALUES (?1, ?2, crc32(?1, ?2))"
 APPEND = "INSERT INTO log VALUES (?1, ?2, ?3, ?4, crc32(?1, ?2, ?3, ?4))"
-# After these errors the same transaction may succeed later. After a failed sync it is not known
-# what is on the disk, and a damaged file stays damaged.
+# SQLite errors after which the same transaction may succeed later. A failed sync is not among them,
+# because it leaves the disk contents unknown. Neither is file corruption, which is permanent.
 TEMPORARY = {
     sqlite3.SQLITE_FULL,
     sqlite3.SQLITE_READONLY,
@@ -49,23 +49,24 @@ TEMPORARY = {
 
 
 class NotOurs(Exception):
-    """This node must not use this directory."""
+    """Raised when this node must not use the given data directory."""
 
 
 @dataclass(frozen=True, slots=True)
 class StoredState:
-    """The values that are stored beside the log and the tables of the applied state."""
+    """The node's stored metadata. The log entries and the applied state are stored separately."""
 
     hard_state: raftcore.HardState
     applied: int
-    compacted_index: int  # of the entry just before the first one in the log
+    compacted_index: int  # index of the entry just before the first one in the log
     compacted_term: int
-    conf_state: raftcore.ConfState  # at `applied`
+    conf_state: raftcore.ConfState  # the membership as of the index `applied`
     joined: bool  # the node was started to join a cluster, and must never bootstrap one
 
 
 def make_directory(path: str) -> None:
-    """Create the directory if needed, and sync its parent so that it survives a power loss."""
+    """Create the directory if needed. Sync its parent, so that the new directory survives a power
+    loss."""
     parent = os.path.dirname(path)
     if not os.path.isdir(parent):
         make_directory(parent)
@@ -79,17 +80,19 @@ def make_directory(path: str) -> None:
         finally:
             os.close(file)
     except OSError:
-        # If the directory already existed, this process may lack permission to read its parent.
+        # A failed sync of the parent is tolerated if the directory already existed: this process
+        # may not have permission to read the parent.
         if is_new:
             raise
 
 
 class Store:
-    """One node's directory, held exclusively."""
+    """The persistent storage in one node's data directory, which it locks for exclusive use."""
 
     def __init__(self, directory: str, node: int, cluster_id: str, joins: bool) -> None:
         make_directory(os.path.abspath(directory))
-        # The lock file stays locked until it is closed. It also holds the sync mark.
+        # The lock file stays locked until it is closed. It also holds the sync mark (the record of
+        # the last database sync).
         self.lock = os.open(os.path.join(directory, "lock"), os.O_RDWR | os.O_CREAT, 0o666)
         try:
             fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -114,7 +117,9 @@ class Store:
         self.belongs_to(node, cluster_id)
 
     def has_marked_state(self) -> bool:
-        """Whether the database has the term, the vote and the last entry of the sync mark."""
+        """Whether the database still holds what it last synced. After each sync, the term, vote and
+        last entry are noted in a separate file, the sync mark. A database that is behind this mark
+        has lost data."""
         hard, mark = raftcore.HardState.decode(self.get("hard_state", b"")), self.mark
         has_vote = hard.term == mark.term and mark.vote in (0, hard.vote)
         row = self.db.execute("SELECT term FROM log WHERE idx = ?", (mark.last_index,)).fetchone()
@@ -182,7 +187,8 @@ class Store:
 
     @contextlib.contextmanager
     def transaction(self, sync: bool = True) -> Iterator[None]:
-        """One transaction. Without `sync`, it is durable only after a later synced one."""
+        """Run one transaction. If `sync` is false, it becomes durable only when a later transaction
+        is synced."""
         if self.relaxed == sync:
             self.db.execute(f"PRAGMA synchronous = {'FULL' if sync else 'NORMAL'}")
             self.relaxed = not sync
@@ -197,7 +203,9 @@ class Store:
             self.state.keys, self.mark = keys, mark
             raise
         if sync:
-            with contextlib.suppress(OSError):  # an older mark is valid too
+            # Update the sync mark, a file that records the last synced entry. Ignore a failed
+            # write: an outdated mark is still valid.
+            with contextlib.suppress(OSError):
                 self.mark.write(self.lock)
 
     def append(self, rows: Sequence[tuple[int, int, int, bytes]]) -> None:
@@ -206,7 +214,9 @@ class Store:
         self.mark = self.mark._replace(last_index=rows[-1][0], last_term=rows[-1][1])
 
     def truncate(self, from_index: int) -> None:
-        if from_index <= self.mark.last_index:  # the mark on the disk must not name what is gone
+        # The sync mark is a file that records the index and term of the last synced entry. It must
+        # not refer to a deleted entry, so reset both fields before deleting.
+        if from_index <= self.mark.last_index:
             self.mark = self.mark._replace(last_index=0, last_term=0)
             self.mark.write(self.lock)
             os.fdatasync(self.lock)
@@ -227,7 +237,7 @@ class Store:
         self.set("conf_state", conf_state.encode())
 
     def cut_log(self, index: int, term: int) -> None:
-        """Drop the entries up to this one, unless a snapshot has replaced them already."""
+        """Drop the log entries up to `index`, unless a snapshot has already replaced them."""
         with self.transaction():
             if index > self.get("cut", 0):
                 self.compact(index, term)
@@ -236,12 +246,12 @@ class Store:
         self.db.execute("DELETE FROM log WHERE idx <= ?", (index,))
         self.set("cut", index)
         self.set("cut_term", term)
-        if index > self.mark.last_index:  # a snapshot has replaced the log
+        if index > self.mark.last_index:  # a snapshot moved the end of the log forward to `index`
             self.mark = self.mark._replace(last_index=index, last_term=term)
 
 
 def is_temporary(error: sqlite3.Error | OSError) -> bool:
-    """Whether the same transaction may succeed later."""
+    """Whether a transaction that failed with this error may succeed if it is retried later."""
     if isinstance(error, OSError):
         return error.errno in (errno.ENOSPC, errno.EDQUOT)
     code = getattr(error, "sqlite_errorcode", sqlite3.SQLITE_ERROR)

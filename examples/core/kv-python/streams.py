@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 log = logging.getLogger("kv-python")
 
 SILENT_TICKS = 20  # a stream without a frame for this many ticks is broken
-PAUSE_TICKS = 5  # between two attempts
+PAUSE_TICKS = 5  # ticks to wait between attempts to open a stream
 NOTHING = bytes(4)
 
 
@@ -33,7 +33,7 @@ def framed(message: bytes) -> bytes:
 
 
 class StreamWriter:
-    """The sending end of a stream: the response to a member that asked for it."""
+    """The sending end of a message stream: the endless response to a member's GET /stream."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
@@ -69,7 +69,8 @@ class StreamWriter:
 
 
 class StreamReader:
-    """The receiving end of a stream: requests it from a member, and again after it breaks."""
+    """The receiving end of a message stream. It requests the stream from a member, and reopens the
+    stream when it breaks."""
 
     def __init__(self, node: Node, from_: int, url: str) -> None:
         self.node, self.from_, self.url = node, from_, url
@@ -109,8 +110,9 @@ class StreamReader:
             ) as answer,
         ):
             peers.check_removed(answer, self.url)
-            # Log the refusal once. A refused POST would log the reason too, but this node may never
-            # send one.
+            # Log why the peer refused the stream, once rather than on each retry. The reason is
+            # also logged when the peer refuses a POST, but this node may never send a POST to that
+            # peer.
             if answer.status == 403 and not self.is_forbidden:
                 why = (await answer.content.read(160)).decode(errors="replace").partition("\n")[0]
                 log.info("peer %d at %s: refuses a stream: %s", self.from_, self.url, why)

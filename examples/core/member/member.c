@@ -1,4 +1,5 @@
-/* One member of a group that replicates a list of words, with its own file and its own network.
+/* One member of a Raft group that replicates a list of words. This program does the disk and
+ * network I/O itself.
  *
  *     member ID=PORT [ID=PORT ...]     this member, then the founders; none to join
  *
@@ -23,10 +24,12 @@
 #include <unistd.h>
 
 #define TICK_MS 50
-#define SNAPSHOT_EVERY 100 /* entries; a real program takes many thousands */
+#define SNAPSHOT_EVERY 100 /* entries between snapshots; use many thousands in production */
 #define MAX_ID 255
 #define MAX_WORD_BYTES 64
-#define MAX_PAYLOAD_BYTES 4096 /* of the list and of an append, so that a message fits a datagram */
+/* Size limit for the word list and for an append message, so that every message fits in a
+ * datagram. */
+#define MAX_PAYLOAD_BYTES 4096
 #define DATAGRAM_BYTES 8192
 #define USAGE "error: try put WORD, list, learner ID=PORT, voter ID, remove ID, lead ID or status"
 
@@ -35,7 +38,8 @@ static raftcore_storage *storage;
 static raftcore_error error = RAFTCORE_ERROR_INIT;
 
 /* ANCHOR: check */
-/* These two functions exit on an error: nothing that depends on a failed write may happen. */
+/* `check` and `require` exit the process on any error, so that the member never acts on a write
+ * that failed. */
 static void check(raftcore_status status) {
     if (status == RAFTCORE_OK) return;
     fprintf(stderr, "%s (%d)\n", error.message, (int)status);
@@ -81,7 +85,8 @@ static void write_record(FILE *file, uint8_t kind, raftcore_buffer *data) {
     raftcore_buffer_free(data);
 }
 
-/* Replaces the file, atomically, by the snapshot, the entries after it and the hard state. */
+/* Atomically rewrites the member's file with the snapshot, the entries after it and the hard
+ * state. */
 static void save(void) {
     raftcore_snapshot *snapshot;
     raftcore_entries *entries = NULL;
@@ -143,7 +148,7 @@ static void load(void) {
             fprintf(stderr, "%s is damaged: replace this member\n", path);
             exit(1);
         }
-    } while (head[0] != 'h'); /* Only a complete file has the hard state. */
+    } while (head[0] != 'h'); /* The hard state ('h') is written last, so the file is complete. */
     require(fclose(file) == 0, path);
 }
 
@@ -152,21 +157,23 @@ static void load(void) {
 static struct peer me;
 static int udp;
 
-static struct {                        /* A snapshot has these bytes, up to the last word. */
-    uint16_t ports[MAX_ID + 1];        /* by id */
-    char words[MAX_PAYLOAD_BYTES + 1]; /* each with a space before it */
+/* The replicated state. A snapshot is a copy of this struct's bytes, up to the end of the last word
+ * in `words`. */
+static struct {
+    uint16_t ports[MAX_ID + 1];        /* each member's port, by id */
+    char words[MAX_PAYLOAD_BYTES + 1]; /* the list; each word is preceded by a space */
 } state;
-static raftcore_conf_state *members; /* after the entry at applied */
-static bool members_changed;         /* since the snapshot */
+static raftcore_conf_state *members; /* the membership as of the applied index */
+static bool members_changed;         /* whether the membership changed since the last snapshot */
 static uint64_t applied, snapshot_index;
 
-/* The number of the latest command. It starts at random, so that no entry or read from another
- * member, or from before a restart, can be mistaken for this command. */
+/* The number of the latest client command. The counter starts at a random value, so that entries
+ * and reads of other members or earlier processes are not mistaken for this command. */
 static uint64_t request;
-static uint16_t client;  /* the port that it came from */
-static uint64_t read_at; /* the index of its read; 0 until it is known */
+static uint16_t client;  /* the port from which the latest command came */
+static uint64_t read_at; /* the read index for the latest command; 0 until known */
 
-/* Continues from the snapshot in the storage. */
+/* Restores the replicated state from the snapshot in the storage. */
 static void restore(void) {
     raftcore_snapshot *snapshot;
     check(raftcore_storage_snapshot(storage, &snapshot, &error));
@@ -174,14 +181,16 @@ static void restore(void) {
     memset(&state, 0, sizeof state);
     if (snapshot->data.len > 0) memcpy(&state, snapshot->data.data, snapshot->data.len);
     raftcore_conf_state_destroy(members);
-    check(raftcore_storage_initial_state(storage, NULL, &members, &error)); /* the snapshot's */
+    /* Load the snapshot's membership. */
+    check(raftcore_storage_initial_state(storage, NULL, &members, &error));
     applied = snapshot_index = snapshot->index;
     members_changed = false;
     raftcore_snapshot_destroy(snapshot);
 }
 
 static void compact(void) {
-    /* A joiner ignores a snapshot that lacks it, so a membership change needs a new snapshot. */
+    /* Take a new snapshot after a membership change, because a new member ignores a snapshot that
+     * does not list it as a member. */
     bool is_outdated = members_changed && snapshot_index > 0;
     if (!is_outdated && applied < snapshot_index + SNAPSHOT_EVERY) return;
     size_t len = sizeof state.ports + strlen(state.words);
@@ -256,7 +265,8 @@ static void apply(const raftcore_entry *entry) {
             memcpy(&state.ports[change->steps[0].node], change->context.data, 2);
         if (change->id == request) answer_status();
         raftcore_conf_change_destroy(change);
-    } else if (data.len > 0) { /* A new leader's first entry is empty. The others: REQUEST WORD */
+    } else if (data.len > 0) { /* A new leader's first entry is empty. */
+        /* The entry has the form "REQUEST WORD". */
         char text[32 + MAX_WORD_BYTES], *word;
         snprintf(text, sizeof text, "%.*s", (int)data.len, (const char *)data.data);
         bool is_mine = strtoull(text, &word, 10) == request;
@@ -276,12 +286,12 @@ static void handle_ready(const raftcore_ready *ready) {
         check(raftcore_node_persist(node, ready, &error));
         save();
     }
-    /* 3. Send the messages that depend on step 2. */
+    /* 3. Send the messages that had to wait for the disk write. */
     send_messages(&ready->messages_after_sync);
     /* 4. Apply the snapshot, then the committed entries. */
     if (ready->snapshot != NULL) restore();
     for (const raftcore_entry *e = NULL; (e = raftcore_entry_next(&ready->committed, e));) apply(e);
-    /* 5. Answer the read when its index is applied. */
+    /* 5. Answer the pending read once its read index is applied. */
     for (size_t i = 0; i < ready->read_states.count; i++) {
         const raftcore_read_state *read = raftcore_read_state_at(&ready->read_states, i);
         if (read->context.len == sizeof request &&
@@ -350,7 +360,8 @@ static void on_command(const char *command, uint16_t port) {
         status = propose_change(RAFTCORE_CONF_CHANGE_REMOVE, id, NULL);
     } else if (strcmp(verb, "lead") == 0 && contains(members->voters, id)) {
         status = raftcore_node_transfer_leader(node, id, &error);
-        if (status == RAFTCORE_OK) answer("ok"); /* Only requested: status shows the result. */
+        /* The transfer has only begun; `status` shows the result. */
+        if (status == RAFTCORE_OK) answer("ok");
     } else {
         answer(USAGE);
     }
@@ -364,7 +375,9 @@ static void on_message(uint8_t sender, const char *message, size_t len, uint16_t
         return;
     }
     check(status);
-    state.ports[sender] = port; /* A joiner must reply before its log has any port. */
+    /* Remember the sender's port: a joining member must reply before it has learned any ports from
+     * its log. */
+    state.ports[sender] = port;
 }
 
 static void receive(void) {
@@ -373,7 +386,7 @@ static void receive(void) {
     socklen_t size = sizeof from;
     ssize_t len = recvfrom(udp, data, sizeof data - 1, 0, (struct sockaddr *)&from, &size);
     require(len >= 0, "recvfrom");
-    if (len > 2 && data[0] == 0) /* A zero and the sender's id precede a message. */
+    if (len > 2 && data[0] == 0) /* A Raft message follows a zero byte and the sender's id. */
         on_message((uint8_t)data[1], data + 2, (size_t)len - 2, from.sin_port);
     else
         on_command(data, from.sin_port);
@@ -425,10 +438,14 @@ static void start(const raftcore_peer *founders, size_t count) {
     config.id = me.id;
     config.applied = applied;
     config.max_message_bytes = MAX_PAYLOAD_BYTES;
-    request = config.seed >> 1; /* The seed comes from the operating system. */
+    /* The log may still hold requests from before a restart. New requests must not be mistaken for
+     * those, so start numbering at a random value. By default, `config.seed` is a random number
+     * from the operating system. */
+    request = config.seed >> 1;
     check(raftcore_node_create(&config, storage, &node, &error));
     check(raftcore_node_set_log(node, RAFTCORE_LOG_WARN, print_warning, NULL, NULL, &error));
-    /* A founder's log is empty until its first write is complete. A joiner has no founders. */
+    /* Bootstrap only while the log is empty. A member that joins an existing group is given no
+     * founders (initial members) and never bootstraps. */
     check(raftcore_storage_last_index(storage, &last, &error));
     if (count > 0 && last == 0) check(raftcore_node_bootstrap(node, founders, count, &error));
 }
@@ -446,7 +463,8 @@ int main(int argc, char **argv) {
         fputs("usage: member ID=PORT [ID=PORT ...]\n", stderr);
         return 1;
     }
-    /* Bind first, so that a second process of this member exits before it touches the file. */
+    /* Bind the port first, so that a duplicate process for this member fails before it touches the
+     * log file. */
     struct sockaddr_in own = address(me.port);
     udp = socket(AF_INET, SOCK_DGRAM, 0);
     require(udp >= 0 && bind(udp, (struct sockaddr *)&own, sizeof own) == 0, "bind");

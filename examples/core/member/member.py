@@ -20,12 +20,14 @@ import raftcore
 from raftcore import ConfChangeKind, Entry, HardState, MemoryStorage, Snapshot, SnapshotStatus
 
 TICK_SECONDS = 0.05
-SNAPSHOT_EVERY = 100  # entries; a real program takes many thousands
+SNAPSHOT_EVERY = 100  # entries between snapshots; use many thousands in production
 MAX_ID = 255
 MAX_WORD_BYTES = 64
-MAX_PAYLOAD_BYTES = 4096  # of the list and of an append, so that each message fits a datagram
+# Size limit for the word list and for an append message, so that every message fits in a datagram.
+MAX_PAYLOAD_BYTES = 4096
 DATAGRAM_BYTES = 8192
-PORTS = struct.Struct(f"!{MAX_ID + 1}H")  # A snapshot has the port of each id, then the words.
+# A snapshot holds the port of each member id, followed by the word list.
+PORTS = struct.Struct(f"!{MAX_ID + 1}H")
 USAGE = "error: try put WORD, list, learner ID=PORT, voter ID, remove ID, lead ID or status"
 
 
@@ -45,7 +47,8 @@ def parse_peer(text: bytes) -> raftcore.Peer:
 
 # ANCHOR: storage
 def save(path: Path, storage: MemoryStorage) -> None:
-    """Replaces the file, atomically, by the snapshot, the entries after it and the hard state."""
+    """Atomically rewrites the member's file with the snapshot, the entries after it and the hard
+    state."""
     snapshot, last = storage.snapshot(), storage.last_index()
     records = [(b"s", snapshot.encode())] if snapshot.index > 0 else []
     if last > snapshot.index:
@@ -72,7 +75,7 @@ def load(path: Path, storage: MemoryStorage) -> None:
                 storage.apply_snapshot(Snapshot.decode(data))
             elif kind == b"e":
                 storage.append([Entry.decode(data)])
-            elif kind == b"h":  # Only a complete file has this record.
+            elif kind == b"h":  # Every save ends with the hard state, so the file is whole.
                 storage.set_hard_state(HardState.decode(data))
                 return
             else:
@@ -86,7 +89,8 @@ def load(path: Path, storage: MemoryStorage) -> None:
 class Member:
     # ANCHOR: start
     def __init__(self, me: raftcore.Peer, founders: list[raftcore.Peer]) -> None:
-        # Bind first, so that a second process of this member exits before it touches the file.
+        # Bind the port first, so that a duplicate process for this member fails before it touches
+        # the log file.
         self.socket = socket.socket(type=socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", int.from_bytes(me.context)))
         self.path, self.storage = Path(f"member-{me.id}.log"), MemoryStorage()
@@ -97,15 +101,17 @@ class Member:
             id=me.id, applied=self.applied, max_message_bytes=MAX_PAYLOAD_BYTES
         )
         self.node = raftcore.RawNode(config, self.storage)
-        # A founder's log is empty until its first write is complete. A joiner has no founders.
+        # Bootstrap only while the log is empty. A member that joins an existing group is given no
+        # founders (initial members) and never bootstraps.
         if founders and self.storage.last_index() == 0:
             self.node.bootstrap(founders)
         # ANCHOR_END: start
-        # The number of the latest command. It starts at random, so that no entry or read of
-        # another member, or from before a restart, is mistaken for this command.
+        # The number of the latest client command. Entries and reads carry this number, which shows
+        # the command that they belong to. It starts at a random value, so that it does not collide
+        # with the numbers of other members or of earlier runs of this process.
         self.request = random.getrandbits(63)
-        self.client = 0  # the port that it came from
-        self.read_at: int | None = None  # the index of its read
+        self.client = 0  # the port from which the latest command came
+        self.read_at: int | None = None  # the read index, if the latest command is a read
 
     # ANCHOR: snapshot
     def restore(self, snapshot: Snapshot) -> None:
@@ -115,7 +121,8 @@ class Member:
         self.applied = self.snapshot_index = snapshot.index
 
     def compact(self) -> None:
-        # A joiner ignores a snapshot that lacks it, so a membership change needs a new snapshot.
+        # Take a new snapshot after a membership change, because a new member ignores a snapshot
+        # that does not list it as a member.
         is_outdated = self.members_changed and self.snapshot_index > 0
         if is_outdated or self.applied >= self.snapshot_index + SNAPSHOT_EVERY:
             data = PORTS.pack(*self.ports) + self.words.encode()
@@ -180,14 +187,14 @@ class Member:
         if ready.snapshot is not None or ready.entries or ready.hard_state is not None:
             self.storage.persist(ready)
             save(self.path, self.storage)
-        # 3. Send the messages that depend on step 2.
+        # 3. Send the messages that had to wait for the disk write.
         self.send(ready.messages_after_sync)
         # 4. Apply the snapshot, then the committed entries.
         if ready.snapshot is not None:
             self.restore(ready.snapshot)
         for entry in ready.committed:
             self.apply(entry)
-        # 5. Answer the read when its index is applied.
+        # 5. Answer the pending read once its read index is applied.
         for read in ready.read_states:
             if read.context == b"%d" % self.request:
                 self.read_at = read.index
@@ -223,7 +230,7 @@ class Member:
                 self.propose_change(ConfChangeKind.REMOVE, parse_number(id, MAX_ID))
             case [b"lead", id] if parse_number(id, MAX_ID) in self.members.voters:
                 self.node.transfer_leader(int(id))
-                self.answer("ok")  # Only requested: `status` shows the result.
+                self.answer("ok")  # The transfer has only begun; `status` shows the result.
             case _:
                 self.answer(USAGE)
 
@@ -239,7 +246,9 @@ class Member:
     def on_message(self, sender: int, message: bytes, port: int) -> None:
         try:
             self.node.step(message)
-            self.ports[sender] = port  # A joiner must reply before its log has any port.
+            # Remember the sender's port: a joining member must reply before it has learned any
+            # ports from its log.
+            self.ports[sender] = port
         except (raftcore.DecodeError, raftcore.InvalidMessage, raftcore.ProposalDropped) as error:
             print(f"dropped a message: {error}", file=sys.stderr)
 
@@ -252,7 +261,8 @@ class Member:
                 self.node.tick()
             elif select.select([self.socket], [], [], max(0, next_tick - time.monotonic()))[0]:
                 data, (_, port) = self.socket.recvfrom(DATAGRAM_BYTES)
-                if len(data) > 2 and data[0] == 0:  # A zero and the sender's id precede a message.
+                # A Raft datagram is a zero byte, the sender's id, and then the message.
+                if len(data) > 2 and data[0] == 0:
                     self.on_message(data[1], data[2:], port)
                 else:
                     self.on_command(data, port)

@@ -1,8 +1,8 @@
 // A replicated job queue: three processes, each of which takes commands from standard input.
 //
-// `queue 1`, `queue 2` and `queue 3` in one folder form the group. `push JOB` prints the number of
-// the job, `pop` takes the oldest one, and `list` shows what is left. Three more arguments name the
-// files for TLS: authority, certificate and key.
+// Run `queue 1`, `queue 2` and `queue 3` in the same directory to form the group. `push JOB` prints
+// the job's number, `pop` takes the oldest job, and `list` shows the remaining jobs. For TLS, pass
+// three more arguments: the CA certificate, certificate and key files.
 package main
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host"
 )
 
-// queue has a line for each job, with its number.
+// queue holds the jobs as text: one line per job, with the job's number.
 type queue []byte
 
 func (q *queue) Apply(command []byte, at host.At) ([]byte, error) {
@@ -56,7 +56,7 @@ func main() {
 	}
 	defer h.Close()
 	in := bufio.NewScanner(os.Stdin)
-	in.Buffer(nil, 8<<20) // more than the host's limit for a command
+	in.Buffer(nil, 8<<20) // allow lines longer than the host's size limit for a command
 	for in.Scan() {
 		call := group.Propose
 		if in.Text() == "list" {

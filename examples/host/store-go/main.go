@@ -64,7 +64,7 @@ func route(group *host.TypedGroup[store, change, struct{}]) {
 		key := r.PathValue("key")
 		return host.ReadTyped(r.Context(), group, func(s store) ([]byte, error) {
 			if value, ok := s[key]; ok {
-				return value, nil // Apply never changes a value in place.
+				return value, nil // No copy is needed: Apply never changes a value in place.
 			}
 			return nil, errNoKey
 		})
@@ -107,10 +107,10 @@ func join(member string, form url.Values) {
 }
 
 func main() {
-	id := flag.Uint64("id", 1, "the number of this member")
+	id := flag.Uint64("id", 1, "the id of this member")
 	raft := flag.String("raft", "127.0.0.1:7101", "the address for the other members")
 	web := flag.String("http", "127.0.0.1:8101", "the address for clients")
-	member := flag.String("join", "", "the URL of a member; without it, this one founds the store")
+	member := flag.String("join", "", "the URL of a member to join; if empty, start a new store")
 	flag.Parse()
 	options := host.Options{ID: *id, Members: map[uint64]string{*id: *raft}, Metadata: *web}
 	if *member != "" {

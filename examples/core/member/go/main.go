@@ -26,9 +26,11 @@ import (
 )
 
 const (
-	tick            = 50 * time.Millisecond
-	snapshotEvery   = 100  // entries; a real program takes many thousands
-	maxPayloadBytes = 4096 // of the list and of an append, so that each message fits a datagram
+	tick          = 50 * time.Millisecond
+	snapshotEvery = 100 // entries between snapshots; use many thousands in production
+	// Size limit for the word list and for an append message, so that every message fits in a
+	// datagram.
+	maxPayloadBytes = 4096
 	datagramBytes   = 8192
 )
 
@@ -36,7 +38,7 @@ const usage = "error: try put WORD, list, learner ID=PORT, voter ID, remove ID, 
 
 var isWord = regexp.MustCompile(`^[A-Za-z0-9]{1,64}$`).MatchString
 
-// check exits on an error: after a failed write, nothing that depends on it may happen.
+// check exits the process on any error, so that the member never acts on a write that failed.
 func check(err error) {
 	if err != nil {
 		log.Fatal(err)
@@ -73,8 +75,8 @@ func writeRecord(file *os.File, kind byte, record proto.Message) {
 	must(file.Write(append(head, data...)))
 }
 
-// save puts the Ready into the storage. Then it replaces the file, atomically, by the snapshot,
-// the entries after it and the hard state.
+// save adds the Ready to the memory storage. It then atomically rewrites the member's file with the
+// snapshot, the entries after it and the hard state.
 func save(path string, storage *raft.MemoryStorage, rd raft.Ready) {
 	// ANCHOR: save
 	if !raft.IsEmptySnap(rd.Snapshot) {
@@ -117,7 +119,7 @@ func load(file []byte, storage *raft.MemoryStorage) bool {
 			ok = proto.Unmarshal(data, snapshot) == nil && storage.ApplySnapshot(snapshot) == nil
 		case 'e':
 			ok = proto.Unmarshal(data, entry) == nil && storage.Append([]*pb.Entry{entry}) == nil
-		default: // Only a complete file has the hard state.
+		default: // Every save ends with the hard state. Reaching it means that the file is whole.
 			return kind == 'h' && proto.Unmarshal(data, hard) == nil &&
 				storage.SetHardState(hard) == nil
 		}
@@ -135,24 +137,25 @@ type member struct {
 	path    string
 	socket  *net.UDPConn
 
-	ports          [256]uint16   // by id; a snapshot has these, then the words
-	words          string        // each with a space before it
-	members        *pb.ConfState // after the entry at applied
-	membersChanged bool          // since the snapshot
+	ports          [256]uint16   // each member's port, by id; a snapshot starts with these
+	words          string        // the replicated list; each word is preceded by a space
+	members        *pb.ConfState // the membership as of the applied index
+	membersChanged bool          // whether the membership changed since the last snapshot
 	applied        uint64
 	snapshotIndex  uint64
 
-	// The number of the latest command. It starts at random, so that no entry or read from another
-	// member, or from before a restart, can be mistaken for this command.
+	// The number of the latest client command. The counter starts at a random value, so that
+	// entries and reads of other members or earlier processes are not mistaken for this command.
 	request uint64
-	client  uint16 // the port that it came from
-	readAt  uint64 // the index of its read; 0 until it is known
+	client  uint16 // the port from which the latest command came
+	readAt  uint64 // the read index for the latest command; 0 until known
 }
 
 // ANCHOR: start
 func start(me raft.Peer, founders []raft.Peer) *member {
 	m := &member{id: me.ID, storage: raft.NewMemoryStorage(), request: rand.Uint64() >> 1}
-	// Bind first, so that a second process of this member exits before it touches the file.
+	// Bind the port first, so that a duplicate process for this member fails before it touches the
+	// log file.
 	m.socket = must(net.ListenUDP("udp4", address(binary.BigEndian.Uint16(me.Context))))
 	m.path = fmt.Sprintf("member-%d.log", m.id)
 	file, err := os.ReadFile(m.path)
@@ -169,7 +172,8 @@ func start(me raft.Peer, founders []raft.Peer) *member {
 		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true,
 		VotesWaitForSync: true, AnswerStaleRequests: true, CoalesceAppends: true,
 	}))
-	// A founder's log is empty until its first write is complete. A joiner has no founders.
+	// Bootstrap only while the log is empty. A member that joins an existing group is given no
+	// founders (initial members) and never bootstraps.
 	if len(founders) > 0 && must(m.storage.LastIndex()) == 0 {
 		check(m.node.Bootstrap(founders))
 	}
@@ -186,7 +190,8 @@ func (m *member) restore(snapshot *pb.Snapshot) {
 }
 
 func (m *member) compact() {
-	// A joiner ignores a snapshot that lacks it, so a membership change needs a new snapshot.
+	// Take a new snapshot after a membership change, because a new member ignores a snapshot that
+	// does not list it as a member.
 	isOutdated := m.membersChanged && m.snapshotIndex > 0
 	if isOutdated || m.applied >= m.snapshotIndex+snapshotEvery {
 		data := append(must(binary.Append(nil, binary.BigEndian, m.ports)), m.words...)
@@ -252,7 +257,8 @@ func (m *member) apply(entry *pb.Entry) {
 
 // ANCHOR: ready
 func (m *member) handleReady(rd raft.Ready) {
-	// 1. A leader may send before its disk write. etcd's API has only one list of messages.
+	// 1. A leader may send its messages before its disk write. etcd's API has only one list of
+	//    messages, so the role decides when to send.
 	isLeader := m.node.BasicStatus().RaftState == raft.StateLeader
 	if isLeader {
 		m.send(rd.Messages)
@@ -262,7 +268,7 @@ func (m *member) handleReady(rd raft.Ready) {
 	if hasSnapshot || len(rd.Entries) > 0 || !raft.IsEmptyHardState(rd.HardState) {
 		save(m.path, m.storage, rd)
 	}
-	// 3. Send the messages that depend on step 2.
+	// 3. Send the messages that had to wait for the disk write.
 	if !isLeader {
 		m.send(rd.Messages)
 	}
@@ -273,7 +279,7 @@ func (m *member) handleReady(rd raft.Ready) {
 	for _, entry := range rd.CommittedEntries {
 		m.apply(entry)
 	}
-	// 5. Answer the read when its index is applied.
+	// 5. Answer the pending read once its read index is applied.
 	for _, read := range rd.ReadStates {
 		if string(read.RequestCtx) == fmt.Sprint(m.request) {
 			m.readAt = read.Index
@@ -283,7 +289,8 @@ func (m *member) handleReady(rd raft.Ready) {
 		m.answer("ok" + m.words)
 		m.readAt = 0
 	}
-	// 6. Advance. Err reports the errors of methods that have no error result.
+	// 6. Advance the node. Then check Err, which reports failures in the methods that do not return
+	//    an error.
 	m.node.Advance(rd)
 	check(m.node.Err())
 }
@@ -323,7 +330,7 @@ func (m *member) onCommand(command string, port uint16) {
 		err = m.proposeChange(pb.ConfChangeRemoveNode, id, nil)
 	case verb == "lead" && isID && slices.Contains(m.members.GetVoters(), id):
 		m.node.TransferLeader(id)
-		m.answer("ok") // Only requested: status shows the result.
+		m.answer("ok") // The transfer has only begun; `status` shows the result.
 	default:
 		m.answer(usage)
 	}
@@ -339,13 +346,15 @@ func (m *member) onMessage(sender byte, data []byte, port uint16) {
 	} else if err := m.node.Step(message); err != nil {
 		log.Print("dropped a message: ", err)
 	} else {
-		m.ports[sender] = port // A joiner must reply before its log has any port.
+		// Remember the sender's port: a joining member must reply before it has learned any ports
+		// from its log.
+		m.ports[sender] = port
 	}
 }
 
 func (m *member) run() {
 	data := make([]byte, datagramBytes)
-	check(m.socket.SetReadDeadline(time.Now())) // The deadline is the time of the next tick.
+	check(m.socket.SetReadDeadline(time.Now())) // The read deadline serves as the tick timer.
 	for {
 		switch size, from, err := m.socket.ReadFromUDPAddrPort(data); {
 		case errors.Is(err, os.ErrDeadlineExceeded):
@@ -353,7 +362,7 @@ func (m *member) run() {
 			m.node.Tick()
 		case err != nil:
 			log.Fatal(err)
-		case size > 2 && data[0] == 0: // A zero and the sender's id precede a message.
+		case size > 2 && data[0] == 0: // Packet layout: a zero byte, the sender's id, a message.
 			m.onMessage(data[1], data[2:size], from.Port())
 		default:
 			m.onCommand(string(data[:size]), from.Port())

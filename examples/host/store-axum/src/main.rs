@@ -1,7 +1,7 @@
 //! A replicated key-value store with an HTTP interface.
 //!
-//! `store-axum 1`, `store-axum 2` and `store-axum 3` in one folder form the group. Member N serves
-//! HTTP on port 8100 + N, and every member answers every request:
+//! Run `store-axum 1`, `store-axum 2` and `store-axum 3` in the same directory to form the group.
+//! Member N serves HTTP on port 8100 + N, and every member answers every request:
 //!
 //! | request | answer |
 //! |---|---|
@@ -54,7 +54,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(host.close_async().await?)
 }
 
-/// Ctrl-C, or the SIGTERM with which systemd and Kubernetes stop a program.
+/// Returns a future that completes on Ctrl-C or on SIGTERM, which systemd and Kubernetes send to
+/// stop a process.
 #[cfg(unix)]
 fn stop_signal() -> std::io::Result<impl Future<Output = ()>> {
     use tokio::signal::unix::{SignalKind, signal};
@@ -167,7 +168,8 @@ impl From<typed::Error<NoSuchKey>> for Failure {
 const fn status_code(kind: ErrorKind) -> StatusCode {
     match kind {
         ErrorKind::Misuse => StatusCode::BAD_REQUEST,
-        // The client may repeat the change only with the same `Idempotency-Key`.
+        // The write may have been applied, so the client may retry it only with the same
+        // `Idempotency-Key`.
         ErrorKind::OutcomeUnknown => StatusCode::GATEWAY_TIMEOUT,
         _ => StatusCode::SERVICE_UNAVAILABLE,
     }

@@ -1,4 +1,5 @@
-//! The settings of a member: its id from the argument, the others from the environment.
+//! The settings of a member. Its id comes from the command line, and all other settings from
+//! environment variables.
 //!
 //! | variable | meaning | default for member N |
 //! |---|---|---|
