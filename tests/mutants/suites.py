@@ -1,4 +1,4 @@
-"""The known bugs of the core, log and host: how each is injected, and which tests catch it."""
+"""Deliberate bugs to inject into the core, log and host, and the tests that should catch them."""
 
 import re
 import runpy
@@ -10,11 +10,13 @@ from pathlib import Path
 from workspace import ROOT, Program, Trial
 
 Changes = dict[Path, str]
-"""The new content of each file that a bug changes. Paths are relative to the workspace."""
+"""The edits that inject one bug. Each key is a file's path, relative to the workspace. The value is
+the new content of that file."""
 
 
 class DoesNotApply(Exception):
-    """The text that a bug replaces, or its test, does not occur exactly once in the sources."""
+    """Raised if the source text that an injected bug replaces does not occur exactly once, or if
+    the test that should catch the bug does not exist."""
 
 
 @dataclass(frozen=True)
@@ -32,12 +34,12 @@ class Suite:
     baseline: tuple[Trial, ...]
     """The tests that must pass without any injected bug."""
     fallback: tuple[Trial, ...] = ()
-    """The tests that run if a bug's own trials do not catch it."""
+    """The fallback tests, which run if the tests listed for an injected bug do not catch it."""
     hang_is_failure: bool = False
 
 
 def table(path: str) -> Iterator[tuple[int, tuple[str, ...]]]:
-    """The numbered rows of a data module."""
+    """Yields the numbered rows of a Python module that holds a table of injectable bugs."""
     return enumerate(runpy.run_path(str(ROOT / path))["MISTAKES"], 1)
 
 
@@ -46,6 +48,32 @@ def replace_once(path: Path, find: str, plant: str) -> Changes:
     if text.count(find) != 1:
         raise DoesNotApply(f"found {text.count(find)} times in {path}: {find}")
     return {path: text.replace(find, plant)}
+
+
+@cache
+def tests_in(folder: str) -> list[str]:
+    """Returns the full names (`module::test`) of the Rust tests in a folder."""
+    names = []
+    for path in (ROOT / folder).rglob("*.rs"):
+        parts = path.relative_to(ROOT / folder).with_suffix("").parts
+        modules = [part for part in parts if part not in ("main", "mod")]
+        text = path.read_text()
+        if "\nmod tests {" in text:
+            modules.append("tests")
+        tests = re.findall(r"#\[test\].*?\bfn (\w+)", text, re.DOTALL)
+        names += ["::".join([*modules, test]) for test in tests]
+    return names
+
+
+def if_test_exists(
+    name_filter: str, folders: tuple[str, ...], changes: Callable[[], Changes]
+) -> Changes:
+    """Returns `changes()`, or raises DoesNotApply if no test name contains `name_filter`. Without
+    this check a renamed test would go unnoticed, because `cargo test` succeeds when its filter
+    selects no test."""
+    if not any(name_filter in name for folder in folders for name in tests_in(folder)):
+        raise DoesNotApply(f"no test name contains {name_filter}")
+    return changes()
 
 
 # ---- The core
@@ -76,11 +104,13 @@ def parse_mutant(path: Path) -> Mistake:
     for part in parts:
         find, mark, plant = part.partition("--- plant\n")
         if not mark or not find.strip():
-            raise SystemExit(f"{path.name}: `--- find` without text or without `--- plant`")
+            raise SystemExit(
+                f"{path.name}: each `--- find` must be followed by text and then by `--- plant`"
+            )
         edits.append((find, plant))
     killer = re.search(r"^killer: (unit )?(\S.*)$", head, re.MULTILINE)
     if not killer or not edits:
-        raise SystemExit(f"{path.name}: no killer or nothing to find")
+        raise SystemExit(f"{path.name}: the `killer:` line or the `--- find` section is missing")
     trial = Trial(CORE_UNIT if killer[1] else CORE_IT, (killer[2], "--exact"))
 
     def changes() -> Changes:
@@ -101,7 +131,7 @@ def require_core_test(trial: Trial) -> None:
 
 @cache
 def core_texts() -> Changes:
-    """The files of the core, without those that hold only tests."""
+    """Returns the contents of the core's source files, except for files that contain only tests."""
     return {
         path.relative_to(ROOT): path.read_text()
         for path in sorted(CORE_SOURCES.rglob("*.rs"))
@@ -139,6 +169,7 @@ LOG_TESTS = tuple(
 def log_mistakes() -> Iterator[Mistake]:
     for number, (title, killer, file, find, plant) in table("raft-log/tests/log_mistakes.py"):
         changes = partial(replace_once, Path("raft-log/src", file), find, plant)
+        changes = partial(if_test_exists, killer, ("raft-log/tests/it", "raft-log/src"), changes)
         trials = tuple(replace(trial, arguments=(killer,), seconds=120) for trial in LOG_TESTS)
         yield Mistake(str(number), title, changes, trials)
 
@@ -146,6 +177,9 @@ def log_mistakes() -> Iterator[Mistake]:
 # ---- The host
 
 HOST_SIM = Program("sim", "test -p raftcore-host --test sim --release --no-run", "raft-host")
+HOST_SIM_TEST = "hosts_keep"
+HOST_SIM_FOLDERS: tuple[str, ...] = ("raft-host/tests/sim",)
+HOST_TEST_FOLDERS: tuple[str, ...] = ("raft-host/tests/it", "raft-host/tests/memory")
 HOST_TESTS = Trial(
     Program("it", "test -p raftcore-host --test it --no-run", "raft-host"), seconds=600
 )
@@ -156,26 +190,33 @@ HOST_MEMORY = replace(
 
 
 def host_search(features: str, seconds: int) -> Trial:
-    """A trial that runs the host's simulator with these features, until the first seed fails."""
+    """Returns a `Trial` that runs the host's simulator for `seconds`, or until a seed fails.
+    `features` selects the actions of the simulated operator."""
     variables: dict[str, str | None] = {
         "HOST_SIM_OPERATOR": features,
         "HOST_SIM_SECONDS": str(seconds),
         "HOST_SIM_KEEP_GOING": None,
     }
-    return Trial(HOST_SIM, ("hosts_keep",), variables, seconds + 600)
+    return Trial(HOST_SIM, (HOST_SIM_TEST,), variables, seconds + 600)
 
 
 def host_mistakes() -> Iterator[Mistake]:
     for number, (title, features, file, find, plant) in table("raft-host/tests/host_mistakes.py"):
         changes = partial(replace_once, Path("raft-host/src/engine", file), find, plant)
-        tests = tuple(replace(it, arguments=(features,)) for it in (HOST_TESTS, HOST_MEMORY))
-        trials = tests if "::" in features else (host_search(features, 180),)
+        if "::" in features:
+            name_filter, folders = features, HOST_TEST_FOLDERS
+            trials = tuple(replace(it, arguments=(features,)) for it in (HOST_TESTS, HOST_MEMORY))
+        else:
+            name_filter, folders = HOST_SIM_TEST, HOST_SIM_FOLDERS
+            trials = (host_search(features, 180),)
+        changes = partial(if_test_exists, name_filter, folders, changes)
         yield Mistake(str(number), title, changes, trials)
 
 
 SUITES = {
     "core": Suite(core_mistakes, CORE_TESTS, fallback=(*CORE_TESTS, CORE_SIM)),
-    # Some of the log's bugs cause deadlocks, so a hang counts as caught.
+    # Some bugs injected into the log crate cause deadlocks, so a hanging test counts as catching
+    # the bug.
     "log": Suite(log_mistakes, LOG_TESTS, hang_is_failure=True),
     "host": Suite(host_mistakes, (host_search("all", 0),)),
 }

@@ -22,7 +22,8 @@ QUICK_BUILDS = {
 
 
 class BuildFailed(Exception):
-    """The copy does not compile. The message has the compiler's errors."""
+    """The workspace copy does not compile. The exception's message contains the compiler's
+    errors."""
 
 
 @dataclass(frozen=True)
@@ -44,7 +45,7 @@ class Trial:
     variables: Mapping[str, str | None] = field(default_factory=dict)
     """Changes to the environment. `None` removes a variable."""
     seconds: int = 60
-    """The time after which the program counts as hanging."""
+    """Timeout in seconds. A program that runs longer counts as hung."""
 
 
 @dataclass(frozen=True)
@@ -56,7 +57,7 @@ class Outcome:
 
 
 class Workspace:
-    """The copy and its build folder, below target/NAME."""
+    """A copy of the workspace and its build folder, below target/NAME."""
 
     def __init__(self, name: str) -> None:
         self.folder = ROOT / "target" / name
@@ -68,7 +69,7 @@ class Workspace:
         }
 
     def update(self) -> None:
-        """Syncs the copy with the repository. Unchanged files keep their mtime, to avoid
+        """Syncs the workspace copy with the repository. Unchanged files keep their mtime, to avoid
         rebuilds."""
         command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
         listing = subprocess.check_output(command, cwd=ROOT, text=True)
@@ -83,7 +84,7 @@ class Workspace:
                 shutil.copy(source, copy)
 
     def build(self, program: Program) -> Path:
-        """Compiles a program, and returns its file."""
+        """Compiles a test program, and returns the path of its executable."""
         done = subprocess.run(
             ["cargo", *program.cargo.split(), "--locked", "--message-format=json"],
             cwd=self.tree,
@@ -97,7 +98,8 @@ class Workspace:
             messages = [record["message"] for record in records if "message" in record]
             errors = [message["rendered"] for message in messages if message["level"] == "error"]
             raise BuildFailed("".join(errors) or done.stderr)
-        # cargo also builds a package's binaries for its integration tests.
+        # Pick the right executable: cargo also builds a package's binaries when it builds the
+        # package's integration tests.
         is_test = program.cargo.startswith("test ")
         (file,) = (
             record["executable"]
@@ -107,7 +109,8 @@ class Workspace:
         return Path(file)
 
     def run(self, trial: Trial, file: Path | None = None) -> Outcome:
-        """Builds and runs the trial's program, or runs an earlier build of it in `file`."""
+        """Builds and runs the trial's test program. If `file` is given, runs that existing
+        executable without building."""
         command = [str(file or self.build(trial.program)), *trial.arguments]
         variables = {**os.environ, "RUST_BACKTRACE": "0", **trial.variables}
         began = time.monotonic()
