@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Checks the links of the guide that mdBook has built, and fixes those that point outside it.
 
-mdBook rewrites every link to a Markdown file to an HTML file, even if the file is outside the
-guide. docs/book is as deep as docs/src, so only the suffix must be restored.
+mdBook changes the suffix of every Markdown link to .html, even if the target is outside the guide
+and stays Markdown. This script restores the suffix. The relative path stays valid, because
+docs/book and docs/src are at the same depth.
 """
 
 import re
@@ -11,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 BOOK = Path(__file__).resolve().parent.parent / "docs/book"
-# A relative address: the path, and the anchor if there is one.
+# Matches a relative link, and captures its path and its optional anchor.
 LINK = re.compile(r'\b(href|src)="(?![a-z]+:|/)([^"#]*)(#[^"]*)?"')
 
 

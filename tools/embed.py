@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
-"""Copies tested code into the Markdown pages that show it, so that they read well anywhere.
+"""Copies code from tested source files into the Markdown pages that show it, so that the pages are
+complete in any Markdown viewer.
 
-A page names the file, and maybe a part of it, in a comment above the code block:
+In a Markdown page, a comment above the code block names the source file, and optionally a marked
+part of that file:
 
     <!-- from raft-core/examples/cluster.rs:turn -->
     ```rust
     ```
 
-A part lies between the lines `ANCHOR: turn` and `ANCHOR_END: turn` of that file.
+In the source file, the part named `turn` lies between the lines `ANCHOR: turn` and
+`ANCHOR_END: turn`.
 
     tools/embed.py           writes the code into all pages
     tools/embed.py --check   only says which pages differ from the code, as `tools/tidy.py` does
@@ -32,7 +35,7 @@ class NoSuchCode(Exception):
 
 
 def code_of(path: str, part: str | None) -> str:
-    """The text of a file, or of one part of it, without the lines that mark parts."""
+    """Returns the text of a source file, or of one marked part of it, without the ANCHOR lines."""
     file = ROOT / path
     if not file.is_file():
         raise NoSuchCode(f"{path} does not exist")
@@ -76,7 +79,8 @@ def main() -> int:
             continue
         stale += 1
         if "--check" in sys.argv[1:]:
-            print(f"{page.relative_to(ROOT)}: its code is not that of the file: run tools/embed.py")
+            print(f"{page.relative_to(ROOT)}: a code block differs from its source file: run "
+                  "tools/embed.py")
         else:
             page.write_text(current, encoding="utf-8")
             print(f"wrote {page.relative_to(ROOT)}")

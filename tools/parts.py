@@ -1,7 +1,8 @@
-"""The parts of the tests: what each runs, and when. tests/README.md says what each proves.
+"""Lists the test suites ("parts"), with the commands of each and the make target that runs them.
+tests/README.md explains what each suite checks.
 
-A part has the name of its folder. Only `build`, `check` and `rust` span the repository.
-tools/test.py runs them.
+Each part (test suite) is named after its folder, except `build`, `check` and `rust`, which cover
+the whole repository. tools/test.py runs the parts.
 """
 
 from dataclasses import dataclass
@@ -12,7 +13,8 @@ ROOT = Path(__file__).resolve().parent.parent
 
 
 class Level(Enum):
-    """The make target that runs a command. All levels except SOAK use fixed seeds."""
+    """The level of a test command, which decides the make target that runs it. All levels except
+    SOAK use fixed seeds."""
 
     QUICK = "make test"
     CI = ".ci/run, after make test"
@@ -22,19 +24,22 @@ class Level(Enum):
 
 @dataclass(frozen=True)
 class Part:
-    """The tests of one folder. Each level has shell commands that run until one fails."""
+    """The test suite of one folder. For each test level, it has shell commands that run in order
+    until one fails."""
 
     name: str
     quick: str = ""
     ci: str = ""
     long: str = ""
     soak: str = ""
-    """These commands start from the seed $SEED, and run for about $DURATION seconds."""
+    """The soak test commands. They start from the seed $SEED, and run for about $DURATION
+    seconds."""
     after: tuple[str, ...] = ()
-    """The parts that build this part's inputs. They run first, even if only this part is
-    selected."""
+    """The other test suites whose build output this suite needs. They run first, even if only this
+    suite is selected."""
     waits: bool = False
-    """Whether the part mostly waits for other processes, and so does not need a whole core."""
+    """Whether the test suite mostly waits for other processes, and so does not need a whole CPU
+    core."""
 
     def commands(self, levels: set[Level]) -> list[str]:
         texts = zip(Level, (self.quick, self.ci, self.long, self.soak), strict=True)
@@ -50,9 +55,9 @@ SIM = "cargo run --release --locked --quiet -p raft-sim --bin sim --"
 SIM_DEBUG = SIM.replace("--release ", "")
 HASHES = "--seeds 1..25 --length 10 --hashes"
 EXPLORE = "cargo run --release --locked --quiet -p raft-sim --bin explore --"
-# With `--workspace`, dependencies have the same features in every part, and are compiled once.
-# store-axum turns on the optional features of the host. Release builds leave it out, and so share
-# the host with the C library.
+# These flags avoid recompiling crates. `--workspace` gives dependencies the same features in every
+# test suite. But the example store-axum turns on extra features of the host crate. Without that
+# example, a release build can reuse the host crate that was compiled for the C library.
 HOST_SIM = "cargo test --release --locked --workspace --exclude store-axum --test sim"
 LOG_SOAK = "cargo test --release --locked -p raftcore-log --test it -- --ignored soak --nocapture"
 DEBUG_LIBRARY = "cargo build --locked --quiet -p raftcore-ffi"
@@ -64,7 +69,7 @@ RUST_EXAMPLES = "\n".join(
     for folder in ("raft-core", "raft-log")
     for path in sorted((ROOT / folder / "examples").glob("*.rs")))
 
-# The longest parts come first, so that no long part runs alone at the end.
+# The longest test suites come first, so that no long suite runs alone at the end.
 PARTS = [
     Part("build", quick=f"""
         make --silent lib queues kv-c kv-go member

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Generates docs/src/python/api.md, the API reference of the Python package.
 
-Signatures come from the sources and stubs in python/raftcore. Docstrings come from there too,
-except those of the native module, which are the doc comments in python/src. Nothing is imported or
-built. python/tests/test_api_reference.py compares the page with the installed package.
+Signatures and docstrings come from the sources and stubs in python/raftcore. The native module's
+docstrings come from the Rust doc comments in python/src. Nothing is imported or built.
+python/tests/test_api_reference.py compares the generated page with the installed package.
 
     tools/python_api.py           writes the page
     tools/python_api.py --check   fails if the page is out of date
@@ -39,7 +39,7 @@ that its `apply` takes and returns. A default of `...` is set by the native modu
 
 MODULES = ("", "codecs", "aio", "threading", "testing", "testing.plugin", "testing.stateful")
 SECTIONS = ("The host", "The core", "Exceptions", "Testing")
-# Within its module and section, each of these names comes before the others.
+# These names are listed first within their module and section of the reference page.
 FIRST = (
     *("Host", "StateMachine", "At", "Group", "Session", "ReplicatedObject", "replicated"),
     *("RawNode", "Node", "Config", "Ready", "MemoryStorage", "DurableStorage", "StorageFolder"),
@@ -77,7 +77,7 @@ class Item:
         return "The host" if parts[0] in ("_host", "codecs.py") else "The core"
 
     def doc(self, node: ast.stmt) -> str:
-        """The docstring of the item, or of one of its members."""
+        """Returns the docstring of `node`, which is either this API item or one of its members."""
         if self.file.suffix == ".pyi":
             key = self.name if node is self.node else f"{self.name}.{name_of(node)}"
             return native_docs()[key]
@@ -146,7 +146,8 @@ def native_docs() -> dict[str, str]:
 
 
 def docs_of_block(block: str) -> dict[str, str]:
-    """The docstrings in a top-level item of a Rust file, if Python can see that item."""
+    """Returns the doc comments in a top-level item of a Rust file, if that item is exposed to
+    Python."""
     comment = r"((?: *///[^\n]*\n)+)(?: *#\[(?:[^\]]|\](?!\n))*\]\n)*"
     keywords = r" *(?:pub\(crate\) )?(?:const )?(?:fn |struct )?"
     found = {
@@ -172,7 +173,8 @@ def docs_of_block(block: str) -> dict[str, str]:
 
 
 def source(node: ast.AST) -> str:
-    """Code, without the underscores and variance of private type names."""
+    """Returns the source code of an AST node, with private type names shown without their leading
+    underscore and `_co` suffix."""
     text = re.sub(r"\b_Path\b", "str | PathLike[str]", ast.unparse(node))
     return re.sub(r"\b_([A-Z]\w*?)(?:_co)?\b", r"\1", text).replace("'", '"')
 
@@ -203,7 +205,8 @@ def signature(start: str, arguments: list[str], end: str = "") -> str:
 
 
 def code(text: str) -> str:
-    # Not "python": the tests run the blocks with that tag, and these are only signatures.
+    # Tag the block "py", not "python": the tests execute blocks tagged "python", and this one has
+    # only signatures.
     return f"```py\n{text}\n```"
 
 
@@ -238,7 +241,7 @@ def function(item: Item, node: Function, name: str) -> Iterator[str]:
 
 
 def enum_members(item: Item, node: ast.ClassDef) -> Iterator[str]:
-    """The members, with the comments above or beside them if there are any."""
+    """Yields the members of an enum, each with the comment above or beside it, if any."""
     lines = item.file.read_text(encoding="utf-8").splitlines()
     rows: list[tuple[str, ...]] = []
     for before, member in zip(node.body, node.body[1:], strict=False):
@@ -251,7 +254,8 @@ def enum_members(item: Item, node: ast.ClassDef) -> Iterator[str]:
 
 
 def constructor_of(item: Item, node: ast.ClassDef) -> Function | None:
-    """A class's own constructor, unless only the package calls it."""
+    """Returns the constructor that a class defines itself, or None if there is none or it is for
+    internal use."""
     name = "__new__" if item.file.suffix == ".pyi" else "__init__"
     found = next((it for it in node.body if isinstance(it, Function) and it.name == name), None)
     return None if item.path in INTERNAL_CONSTRUCTORS else found

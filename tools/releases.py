@@ -1,4 +1,5 @@
-"""The released commits, and their sources. The tests compare this tree with each of them."""
+"""Lists the commit of each release, and unpacks its sources. The tests compare the current code
+with each release."""
 
 import fcntl
 import io
@@ -27,10 +28,11 @@ git said: {said}"""
 
 
 def sources(release: str) -> Path:
-    """The tree of a release. It is unpacked once, and must not be changed."""
+    """Returns the folder with a release's sources. It is unpacked once, and must not be
+    modified."""
     tree = FOLDER / release
     FOLDER.mkdir(parents=True, exist_ok=True)
-    # Several parts of the tests run at the same time.
+    # Take a lock, because several test suites may unpack releases at the same time.
     with (FOLDER / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not tree.exists():
@@ -53,13 +55,15 @@ def unpack(release: str, folder: Path) -> None:
 
 
 def mark_version(tree: Path, mark: str) -> None:
-    """Appends "+mark" to the version of a workspace, also in its lock file.
+    """Appends "+" and `mark` to the version of the workspace in `tree`, in both Cargo.toml and
+    Cargo.lock.
 
-    cargo identifies a crate by its name, its version and its path within the workspace. Without the
-    mark it would mix up the compiled crates of this tree and of the copy.
+    `tree` is a copy of this repository. cargo identifies a crate only by its name, its version and
+    its path within the workspace. Without the version suffix, cargo would confuse the build
+    artifacts of the copy with those of this repository.
     """
     manifest, lock = tree / "Cargo.toml", tree / "Cargo.lock"
     marked = rf'\1+{mark}"'
     manifest.write_text(re.sub(r'(?m)^(version = "[^"]*)"', marked, manifest.read_text(), count=1))
-    # Only the packages of the workspace have no source.
+    # In Cargo.lock, the workspace's own packages are those without a `source` line.
     lock.write_text(re.sub(r'(?m)^(version = "[^"]*)"(?!\nsource)', marked, lock.read_text()))

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Finds private vocabulary where a standard term exists.
+"""Finds project jargon in the repository's text that should be replaced by a standard term.
 
     tools/terms.py              the whole repository
     tools/terms.py raft-ffi     only what lies below these paths
 
-Text that is data (corpora, licences, released headers) is left out.
+Files that are data (fuzz corpora, licences, released headers) are not checked.
 """
 
 import re
@@ -38,13 +38,14 @@ TERMS = [
 ]
 PATTERNS = [(re.compile(pattern, re.IGNORECASE), instead) for pattern, instead in TERMS]
 SUFFIXES = {".rs", ".c", ".h", ".hpp", ".py", ".pyi", ".go", ".sh", ".md", ".toml", ".proto", ""}
-# Third-party text, data files, and the files that contain this list.
+# Paths that are not checked: third-party text, data files, and the files that must quote the
+# forbidden terms.
 LEFT_OUT = ("LICENSE", "Cargo.lock", "fuzz/corpus/", "tests/releases/upgrade/",
             "raft-ffi/tests/c/first_release/", "tools/terms.py", "tools/test_tidy.py")
 
 
 def check_terms(name: str, text: str) -> Iterator[str]:
-    """Yields a message for each use of a retired term."""
+    """Yields a message for each use of a term that TERMS forbids."""
     if name.startswith(LEFT_OUT) or Path(name).suffix not in SUFFIXES:
         return
     # Split identifiers into words: `owed_messages`, `WhenOwed`.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs parts of the tests in parallel on two cores, and reports the result of each.
+"""Runs the test suites ("parts") in parallel on two CPU cores, and reports the result of each.
 
     tools/test.py                  what `make test` runs
     tools/test.py --rest           what `.ci/run` runs after that
@@ -10,9 +10,9 @@
     tools/test.py --jobs 1 …       on one core
     tools/test.py --setup …        first installs what these parts need, with tools/setup
 
-A part's output goes to a file in target/test-logs, whose end is shown if the part fails. A failure
-stops only the parts that depend on the failed one. The last lines name the skipped checks and the
-failed parts, and end with `N passed, N failed`.
+The output of each part (test suite) goes to a file in target/test-logs. If a part fails, the end of
+its file is shown. The remaining parts still run, except those that depend on the failed part. The
+report ends with the skipped checks, the failed parts, and `N passed, N failed`.
 """
 
 import argparse
@@ -32,12 +32,12 @@ from parts import PARTS, ROOT, Level, Part
 LOGS = ROOT / "target" / "test-logs"
 TAIL_LINES = 60
 LIMIT_SECONDS = 40 * 60
-"""A part that runs for longer than this hangs, and is stopped."""
+"""A test suite that runs for longer than this is assumed to hang, and is stopped."""
 GRACE_SECONDS = 5
 NAME_WIDTH = max(len(part.name) for part in PARTS)
 QUICK_BUILDS = {"CARGO_INCREMENTAL": "0", "CARGO_PROFILE_DEV_DEBUG": "none"}
-"""These settings save a third of the build time. Each crate is compiled only once, and a panic
-reports its line without debug information."""
+"""Turning off incremental compilation and debug information saves a third of the build time.
+Neither is needed: each crate is compiled only once, and a panic reports its line anyway."""
 REASON = re.compile(r"FAILED|panicked|^error|Error:|^FAIL|(?<!\b0 )\bfailed\b")
 """Matches the line with the reason for a failure, in the output of most tools."""
 SKIPPED = re.compile(r"\bskipped: .*")
@@ -46,7 +46,7 @@ SKIPPED = re.compile(r"\bskipped: .*")
 
 @dataclass(frozen=True)
 class Job:
-    """A part, with the selected subset of its commands."""
+    """A test suite (`Part`), with those of its commands that were selected to run."""
 
     part: Part
     commands: list[str]
@@ -63,7 +63,8 @@ class Job:
 
 @dataclass
 class Running:
-    """A job that runs, in a process group of its own, so that nothing it starts outlives it."""
+    """A running job. It has its own process group, so that no process that it starts outlives
+    it."""
 
     job: Job
     process: subprocess.Popen[bytes]
@@ -95,11 +96,11 @@ def start(job: Job) -> Running:
     environment = dict(os.environ, CARGO_TERM_COLOR="never", NO_COLOR="1",
                        PYTHONDONTWRITEBYTECODE="1", MAKEFLAGS="--no-print-directory",
                        **QUICK_BUILDS)
-    for name in ("KEEP", "SEED"):  # They would change what a test does.
+    for name in ("KEEP", "SEED"):  # These variables would change the tests' behaviour.
         environment.pop(name, None)
     script = "\n".join(f"cat <<'EOT'\n$ {command}\nEOT\n{command}" for command in job.commands)
-    # The job stays in this session, so that `nice` works: Linux may share the CPU equally among
-    # sessions.
+    # Give the job its own process group, but not its own session (`setsid`). Linux may share the
+    # CPU equally among sessions, which would defeat `nice`.
     nice = [] if job.part.waits else ["nice", "-n", "5"]
     with job.log.open("wb") as log:
         process = subprocess.Popen(
@@ -109,7 +110,8 @@ def start(job: Job) -> Running:
 
 
 def wait_for_one(running: list[Running]) -> tuple[Running, int, float]:
-    """Waits until a part ends, or is late and is stopped. Returns its exit code and CPU time."""
+    """Waits until a job ends, or stops one that exceeds its time limit. Returns the job, its exit
+    code and its CPU time."""
     while True:
         for one in running:
             pid, status, usage = os.wait4(one.process.pid, os.WNOHANG)
@@ -130,7 +132,7 @@ def report(one: Running, code: int, cpu_seconds: float) -> None:
         # Show the last line of the output, which is the summary for many tools.
         print(f"  {name} passed  {figures}  {lines[-1].strip()[:60]}")
     else:
-        why = "it took too long" if one.is_late() else f"exit code {code}"
+        why = "time limit exceeded" if one.is_late() else f"exit code {code}"
         print(f"  {name} FAILED  {figures}  {why}")
         print("".join(f"    | {line}\n" for line in lines[-TAIL_LINES:]), end="")
         print(f"    the whole log: {one.job.log.relative_to(ROOT)}")
@@ -138,15 +140,17 @@ def report(one: Running, code: int, cpu_seconds: float) -> None:
 
 
 def has_room(job: Job, running: list[Running], cores: int) -> bool:
-    """Whether the job can start. Each core runs one busy part, and one waiting part may run beside
-    them. Two waiting parts count as one core."""
+    """Whether there is enough free CPU to start the job. A CPU-bound job counts as one core, and a
+    job that mostly waits as half a core. The total is rounded down, so one waiting job fits even if
+    all cores are taken."""
     waits = [job.part.waits, *(one.job.part.waits for one in running)]
     return waits.count(False) + waits.count(True) // 2 <= cores
 
 
 def run(jobs: list[Job], cores: int) -> Iterator[tuple[Job, bool]]:
-    """Runs the jobs, each after those that it needs. Yields whether each passed."""
-    # Parts that mostly wait get a core only when no busy part is queued.
+    """Runs the jobs, each after the jobs that it depends on. Yields each job and whether it
+    passed."""
+    # Sort the CPU-bound jobs first, so that they get free cores before the jobs that mostly wait.
     queued = sorted(jobs, key=lambda job: job.part.waits)
     running, failed = list[Running](), set[str]()
     try:
@@ -188,27 +192,29 @@ def summarize(results: list[tuple[Job, bool]]) -> None:
 
 
 def parts_in(folder: str) -> list[Part]:
-    """The parts in a folder or below it."""
+    """Returns the test suites in a folder or its subfolders."""
     relative = os.path.relpath(ROOT / folder, ROOT)
     prefixes = (f"{relative}/", f"tests/{relative}/")
     return [part for part in PARTS if f"{part.name}/".startswith(prefixes)]
 
 
 def select(folders: list[str], levels: set[Level]) -> list[Job]:
-    """The parts in these folders, or all, with their commands of these levels."""
+    """Returns a job for each test suite in `folders` (all suites if empty), with the suite's
+    commands of the given `levels`."""
     named = [part for folder in folders for part in parts_in(folder)] or PARTS
     jobs = (Job(part, part.commands(levels)) for part in PARTS if part in named)
     return [job for job in jobs if job.commands]
 
 
 def prerequisites(jobs: list[Job]) -> list[Job]:
-    """The parts that must run first, and are not among the jobs."""
+    """Returns the jobs that `jobs` depend on and do not already include."""
     missing = {name for job in jobs for name in job.part.after} - {job.part.name for job in jobs}
     return [Job(part, part.commands({Level.QUICK})) for part in PARTS if part.name in missing]
 
 
 def with_new_seed(jobs: list[Job], minutes: float, cores: int) -> list[Job]:
-    """Divides the soak's time among its jobs. Set $SEED to repeat an earlier soak."""
+    """Gives the soak test's jobs a seed, and divides the total time among them. Set $SEED to repeat
+    an earlier soak test."""
     seed = os.environ.get("SEED") or random.randrange(1 << 32)
     seconds = max(1, round(60 * minutes * min(cores, len(jobs)) / len(jobs)))
     variables = f"SEED={seed} DURATION={seconds}"
@@ -236,7 +242,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--jobs", type=int, default=2)
     options = parser.parse_args()
     if options.soak is not None and not options.soak > 0:
-        parser.error("a soak needs more than 0 minutes")
+        parser.error("--soak needs a duration of more than 0 minutes")
     return options
 
 
@@ -254,9 +260,10 @@ def main() -> int:
     for folder in options.folders:
         if not parts_in(folder) or not select([folder], levels):
             names = sorted(job.part.name for job in select([], levels))
-            problem = "has no such tests" if parts_in(folder) else "is not a part"
+            problem = "has no tests at this level" if parts_in(folder) else "is not a test suite"
             print(f"{folder} {problem}; choose from:", *names, sep="\n  ", file=sys.stderr)
-            print("The tests of all crates are the part rust. tests/README.md has the map.",
+            print("The tests of all Rust crates are in the suite `rust`. tests/README.md lists "
+                  "all suites.",
                   file=sys.stderr)
             return 2
     jobs = select(options.folders, levels)

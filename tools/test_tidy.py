@@ -34,7 +34,7 @@ class Checks(unittest.TestCase):
         if part:
             self.assertIn(part, problems[0])
 
-    def test_retired_terms(self):
+    def test_forbidden_jargon_is_reported(self):
         for text, found in [
             ("// the short way", '"short way"'),
             ("fn owed_messages() {}", '"owed"'),
@@ -48,7 +48,7 @@ class Checks(unittest.TestCase):
         self.check(terms.check_terms("x.rs", "// There is room for one more; history, judgment."))
         self.check(terms.check_terms("fuzz/corpus/x", "a story"))
 
-    def test_long_lines(self):
+    def test_overlong_lines_are_reported(self):
         long = "a " * 60
         self.check(tidy.check_columns("x.rs", long), "x.rs:1: 120 columns")
         self.check(tidy.check_columns("x.md", f"ok\n{long}"), "x.md:2")
@@ -56,23 +56,23 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_columns("x.rs", f"/// |{long}|"))
         self.check(tidy.check_columns("include/raftcore.h", long))
 
-    def test_long_files(self):
+    def test_overlong_files_are_reported(self):
         self.check(tidy.check_length("x.py", "\n" * 801), "801 lines")
         self.check(tidy.check_length("README.md", "\n" * 191), "190 is the limit")
         self.check(tidy.check_length("x.py", "\n" * 800))
 
-    def test_white_space(self):
+    def test_bad_white_space_is_reported(self):
         self.check(tidy.check_whitespace("x.rs", "a \n"), "white space")
         self.check(tidy.check_whitespace("x.rs", "a\r\n"), "carriage return")
         self.check(tidy.check_whitespace("x.rs", "a"), "no newline")
         self.check(tidy.check_whitespace("x.rs", "a\n"))
 
-    def test_markers_of_unfinished_work(self):
+    def test_markers_of_unfinished_work_are_reported(self):
         for mark in ("TO" "DO", "FIX" "ME", "to" "do!()", "unimple" "mented!()"):
             self.check(tidy.check_unfinished("x.rs", f"a\n// {mark}\n"), "x.rs:2")
         self.check(tidy.check_unfinished("x.rs", "a to-do list, a hacker\n"))
 
-    def test_paths_of_one_machine(self):
+    def test_machine_specific_paths_are_reported(self):
         for folder in ("work", "root", "home"):
             self.check(tidy.check_machine_paths("x.md", f"in /{folder}/me\n"), f"/{folder}/")
         self.check(tidy.check_machine_paths("x.md", "examples/home/x, the home/ folder\n"))
@@ -92,36 +92,36 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_absent(core, "a\n#[cfg(test)]\nmod tests { std::fs::x() }"))
         self.check(tidy.check_absent("raft-ffi/src/x.rs", "unsafe { x() }"))
 
-    def test_links(self):
+    def test_broken_links_are_reported(self):
         self.check(tidy.check_links("README.md", "[a](nowhere.md)"), "does not exist")
         self.check(tidy.check_links("README.md", "[a](#nowhere)"), "no heading")
         self.check(tidy.check_links("README.md", "[a](LICENSE) [b](https://x.y/z)"))
 
-    def test_reference_tables(self):
+    def test_a_name_missing_from_a_reference_table_is_reported(self):
         def reference(text, source):
             return tidy.check_reference("x.md", text, source, r"pub (\w+):")
         self.check(reference("| `id` |", "pub id: u64"))
         self.check(reference("| `id` |\n`tls`", "pub id: u64, pub tls: Tls"), "`tls` has no row")
         self.check(reference("| `id` |", ""), "no longer found")
 
-    def test_headline_figures(self):
+    def test_readme_figures_that_differ_from_the_benchmark_are_reported(self):
         readme = "<!-- bench -->\n| writes/s | 1,200 |\n"
         self.check(tidy.check_headline(readme, "| ours | 1,200 |"))
         self.check(tidy.check_headline(readme, "| ours | 1,300 |"), "1,200 is not in")
         self.check(tidy.check_headline("", ""), "no figures")
 
-    def test_names(self):
+    def test_unknown_names_in_backticks_are_reported(self):
         def names(text):
             return tidy.check_names("README.md", text, KNOWN)
         self.check(names("`tools/nothing.py`"), "no such file")
         self.check(names("`make nothing`"), "no such target")
         self.check(names("`raftcore_node_tock`"), "not in include/raftcore.h")
-        self.check(names("`Raft::stop`"), "stop is no name")
+        self.check(names("`Raft::stop`"), "the name stop does not occur")
         self.check(names("`stop`"), "no such name")
         self.check(names("`tools/tidy.py` `make test` `raftcore_node_tick` `Raft::step` `step`"))
         self.check(names("`raftcore_` `cargo test` `a = b` `-1`"))
 
-    def test_code_in_pages_is_that_of_tested_files(self):
+    def test_code_blocks_not_copied_from_tested_files_are_reported(self):
         def snippets(text):
             return tidy.check_snippets("docs/src/x.md", text)
 
@@ -134,7 +134,7 @@ class Checks(unittest.TestCase):
         self.check(snippets(part("read", embed.code_of("docs/snippets/calls.c", "read"))))
         self.check(snippets("```text\nanything\n```\n"))
 
-    def test_versions(self):
+    def test_version_mismatches_are_reported(self):
         def versions(changelog, header=HEADER):
             return tidy.check_versions(changelog, MANIFEST, header)
         self.check(versions("## Unreleased\n"), "must be `## 0.1.0`")
@@ -147,15 +147,15 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_rust_version("x.md", "needs Rust 1.70\n", MANIFEST), "1.88")
         self.check(tidy.check_rust_version("x.md", "needs Rust 1.88\n", MANIFEST))
 
-    def test_license(self):
+    def test_an_incomplete_license_text_is_reported(self):
         self.check(tidy.check_license("Apache License"), "full text")
 
-    def test_a_release_named_by_its_commit_is_reported(self):
+    def test_a_commit_hash_in_place_of_a_release_version_is_reported(self):
         text = f"since {tidy.releases.RELEASES['0.1.1'][:7]}"
         self.check(tidy.check_release_names("x.md", text), "write the version, 0.1.1")
         self.check(tidy.check_release_names("docs/src/upgrades.md", text))
 
-    def test_the_services_have_the_same_files(self):
+    def test_the_kv_examples_must_match_the_file_table_in_their_readme(self):
         readme = "| `main` | Start, signals,  stop. |\n"
         texts = {
             "kv-c/main.c": "/* Start, signals,\n * stop. And more. */", "kv-c/bytes.c": "",
@@ -170,17 +170,17 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_service_files(readme, texts), "no file main.py")
         self.check(tidy.check_service_files("", {}), "no table")
 
-    def test_the_services_serve_the_same_page(self):
+    def test_the_kv_examples_must_all_have_the_same_web_page(self):
         texts = {f"kv-{language}/page.html": "<p>" for language in ("c", "go", "python")}
         self.check(tidy.check_service_pages(texts))
         self.check(tidy.check_service_pages({**texts, "kv-go/page.html": "<i>"}), "kv-go/page.html")
 
-    def test_every_part_is_explained(self):
+    def test_undocumented_suites_and_files_outside_any_suite_are_reported(self):
         self.check(tidy.check_parts("`rust`", ["rust", "new"], []), "part new")
         files = ["tests/host/a/run", "tests/host/b/run"]
         self.check(tidy.check_parts("`host/a`", ["tests/host/a"], files), "tests/host/b/run")
 
-    def test_every_folder_is_listed_in_the_architecture(self):
+    def test_a_folder_missing_from_architecture_md_is_reported(self):
         self.check(tidy.check_architecture("tools/", ["tools/x", "new/x", ".ci/run"]), "new/")
 
 

@@ -28,7 +28,8 @@ PROSE = {".md"}
 FOREIGN = {"Cargo.lock", "LICENSE"}
 FOREIGN_SUFFIXES = {".sum", ".png", ".ico", ".xz"}
 
-# The markers are split into two strings, so that this file does not match itself.
+# Each marker of unfinished work is split into two strings, so that the pattern does not match this
+# file.
 UNFINISHED = re.compile(
     r"\b(?:" + "|".join(["TO" "DO", "FIX" "ME", "XX" "X", "HA" "CK"]) + r")\b"
     r"|\b(?:to" r"do|unimple" r"mented)!")
@@ -37,14 +38,17 @@ MACHINE_PATH = re.compile(r"(?<![\w.])/(?:work|root|farm|home)/")
 # APIs that are forbidden in a folder, by the rules in ARCHITECTURE.md. Tests are exempt.
 ABSENT = [
     ("raft-core/src/", r"\bstd::(?:time|thread|net|fs|io|process|env|sync::Mutex)\b",
-     "the core has no clock, thread, network or disk"),
-    ("raft-core/src/", r"\bHashMap\b|\bHashSet\b", "no hash map: its order is random"),
-    ("raft-core/src/", r"\be?print(?:ln)?!|\bdbg!", "the core prints nothing"),
-    ("raft-core/src/", r"\braftcore_ffi\b|\braft_sim\b|\blibc::", "no upward imports"),
+     "the core must use no clock, thread, network or disk"),
+    ("raft-core/src/", r"\bHashMap\b|\bHashSet\b",
+     "the core must use no hash map or hash set, whose iteration order is random"),
+    ("raft-core/src/", r"\be?print(?:ln)?!|\bdbg!", "the core must not print anything"),
+    ("raft-core/src/", r"\braftcore_ffi\b|\braft_sim\b|\blibc::",
+     "the core must not depend on the C library, the simulator or libc"),
     ("raft-core/", r"\bunsafe\s*(?:\{|fn|impl)", "this crate must not have unsafe code"),
     ("raft-sim/", r"\bunsafe\s*(?:\{|fn|impl)", "this crate must not have unsafe code"),
     ("raft-blocks/src/", r"\braftcore::", "raft-blocks must not depend on the core"),
-    ("raft-ffi/src/", r"(?<!e)\bprintln!|\beprintln!|\bdbg!", "the library prints nothing"),
+    ("raft-ffi/src/", r"(?<!e)\bprintln!|\beprintln!|\bdbg!",
+     "the C library must not print anything"),
 ]
 
 # The folders that a path in a document may be relative to, besides the root and the document's
@@ -55,7 +59,8 @@ PATH_SUFFIXES = ("rs", "c", "h", "hpp", "py", "go", "md", "toml", "proto", "txt"
 OTHERS_NAMES = {"docs/src/coming-from-etcd-raft.md", "docs/src/coming-from-other-libraries.md"}
 # Words in backticks that are not identifiers.
 WORDS = {"situation_outcome"}
-# Reference pages: the page, the source, and the names in the source that the page must list.
+# Each tuple has a reference page, a source file, and a pattern for the names in that source file
+# that the page must list.
 REFERENCES = [
     ("docs/src/host-options.md", "raft-host/src/options.rs", r"^    pub (\w+): "),
     ("docs/src/host-monitoring.md", "raft-host/src/metrics.rs",
@@ -75,7 +80,7 @@ def repository_files():
         cwd=ROOT, capture_output=True, check=False)
     if listing.returncode == 0:
         names = listing.stdout.decode().split("\0")
-    else:  # an unpacked archive
+    else:  # not a git checkout, such as an unpacked source archive
         skipped = {"target", ".git", "build", "__pycache__"}
         paths = (path.relative_to(ROOT) for path in ROOT.rglob("*"))
         names = [str(path) for path in paths if not skipped & set(path.parts)]
@@ -90,7 +95,8 @@ def is_text_of_ours(name):
 
 
 def without_code(text):
-    """The lines of a page of prose with fenced code blanked out, so that line numbers stay."""
+    """Returns the lines of a Markdown page. Lines in fenced code blocks are blanked, not removed,
+    so that line numbers stay valid."""
     fenced = False
     for line in text.splitlines():
         mark = line.lstrip().startswith("```")
@@ -141,11 +147,12 @@ def check_machine_paths(name, text):
     for number, line in enumerate(text.splitlines(), 1):
         found = MACHINE_PATH.search(line)
         if found:
-            yield f"{name}:{number}: {found[0]} is a path of one machine"
+            yield f"{name}:{number}: {found[0]} is an absolute path that is specific to one machine"
 
 
 def check_release_names(name, text):
-    """Releases are named by their version. Only the two lists of releases have their commits."""
+    """Checks that a file refers to releases by version, not by commit hash. Only
+    docs/src/upgrades.md and tools/releases.py may name the commits."""
     if name in ("docs/src/upgrades.md", "tools/releases.py"):
         return
     for version, commit in releases.RELEASES.items():
@@ -155,7 +162,8 @@ def check_release_names(name, text):
 
 def check_opening(name, text):
     if name.endswith(".rs") and not text.startswith("//!"):
-        yield f"{name}:1: a file opens with `//!`: what it is for, and what is not in it"
+        yield (f"{name}:1: every Rust file opens with a `//!` comment that states its purpose and "
+               "scope")
 
 
 def check_absent(name, text):
@@ -174,8 +182,8 @@ def check_absent(name, text):
 # ---- prose against code
 
 def is_checked_prose(name):
-    """Whether the names in this page are checked: top-level pages, the guide, and raft-core's
-    README."""
+    """Whether to check the identifiers and the Rust version that the file `name` mentions. True for
+    top-level Markdown files, the guide's pages, and raft-core's README."""
     return name.endswith(".md") and (
         "/" not in name or name.startswith("docs/") or name == "raft-core/README.md")
 
@@ -192,7 +200,8 @@ def check_links(name, text):
             if not path.exists():
                 yield f"{name}:{number}: a link to {target}, which does not exist"
             elif anchor and path.suffix == ".md" and anchor not in anchors(path.read_text()):
-                yield f"{name}:{number}: a link to #{anchor}, which is no heading there"
+                yield (f"{name}:{number}: a link to #{anchor}, but the target page has no heading "
+                       "with that anchor")
 
 
 def anchors(text):
@@ -226,7 +235,7 @@ def problem_with(quoted, name, known):
     if re.fullmatch(r"[A-Za-z_]\w*(::\w+)+(\(\))?", quoted):
         words = re.findall(r"\w+", quoted)
         missing = [word for word in words if word not in known.words]
-        return f"{missing[0]} is no name in the sources" if missing else None
+        return f"the name {missing[0]} does not occur in the sources" if missing else None
     if not others and not constant and re.fullmatch(r"[A-Za-z_]\w*(\(\))?", quoted):
         word = quoted.removesuffix("()")
         return None if word in known.words | WORDS else "no such name in the sources"
@@ -274,10 +283,11 @@ def check_snippets(name, text):
     languages = r"(?:rust|c|cpp|go|python)\b"
     for block in re.finditer(rf"^```{languages}[^\n]*$", text, re.MULTILINE):
         number = text[:block.start()].count("\n") + 1
-        # The pages on Python are programs, which python/tests/test_docs.py runs.
+        # A code block must normally be copied from a tested source file. The guide's Python pages
+        # are exempt, because python/tests/test_docs.py runs their blocks directly.
         is_run = "python" in block[0] and name.startswith("docs/src/python/")
         if not is_run and not text[:block.start()].endswith(" -->\n"):
-            yield f"{name}:{number}: code that no test compiles: see tools/embed.py"
+            yield f"{name}:{number}: no test compiles this code block: see tools/embed.py"
     try:
         if embed.embed(text) != text:
             yield f"{name}: its code differs from the tested file: run tools/embed.py"
@@ -292,7 +302,7 @@ def check_versions(changelog, manifest, header):
         yield f"CHANGELOG.md: the first section must be `## {version}`, as Cargo.toml says"
     for crate, folder in (("raftcore", "raft-core"), ("raftcore-blocks", "raft-blocks")):
         if f'{crate} = {{ path = "{folder}", version = "{version}" }}' not in manifest:
-            yield f"Cargo.toml: the dependency on {crate} does not name version {version}"
+            yield f"Cargo.toml: the dependency on {crate} must specify version {version}"
     parts = [re.search(rf"RAFTCORE_VERSION_{part} (\d+)", header)
              for part in ("MAJOR", "MINOR", "PATCH")]
     if header and ".".join(part[1] if part else "?" for part in parts) != version:
@@ -300,7 +310,8 @@ def check_versions(changelog, manifest, header):
 
 
 def check_go_version(name, text, manifest):
-    """Checks that a copied Go example asks for the module version that this tree publishes."""
+    """Checks that a Go example, which users copy, requires the module version that this repository
+    publishes."""
     version = re.search(r'^version = "(.*)"', manifest, re.MULTILINE)[1]
     for found in re.findall(r"raftcore/bindings/go v(\S+)", text):
         if found != version:
@@ -330,7 +341,8 @@ def check_architecture(architecture, files):
 
 
 def check_service_files(readme, texts):
-    """The three services have the same files, and each opens with the sentence in SERVICES.md.
+    """Checks that kv-c, kv-go and kv-python have the same files, and that each file starts with the
+    sentence that SERVICES.md gives for it.
 
     `texts` has the text of each file below examples/core/.
     """
@@ -353,7 +365,8 @@ def check_service_files(readme, texts):
 
 
 def check_service_pages(texts):
-    """The three services serve one page. Each has a copy, so that its folder can be copied."""
+    """Checks that kv-c, kv-go and kv-python have identical copies of page.html. Each has its own
+    copy, so that its folder is self-contained."""
     first = texts.get("kv-c/page.html")
     for name in ("kv-go/page.html", "kv-python/page.html"):
         if texts.get(name) != first:
@@ -361,20 +374,22 @@ def check_service_pages(texts):
 
 
 def opens_with(text, sentence):
-    """Whether the first comment contains the sentence, ignoring line breaks and comment markers."""
+    """Whether the first comment in `text` contains `sentence`, ignoring line breaks and comment
+    markers."""
     comment = re.sub(r'(?m)^(?:/\*| \*|//|""")|\*/', " ", text[:1000])
     return " ".join(sentence.split()) in " ".join(comment.split())
 
 
 def check_parts(readme, names, files):
-    """Every part of the tests is explained, and every file below tests/ belongs to a part."""
+    """Checks that tests/README.md explains every test suite, and that every file under tests/
+    belongs to a suite."""
     for name in names:
         if f"`{name.removeprefix('tests/')}`" not in readme:
             yield f"tests/README.md: part {name} of tools/parts.py is not explained"
     homes = ("tests/README.md", "tests/support/", *(f"{name}/" for name in names))
     for file in files:
         if file.startswith("tests/") and not file.startswith(homes):
-            yield f"{file}: no part of tools/parts.py has the name of its folder"
+            yield f"{file}: its folder belongs to no test suite in tools/parts.py"
 
 
 SHAPE = [check_columns, check_length, check_whitespace, check_unfinished, check_machine_paths,
@@ -382,10 +397,12 @@ SHAPE = [check_columns, check_length, check_whitespace, check_unfinished, check_
 
 
 def check_reference(page, text, source, pattern):
-    """A table of the guide has a row for each name that the pattern finds in the source."""
+    """Checks that a reference page of the guide has a table row for each name that `pattern` finds
+    in `source`."""
     names = re.findall(pattern, source, re.MULTILINE)
     if not names:
-        yield f"{page}: its names are no longer found in the source: correct REFERENCES"
+        yield (f"{page}: the names that this page documents are no longer found in the source: "
+               "correct the pattern in REFERENCES")
     rows = "".join(line for line in text.splitlines() if line.startswith("|"))
     for name in names:
         if f"`{name}`" not in rows:
@@ -393,11 +410,12 @@ def check_reference(page, text, source, pattern):
 
 
 def check_headline(readme, results):
-    """README's figures are those of the benchmark's pages."""
+    """Checks that the performance figures in README.md also appear in the benchmark's result
+    pages."""
     tables = readme.partition("<!-- bench -->")[2].partition("<!-- end of bench -->")[0]
     figures = re.findall(r"(?<=\| )[\d.,]+(?= \|)", tables)
     if not figures:
-        yield "README.md: no figures of the benchmark"
+        yield "README.md: no figures from the benchmark were found"
     for figure in figures:
         if f"| {figure} " not in results:
             yield f"README.md: {figure} is not in the results of the benchmark"
@@ -405,7 +423,8 @@ def check_headline(readme, results):
 
 def check_symlink(name, target):
     if target.startswith("/"):
-        yield f"{name}: a link to {target}, a path of one machine"
+        yield (f"{name}: the symbolic link's target {target} is absolute, so it is a path of one "
+               "machine only")
 
 
 def problems():
@@ -413,7 +432,8 @@ def problems():
     for name in paths:
         if (ROOT / name).is_symlink():
             yield from check_symlink(name, str((ROOT / name).readlink()))
-    # What a link leads to is checked there, or is built at this moment.
+    # Skip symbolic links: a link's target is checked under its own path, or is a build output that
+    # may be changing.
     files = [name for name in paths if (ROOT / name).is_file() and not (ROOT / name).is_symlink()]
     known = Known(files)
     for name in files:
@@ -447,7 +467,7 @@ def main():
     found = list(problems())
     for problem in found:
         print(problem)
-    print(f"tidy: {len(found)} problems" if found else "tidy: nothing to complain about")
+    print(f"tidy: {len(found)} problems" if found else "tidy: no problems found")
     return 1 if found else 0
 
 

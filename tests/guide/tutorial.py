@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Runs the commands of docs/src/tutorial.md in one shell, as a reader does.
 
-Every command must succeed, and one that ends in `# prints TEXT` must print that text. The first
-block, which installs the package, is replaced by target/python-env. The tutorial has fixed ports,
-so the shell runs in its own network namespace.
+Every command must succeed, and a command that ends in `# prints TEXT` must print that text. The
+tutorial's first code block, which installs the package, is skipped, and target/python-env is used
+in its place. The tutorial has fixed ports, so the shell runs in its own network namespace.
 """
 
 import os
@@ -33,8 +33,8 @@ def with_check(line: str) -> str:
     command, found, text = line.partition("# prints ")
     if found:
         return f'expect {shlex.quote(text)} "$({command.strip()})"'
-    # Drop `|| break`, which the tutorial has so that a reader's loop stops on an error: it would
-    # hide the failure from `set -e`.
+    # Remove `|| break`, because it would hide a failure from `set -e`. The tutorial uses it so that
+    # a reader's loop stops on an error.
     return line.removesuffix(" || break")
 
 
@@ -65,7 +65,7 @@ def main() -> int:
                 print(f"---- {log.name}\n{log.read_text()}", file=sys.stderr)
             return 1
     checked = commands.count("\nexpect ")
-    print(f"the tutorial's commands succeed, with {checked} expected outputs")
+    print(f"the tutorial's commands succeeded, and all {checked} checked outputs matched")
     return 0
 
 

@@ -1,4 +1,5 @@
-/* Deliberate misuses of the library, one per run. The sanitizers must catch each of them. */
+/* Deliberate misuses of the library; the command-line argument selects one. The sanitizers must
+ * catch each of them. */
 #include <raftcore.h>
 
 #include <limits.h>

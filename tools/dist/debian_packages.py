@@ -17,7 +17,8 @@ DESCRIPTION = """\
 
 
 def write(release: Release) -> None:
-    """Splits the files that tools/install installs into packages, and writes the packages."""
+    """Runs tools/install, distributes the installed files over the Debian packages, and writes
+    those packages."""
     triplet = run("dpkg-architecture", "-qDEB_HOST_MULTIARCH").strip()
     lib = f"usr/lib/{triplet}"
     # dpkg-shlibdeps must run inside an unpacked source package.
@@ -56,9 +57,10 @@ def write(release: Release) -> None:
 
 
 def take(root: Path, name: str, *paths: str) -> Path:
-    """Moves files into the tree of the package `name`."""
+    """Moves `paths` from `root` into the staging folder of the package `name`, and returns that
+    folder."""
     tree = root.parent / name
-    (tree / "DEBIAN").mkdir(parents=True)  # by which dpkg-shlibdeps knows the folder of a package
+    (tree / "DEBIAN").mkdir(parents=True)  # marks a package root for dpkg-shlibdeps
     for path in paths:
         (tree / path).parent.mkdir(parents=True, exist_ok=True)
         shutil.move(root / path, tree / path)
@@ -70,7 +72,7 @@ def files_of(tree: Path) -> list[Path]:
 
 
 def dependencies(source: Path, tree: Path) -> str:
-    """Returns the packages whose shared libraries the tree's binaries need."""
+    """Returns the Debian packages whose shared libraries the binaries in `tree` need."""
     binaries = [path.relative_to(source) for path in files_of(tree)
                 if path.read_bytes().startswith(b"\x7fELF")]
     return run("dpkg-shlibdeps", "-O", *binaries,

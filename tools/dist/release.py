@@ -31,7 +31,7 @@ class Release:
     licences: Path
     """The licence notices of the linked crates, which every binary package must contain."""
     time: int
-    """The time of the commit, in seconds since 1970."""
+    """The time of the released commit, in seconds since 1970."""
     level: int
     """The compression level. Tests use a low level to save time."""
 
@@ -49,4 +49,4 @@ class Release:
         path = self.folder / f"{tree.name}.tar.xz"
         preset: Any = level or self.level
         with tarfile.open(path, "w:xz", preset=preset) as archive:
-            archive.add(tree, tree.name, filter=plain)  # in the order of the names
+            archive.add(tree, tree.name, filter=plain)  # adds the files sorted by name

@@ -1,4 +1,5 @@
-/* The one function of Windows' bcryptprimitives.dll that Rust calls, for a wine that lacks it. */
+/* A replacement for Windows' bcryptprimitives.dll, which older versions of wine do not have. It
+ * provides the one function that Rust calls. */
 #include <windows.h>
 
 #include <ntsecapi.h>

@@ -21,7 +21,8 @@ class Failed(Exception):
 
 @contextmanager
 def stopping_at_exit() -> Iterator[None]:
-    """Stops the commands of all threads on exit, because Ctrl-C reaches only the main thread."""
+    """Stops the child processes of all threads on exit, because Ctrl-C reaches only the main
+    thread."""
     try:
         yield
     finally:
@@ -32,8 +33,8 @@ def stopping_at_exit() -> Iterator[None]:
 def running(command: Sequence[str | Path], log: Path, folder: Path = ROOT,
             variables: Mapping[str, str] | None = None,
             typed: str | None = None) -> Iterator[subprocess.Popen[bytes]]:
-    """A process that prints to a log, and is killed at the end. Its input stays open after
-    `typed`."""
+    """Runs a command with its output in `log`, and kills it when the `with` block ends. `typed` is
+    written to its standard input, which then stays open."""
     log.parent.mkdir(parents=True, exist_ok=True)
     with log.open("wb") as output:
         try:
@@ -82,7 +83,8 @@ def check(command: Sequence[str | Path], log: Path, minutes: float = 10, folder:
 
 
 def script(path: Path, command: Sequence[str | Path]) -> str:
-    """Writes a script that runs a command, for tools that take a program. Returns its path."""
+    """Writes a wrapper script that runs a command, for tools that accept an executable but no
+    command line. Returns the script's path."""
     path.write_text(f'#!/bin/sh\nexec {shlex.join(map(str, command))} "$@"\n')
     path.chmod(0o755)
     return str(path)

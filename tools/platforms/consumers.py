@@ -1,4 +1,5 @@
-"""Builds programs as a user does, with an installed library, and runs them where that is possible.
+"""Builds programs against an installed raftcore, as a user would, and runs them if this machine can
+run or emulate them.
 
 Each method of `Consumers` raises `Failed` if its check fails.
 """
@@ -25,7 +26,8 @@ GO_MODULE = "github.com/raftcore/raftcore/bindings/go"
 
 
 def empty_apple_libraries(folder: Path) -> str:
-    """Go's runtime names two libraries that Zig lacks. Returns the options that find empty ones."""
+    """Creates empty stubs of two macOS libraries that Go's runtime links but Zig does not provide.
+    Returns the linker options that find the stubs."""
     for name in ("libresolv", "CoreFoundation.framework/CoreFoundation"):
         stub = folder / f"{name}.tbd"
         stub.parent.mkdir(exist_ok=True)
@@ -38,8 +40,8 @@ def empty_apple_libraries(folder: Path) -> str:
 class Consumers:
     platform: Platform
     scratch: Path
-    """Builds programs in a folder outside the repository, with the library installed in its
-    `prefix`."""
+    """A folder outside the repository in which the programs are built. The library is installed in
+    its subfolder `prefix`."""
     logs: Path
 
     @property
@@ -93,7 +95,8 @@ class Consumers:
     def cmake(self) -> None:
         folder = self.folder("cmake")
         if self.platform.is_macos and not self.platform.is_here:
-            # CMake asks this command for the version of macOS before it allows run paths.
+            # CMake supports rpaths only after it has checked the macOS version by running sw_vers.
+            # Provide a fake sw_vers, because this is a cross-build.
             script(folder / "sw_vers", ["sh", "-c", "echo 11.0", "sh"])
         self.call(folder, "cmake", ROOT / "tests/packages/install/consumer",
                   *self.platform.cmake_options,
@@ -104,8 +107,8 @@ class Consumers:
             self.expect(": applied", folder / (f"{name}.exe" if self.platform.is_windows else name))
 
     def go(self, proxy: Path | None = None) -> None:
-        """Builds a Go program with this clone's module and pkg-config, or with the released module
-        from a proxy."""
+        """Builds a Go program. Without `proxy`, it uses this repository's Go module and pkg-config.
+        With `proxy`, it uses the released module from that module proxy."""
         folder = self.folder("go")
         shutil.copy(ROOT / "tests/packages/install/consumer/go/main.go", folder)
         system, processor = self.platform.go
@@ -119,7 +122,8 @@ class Consumers:
             tag = "musl" if self.platform.is_musl else ""
         else:
             self.call(folder, "go", "mod", "edit", "-replace", f"{GO_MODULE}={ROOT}/bindings/go")
-            # Go's cache does not notice that pkg-config names another folder than last time.
+            # Put the include folder into CGO_CPPFLAGS, because Go's build cache does not notice
+            # when pkg-config's output changes.
             variables["CGO_CPPFLAGS"] = f"-I{self.prefix}/include"
             tag = "raftcore_static"
         if self.platform.is_macos and not self.platform.is_here:
@@ -135,10 +139,10 @@ class Consumers:
                   variables={"PATH": str(folder)})
         program = (ROOT / "examples/host/first.py").read_text()
         (folder / "first.py").write_text(with_free_ports(program))
-        # A free-threaded Python warns about a module that needs the GIL.
+        # Turn warnings into errors: a free-threaded Python only warns if a module needs the GIL.
         command = self.platform.program(python.path(), "-Werror::RuntimeWarning", "first.py")
         with ExitStack() as members:
-            for member in ("3", "2", "1"):  # the last one proposes, and its log has the answer
+            for member in ("3", "2", "1"):  # member 1 starts last, proposes, and prints the result
                 log = self.logs / f"{folder.name}-{member}.log"
                 process = members.enter_context(
                     running([*command, member], log, folder, typed="hello\n" * (member == "1")))

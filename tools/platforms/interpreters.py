@@ -46,7 +46,7 @@ class Interpreter:
         python = folder / ("python.exe" if platform.is_windows else "bin/python3")
         if not python.exists():
             if not shutil.which("micromamba"):
-                raise Failed("micromamba, which brings Python, is missing")
+                raise Failed("micromamba is missing; it is needed to install Python")
             package = "python-freethreading" if self.is_free_threaded else "python"
             check(["micromamba", "create", "--yes", "--platform", platform.conda,
                    "--prefix", folder, "--channel", "conda-forge", f"{package}={self.version}"],

@@ -23,11 +23,12 @@ class Platform:
     emulator: str = ""
     """The emulator that runs this platform's programs on Linux x86-64."""
     conda: str = ""
-    """conda-forge's name for the platform, if its Python runs under the emulator."""
+    """The platform's name on conda-forge, from which its Python is installed. Empty if no
+    conda-forge Python runs under the emulator."""
     wheels: str = ""
     """pip's platform tag, if wheels are built for the platform."""
     is_here: bool = False
-    """Whether this machine is that platform, so that nothing is emulated."""
+    """Whether this machine runs the platform natively, so that no emulator is needed."""
 
     @property
     def is_windows(self) -> bool:
@@ -64,7 +65,7 @@ class Platform:
         if self.is_here:
             return ["-GMinGW Makefiles"] if self.is_windows else []
         options = [f"-DCMAKE_SYSTEM_NAME={self.system}"]
-        if self.is_windows:  # no project here has resources to compile
+        if self.is_windows:  # no resource compiler is needed: no test project has resource files
             options.append("-DCMAKE_RC_COMPILER=false")
         return options
 
@@ -75,7 +76,8 @@ class Platform:
 
     @property
     def profile(self) -> dict[str, str]:
-        """Variables for cargo. Under qemu the optimiser saves the Rust tests more than it costs."""
+        """Environment variables for cargo's build profile. Under qemu the Rust tests are optimised,
+        which saves more run time than it adds build time."""
         is_slow = self.emulator.startswith("qemu") and "rust" in self.tests
         return {"CARGO_INCREMENTAL": "0", "CARGO_PROFILE_DEV_DEBUG": "none",
                 "CARGO_PROFILE_DEV_OPT_LEVEL": "1" if is_slow else "0",
@@ -109,7 +111,8 @@ class Platform:
         return f"Z:{path}" if self.is_windows and not self.is_here else str(path)
 
     def missing(self) -> str:
-        """The name of the emulator, if it is required and not installed."""
+        """An error message if the platform's emulator is needed but not installed, or else an empty
+        string."""
         if self.is_here or not self.emulator or shutil.which(self.emulator):
             return ""
         return f"{self.emulator} is missing"
@@ -141,7 +144,7 @@ PACKAGED = ["windows", "linux-arm64", "musl", "musl-arm64"]
 def this_machine() -> Platform:
     about = subprocess.run(["rustc", "-vV"], check=True, capture_output=True, text=True).stdout
     host = next(line.split()[1] for line in about.splitlines() if line.startswith("host: "))
-    # The tests use POSIX threads, which MinGW has.
+    # On Windows use the MinGW target, because the tests need POSIX threads.
     host = host.replace("-windows-msvc", "-windows-gnu")
     name = next((platform.name for platform in PLATFORMS if platform.target == host), sys.platform)
     return Platform(name, host, (*ALL, "install"), is_here=True)

@@ -38,7 +38,8 @@ class Result:
     failed: list[str] = field(default_factory=list)
     skipped: int = 0
     note: str = ""
-    """Replaces the counts in the table: what was done, or why the tests were skipped."""
+    """If set, the result table shows this text instead of the test counts. It describes what was
+    run, or why the tests were skipped."""
 
     def describe(self, explained: set[str]) -> str:
         if self.note:
@@ -69,8 +70,9 @@ class Tests:
 
     def rust(self) -> Result:
         """Runs the Rust tests of the core, the log and the host."""
-        # The last crate has no tests. It enables the same features of the dependencies as the C
-        # library does, so that they are compiled only once.
+        # raftcore-interop-host has no tests. It is listed only so that cargo builds the
+        # dependencies with the same features as for the C library. The tests and the C library can
+        # then share the compiled dependencies.
         crates = [f"--package=raftcore{name}" for name in ("", "-log", "-host", "-interop-host")]
         log = self.logs / "rust.log"
         command = self.platform.cargo("test", "--no-fail-fast", *crates, "--lib", "--test", "it")
@@ -78,7 +80,7 @@ class Tests:
         text = log.read_text(errors="replace")
         passed = sum(map(int, re.findall(r"^test result: .*?(\d+) passed", text, re.MULTILINE)))
         failed = re.findall(r"^test (\S+) (?:- .* )?\.\.\. FAILED$", text, re.MULTILINE)
-        # A program that crashed has no result.
+        # A test binary that crashed prints no "test result" line.
         is_whole = text.count("\ntest result: ") == text.count("     Running ")
         if not is_whole or (code != 0 and not failed):
             raise Failed(log)
@@ -125,7 +127,8 @@ class Tests:
         return Result(len(sources) - len(failed), failed)
 
     def short_schedules(self) -> list[Path]:
-        """Records schedules on this machine. A replay on the platform must give the same hashes."""
+        """Records short simulator schedules on this machine. Replaying them on the target platform
+        must give the same hashes."""
         folder = os.environ.get("RAFTCORE_SCHEDULES")
         if not folder:
             folder = str(ROOT / "target/schedules")
@@ -146,10 +149,11 @@ class Tests:
         return self.pytest(folder, PYTHON_TESTS)
 
     def pytest(self, folder: Path, names: list[str]) -> Result:
-        """Runs these tests with the package that is in a folder."""
+        """Runs the pytest files `names` against the raftcore package in `folder`."""
         self.install_pytest(folder)
         if self.platform.emulator.startswith("qemu"):
-            # Tests start sys.executable, which needs the emulator too.
+            # Some tests start sys.executable, so point it at a wrapper that runs Python under the
+            # emulator.
             python = script(folder / "python", self.platform.program(self.interpreter.path()))
             (folder / "sitecustomize.py").write_text(f"import sys\nsys.executable = {python!r}\n")
         tests = [self.platform.path(ROOT / f"python/tests/test_{name}.py") for name in names]
@@ -158,7 +162,8 @@ class Tests:
             self.interpreter.path(), "-m", "pytest",
             "--rootdir", self.platform.path(ROOT / "python"),
             "-c", self.platform.path(ROOT / "python/pyproject.toml"), "--tb=short", *tests)
-        # The folder with the sources has a package without a native module.
+        # PYTHONSAFEPATH keeps Python from importing the package in the source folder, which has no
+        # native module.
         code = run(command, log, 40, variables={"PYTHONPATH": self.platform.path(folder),
                                                 "PYTHONSAFEPATH": "1"})
         text = log.read_text(errors="replace")
@@ -170,17 +175,19 @@ class Tests:
         return Result(int(passed[1]), failed, int(skipped[1]) if skipped else 0)
 
     def install_pytest(self, folder: Path) -> None:
-        """pytest and what it needs, in the versions that the package is tested with."""
+        """Installs pytest and its dependencies, in the versions that python/requirements.txt
+        pins."""
         if (folder / "pytest").exists():
             return
         pinned = (ROOT / "python/requirements.txt").read_text()
         versions = re.findall(rf"^(?:{'|'.join(PYTEST)})==[^ ]+", pinned, re.MULTILINE)
-        # Only Windows needs the last of these packages.
+        # colorama is needed only on Windows.
         check([*self.interpreter.pip(folder), *versions, "colorama==0.4.6"],
               self.logs / "pytest.log")
 
     def install(self) -> Result:
-        """Builds and installs as a user does, without the optimiser, and uses what is installed."""
+        """Builds (without optimisation) and installs the library as a user would, and then builds
+        programs against the installation."""
         platform = self.platform
         variables = {"CARGO_TARGET_DIR": str(TARGET / "platforms/install"),
                      "CARGO_PROFILE_RELEASE_OPT_LEVEL": "0", "CARGO_PROFILE_RELEASE_LTO": "off"}
@@ -202,7 +209,9 @@ class Tests:
                 return self.attempt(user.header_and_dll_alone, user.cmake)
             tests = [user.pkg_config_shared, user.pkg_config_static, user.cmake, user.go]
             if platform.is_here:
-                # Use the default build settings, because the clone keeps this build.
+                # Bypass the local helper above, which changes Cargo's target folder and
+                # optimisation settings. This step builds in the repository's own target folder, and
+                # must leave a normal build there.
                 user.call(folder, "make", "-C", ROOT, "install", f"PREFIX={user.prefix}")
                 return self.attempt(*tests)
             built = call(ROOT / "tools/build", platform.target).splitlines()[-1]
@@ -214,7 +223,7 @@ class Tests:
         name = re.sub("-(unknown|pc)-", "-", self.platform.target)
         archives = list(DIST.glob(f"c/raftcore-*-{name}.tar.xz"))
         if len(archives) != 1:
-            raise Failed(f"{DIST} has no archive for {name}: make dist")
+            raise Failed(f"{DIST} has no archive for {name}: run `make dist`")
         with self.consumers("packages") as user:
             user.call(user.folder("prefix"), "tar", "-xf", archives[0], "--strip-components=1")
 
@@ -223,7 +232,7 @@ class Tests:
 
             def wheel() -> None:
                 folder = user.wheel(DIST / "python", self.interpreter)
-                # The Python for musl has only a part of the standard library.
+                # Skip pytest on musl, whose Python has only a part of the standard library.
                 if self.platform.conda and (failed := self.pytest(folder, ["host"]).failed):
                     raise Failed(", ".join(failed))
 
@@ -254,7 +263,8 @@ class Tests:
         return Result(len(tests) - len(failed), failed, note=note)
 
     def check(self) -> Result:
-        """Type-checks the library, and the tests that only a real machine can run."""
+        """Type-checks the library and its tests, for a platform whose tests only a real machine can
+        run."""
         self.build("raftcore-ffi", "-p", "raftcore-log", "-p", "raftcore-host", "-p",
                    "raftcore-cli", "--all-targets", command="check")
         for language, folder, flags in (("cc", "c", C_FLAGS), ("c++", "cpp", CPP_FLAGS)):

@@ -12,8 +12,8 @@ fail() {
     exit 2
 }
 
-# Debian's cross compiler for a target, if it is installed. A target that ends in a version of glibc
-# is for Zig, which alone can link with an old one.
+# Prints the path of Debian's cross compiler for a target, if it is installed. Fails for a target
+# whose name ends in a glibc version, because only Zig can link against an old glibc.
 find_gcc() { # target
     local gcc
     case $1 in
@@ -28,7 +28,8 @@ find_gcc() { # target
     command -v "$gcc"
 }
 
-# Zig has the C library and linker of every system. cargo-zigbuild translates rustc's options.
+# Installs Zig, which includes a C library and a linker for every platform, and cargo-zigbuild,
+# which translates rustc's options for Zig.
 need_zig() {
     if ! [ -x "$tools/zig/bin/cargo-zigbuild" ]; then
         (
@@ -43,8 +44,8 @@ need_zig() {
     export PATH=$tools/zig/bin:$PATH
 }
 
-# Writes a script that is Zig's compiler or archiver for a target, and prints its path: cargo, CMake
-# and Go take a program, not a command line.
+# Writes a wrapper script that runs Zig as the compiler or archiver for a target, and prints the
+# script's path. cargo, CMake and Go need a single executable, not a command line.
 zig_command() { # target; cc, c++ or ar
     local script=$tools/bin/$1-$2 options
     case $1 in
@@ -72,7 +73,8 @@ has_sources() {
     [ -f "$(rustc --print sysroot 2>/dev/null)/lib/rustlib/src/rust/library/Cargo.lock" ]
 }
 
-# Sets `build_std` to the options that compile the standard library, if there is none for a target.
+# If Rust's standard library is not installed for a target, sets `build_std` to the cargo options
+# that compile it from source.
 need_rust() { # target
     build_std=()
     has_standard_library "$1" && return
@@ -90,7 +92,7 @@ need_rust() { # target
         export PATH=$tools/rust/bin:$PATH
         unset RUSTUP_TOOLCHAIN
     fi
-    # This option needs a nightly compiler, or RUSTC_BOOTSTRAP.
+    # -Zbuild-std needs a nightly compiler, or RUSTC_BOOTSTRAP.
     export RUSTC_BOOTSTRAP=1
     build_std=(-Zbuild-std=std,panic_unwind,test)
 }
@@ -106,7 +108,7 @@ use_target() { # target
         need_zig
         linker=$(zig_command "$1" cc)
         export "CC_${target//-/_}=$linker" "AR_${target//-/_}=$(zig_command "$1" ar)"
-        # Zig brings musl's start files, which a standard library from source lacks.
+        # Use Zig's C startup files for musl: a Rust standard library built from source has none.
         [[ $target != *-musl ]] || export "${variable}_RUSTFLAGS=-Clink-self-contained=no"
     fi
     export "${variable}_LINKER=$linker" "${variable}_RUNNER=$root/tools/platforms/emulate $target"

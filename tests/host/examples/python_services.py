@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Kills members of the lock service and of replicated SQLite, and checks the clients' results.
 
-Expects tools/python-env. Options go to unittest, such as `-k sql`.
+Run tools/python-env first. Options such as `-k sql` are passed to unittest.
 """
 
 import ast
@@ -45,7 +45,8 @@ class Locks(ClusterTest):
         self.assertEqual(self.ask(2, "PUT", "/locks/door?owner=ben&seconds=nan", "ben-2")[0], 422)
         self.assertIn("raftcore_", self.ask(3, "GET", "/metrics")[1])
 
-        # The leader dies while a lock is leased. A watcher on another member sees the lock expire.
+        # Kill the leader while a client holds a lock with a short lease. A client that watches the
+        # lock on another member must still see the lease expire.
         leader = self.ask(1, "GET", "/readyz")[1]["leader"]
         other = leader % 3 + 1
         self.assertEqual(self.ask(leader, "PUT", "/locks/gate?owner=ben&seconds=1", "b")[0], 200)
@@ -60,13 +61,14 @@ class Locks(ClusterTest):
         self.start(leader, other)
         self.assertEqual(self.ask(leader, "GET", "/locks/door")[1]["lease"], first)
         self.assertEqual(self.ask(other, "DELETE", "/locks/door?owner=ann", "ann-2"), (200, first))
-        # A late retry gets the first result, and does not take the lock again.
+        # A late retry of the first lock request returns the original result, and does not take the
+        # lock again.
         self.assertEqual(self.ask(leader, *take), (200, first))
         code, second = self.ask(other, "PUT", "/locks/door?owner=ben&seconds=9", "ben-3")
         self.assertEqual(code, 200)
         self.assertGreater(second["token"], first["token"])
 
-    def test_the_service_has_at_most_120_lines(self) -> None:
+    def test_the_lock_service_source_has_at_most_120_lines(self) -> None:
         self.assertLessEqual(len(LOCKS.read_text().splitlines()), 120)
 
 
@@ -113,7 +115,7 @@ class Sql(ClusterTest):
                 self.cluster[1].tell(f"INSERT INTO t VALUES ({next(numbers)}, now())")
             self.cluster.kill(*killed)
             if killed != IDS:
-                # The others compact their logs, so member 1 needs a snapshot.
+                # The running members compact their logs, so member 1 needs a snapshot to catch up.
                 insert(2, 60)
             self.start(*killed)
         insert(3, 5)

@@ -4,8 +4,8 @@
     tests/host/examples/queues.py           all tests
     tests/host/examples/queues.py -k first  options go to unittest
 
-Expects what `make queues queue-cpp`, `cargo build --example queue` and tools/python-env build. The
-programs listen on the ports 7101 to 7103 of the loopback, which must be free.
+Run `make queues queue-cpp`, `cargo build --example queue` and tools/python-env first. The example
+programs listen on loopback ports 7101 to 7103, which must be free.
 """
 
 import signal
@@ -54,29 +54,30 @@ class Examples(ClusterTest):
                 self.assertEqual(ended.returncode, 1, ended.stderr)
                 self.assertRegex(ended.stderr, "^usage: ")
 
-    def test_a_mistyped_command_removes_no_job_in_c(self) -> None:
+    def test_the_c_queue_keeps_its_jobs_after_a_misspelt_command(self) -> None:
         self.check_typos(*QUEUE_C)
 
     def test_the_rest_of_a_long_line_is_discarded_in_c(self) -> None:
         member = self.cluster.start(1, *QUEUE_C, 1)
         for _ in range(2):
-            # The first 4095 bytes fill the program's line buffer. The rest must not run as "pop".
+            # The first 4095 bytes fill the program's line buffer. The rest of the line must not be
+            # run as the command "pop".
             self.assertEqual(member.ask("x" * 4095 + "pop"), "the line is too long")
 
-    def test_a_mistyped_command_removes_no_job_in_cpp(self) -> None:
+    def test_the_cpp_queue_keeps_its_jobs_after_a_misspelt_command(self) -> None:
         self.check_typos(ROOT / "target/queues/queue-cpp")
 
-    def test_a_mistyped_command_removes_no_job_in_go(self) -> None:
+    def test_the_go_queue_keeps_its_jobs_after_a_misspelt_command(self) -> None:
         self.check_typos(ROOT / "target/queues/queue-go")
 
-    def test_a_mistyped_command_removes_no_job_in_python_and_ctrl_c_is_quiet(self) -> None:
+    def test_the_python_queue_keeps_its_jobs_after_a_misspelt_command(self) -> None:
         self.check_typos(PYTHON, ROOT / "examples/host/job_queue.py")
         self.check_ctrl_c_is_quiet()
 
-    def test_a_mistyped_command_removes_no_job_in_rust(self) -> None:
+    def test_the_rust_queue_keeps_its_jobs_after_a_misspelt_command(self) -> None:
         self.check_typos(ROOT / "target/debug/examples/queue")
 
-    def test_the_readme_program_survives_late_members_and_ctrl_c_is_quiet(self) -> None:
+    def test_readme_program_works_if_members_start_late_and_exits_quietly_on_ctrl_c(self) -> None:
         early = self.cluster.start(1, *FIRST, 1)
         self.assertRegex(early.ask("coffee"), RETRYABLE)
         for id in (2, 3):
@@ -86,6 +87,7 @@ class Examples(ClusterTest):
 
 
 if __name__ == "__main__":
-    # A shell starts background jobs with SIGINT ignored, and the programs would inherit that.
+    # Restore the SIGINT handler. A shell starts background jobs with SIGINT ignored, and the
+    # example programs would inherit that setting.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     unittest.main()

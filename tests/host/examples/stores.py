@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""Runs the two stores in Rust as three processes each, and kills members while clients write.
+"""Runs the two Rust key-value store examples as three processes each, and kills members while
+clients write.
 
     tests/host/examples/stores.py           all tests
     tests/host/examples/stores.py -k axum   options go to unittest
 
-Expects what `cargo build --workspace --example shards --bin store-axum` builds. The programs listen
-on the ports 7101 to 7103 and 8101 to 8103 of the loopback, which must be free.
+Run `cargo build --workspace --example shards --bin store-axum` first. The example programs listen
+on loopback ports 7101 to 7103 and 8101 to 8103, which must be free.
 """
 
 import itertools
@@ -37,7 +38,8 @@ class Store(ClusterTest):
 
 
 def ask(id: int, method: str, path: str, body: str = "", **headers: object) -> tuple[int, str]:
-    """Sends a request to member `id`, then to the others, until a response needs no retry."""
+    """Sends a request to member `id`, and retries on the other members until it gets a final
+    response."""
     servers = [f"127.0.0.1:{8100 + it}" for it in MEMBERS[id - 1 :] + MEMBERS[: id - 1]]
     return request(servers, method, path, body, **headers)
 
@@ -72,12 +74,13 @@ class Axum(Store):
                 stop.set()
             for client in clients:
                 client.result()
-        # A write that was applied twice would leave a gap in the returned indexes.
+        # Each applied write gets the next index. If a write were applied twice, its client would
+        # see only one of the two indexes, leaving a gap.
         self.assertEqual(sorted(indexes.values()), list(range(1, len(indexes) + 1)))
         for id, (key, index) in zip(itertools.cycle(MEMBERS), indexes.items()):
             self.assertEqual(ask(id, "GET", f"/keys/{key}", Min_Index=index), (200, key))
 
-    def test_the_store_expires_keys_reports_errors_and_metrics_and_stops_on_ctrl_c(self) -> None:
+    def test_the_store_answers_each_kind_of_request_correctly(self) -> None:
         self.assertEqual(ask(1, "PUT", "/keys/a", "tea", Idempotency_Key="a"), (200, "1"))
         self.assertEqual(ask(2, "PUT", "/keys/a", "rum", Idempotency_Key="a")[0], 400)
         self.assertEqual(ask(3, "GET", "/keys/a"), (200, "tea"))
@@ -94,7 +97,7 @@ class Axum(Store):
 class Shards(Store):
     program = ROOT / "target/debug/examples/shards"
 
-    def test_keys_survive_a_kill_and_leaders_spread(self) -> None:
+    def test_no_key_is_lost_when_a_host_is_killed(self) -> None:
         keys = range(40)
         for key in keys:
             self.assertEqual(self.cluster[1].call(f"put key-{key} value-{key}"), "ok")
@@ -105,7 +108,7 @@ class Shards(Store):
         self.assertEqual(self.cluster[1].call("count"), str(len(keys)))
         self.assertEqual(self.cluster[1].call("get other"), "no such key")
         wait_until(
-            "leaders on all hosts",
+            "every host to lead at least one group",
             lambda: set(json.loads(self.cluster[1].ask("leaders"))) == set(MEMBERS),
         )
 

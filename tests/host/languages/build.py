@@ -1,4 +1,5 @@
-"""Builds each language's script driver, against this tree's library and Python package."""
+"""Builds each language's driver (the program that runs the test scripts) against this repository's
+library and Python package."""
 
 import subprocess
 from pathlib import Path

@@ -9,17 +9,18 @@ from string import Template
 from processes import PATIENCE_SECONDS, Cluster, free_port, wait_until
 
 CALL_MS = 1000 * PATIENCE_SECONDS // 2
-"""The timeout of an API call. It expires before the test would kill the driver as hung."""
+"""The timeout of an API call. It is shorter than the time after which the test kills an
+unresponsive driver."""
 ATTEMPT_MS = 5000
 """The timeout of one attempt at an API call that the script repeats."""
 QUICK_AND_SMALL = ["election_timeout_ms=300", "segment_bytes=1048576", "reserve_bytes=1048576"]
-"""The options of every host, unless the script sets them."""
+"""The default options of every host. A test script can override them."""
 SCRATCH = "/dev/shm" if Path("/dev/shm").is_dir() else None
 """Use a memory file system, so that a busy disk does not slow the tests."""
 
 
 class Mismatch(Exception):
-    """A driver's response differs from the script."""
+    """A driver's response differs from the response that the test script expects."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +38,9 @@ def parse(file: Path) -> list[Step]:
             continue
         found = re.fullmatch(r"(.+) ([-~])> (.+)", line)
         if not found:
-            raise ValueError(f"{file}:{number}: a step is `CALL -> ANSWER` or `CALL ~> ANSWER`")
+            raise ValueError(
+                f"{file}:{number}: a step must have the form `CALL -> ANSWER` or `CALL ~> ANSWER`"
+            )
         expected = [word.strip('"') for word in re.findall(r'"[^"]*"|\S+', found[3])]
         steps.append(Step(f"{file.name}:{number}", found[1].split(), found[2] == "~", expected))
     return steps
@@ -91,7 +94,7 @@ def play_step(step: Step, cluster: Cluster, names: dict[str, str]) -> None:
 
 
 def play(steps: list[Step], command: list[str], tls: Path) -> None:
-    """Plays a script in a new process. Raises Mismatch at the first wrong answer."""
+    """Runs a test script in a new driver process. Raises Mismatch at the first wrong response."""
     with Cluster(SCRATCH) as cluster:
         first_port = free_port()
         cluster.start("driver", *command)

@@ -1,7 +1,8 @@
-"""Finds the calls, options and fields of the host that no script uses.
+"""Finds the calls, options and fields of the host API that no test script uses.
 
-A script fails in a language that lacks a call, option or field that the script uses. So this check
-ensures that every language offers all that Rust or C offers.
+Every test script runs in every language. A script fails if it uses a call, option or field that the
+language's binding does not offer. So if the scripts together use the whole Rust and C API, passing
+tests prove that every binding offers that whole API.
 """
 
 import re
@@ -19,7 +20,8 @@ STRUCTS = {
     "verify": ("Verification", "raftcore_verification"),
     "restore_backup": ("Restored", "raftcore_restored"),
 }
-"""Maps a call to the Rust and C structs that it takes or returns."""
+"""Each key names an API function. The value names the struct that the function takes or returns,
+first in Rust and then in C."""
 
 RUST_NAMES = {
     "Host.try_close": "close",
@@ -40,23 +42,28 @@ RUST_NAMES = {
     "MemberStatus.last_contact": "last_contact_ms",
     "Metrics.log": "log_syncs",
 }
-"""Rust names for which the scripts and C use a different name."""
+"""Maps a name in the Rust API to the name in the test scripts and in C, where the two differ."""
 
 C_NAMES = {"raftcore_group_close": "close_group", "raftcore_group_delete": "delete_group"}
-"""Script names for the C functions whose name would be ambiguous without its prefix."""
+"""Maps C functions to their names in test scripts. A script name is normally the C name without its
+prefix, such as `raftcore_group_`. For these functions, that name would be ambiguous."""
 
 C_FIELDS = {"disable_control": "control"}
-"""Fields that are negated in C, because zero must be the default."""
+"""Maps C fields to their names in test scripts. Each of these C fields is the negation of the
+script's option, because a C field must default to zero."""
 
-# Other languages pass a timeout to each call, and ask each group for its status.
+# Only Rust has these two items. Other languages pass a timeout to each call, and query each group's
+# status separately.
 ONLY_IN_RUST = {"Group.with_timeout", "Metrics.groups"}
-# Other languages have these histograms only in the metrics text.
+# Only Rust has these histograms as fields. Other languages expose them only in the metrics text.
 ONLY_IN_RUST |= {f"Metrics.{name}_times" for name in ("commit", "sync", "apply")}
 ONLY_IN_C = re.compile(r"struct_size|reserved\d*|unused|member_count|event_\w+|\w*destroy")
 
 
 def in_rust() -> Iterator[tuple[str, str | None, str]]:
-    """Yields (full Rust name, the call that a field belongs to, name in scripts) for the API."""
+    """Yields `(full_name, call, script_name)` for each item of the Rust API. For a struct field,
+    `call` is the API call that uses the struct; for a method it is None. `script_name` is the
+    item's name in test scripts."""
     files = [*(ROOT / "raft-host/src").glob("*.rs"), ROOT / "raft-host/src/recover/mod.rs"]
     source = "".join(path.read_text() for path in files)
 
@@ -79,7 +86,8 @@ def in_rust() -> Iterator[tuple[str, str | None, str]]:
 
 
 def in_c() -> Iterator[tuple[str, str | None, str]]:
-    """Like `in_rust`, for the C header."""
+    """Yields `(full_name, call, script_name)` for each item of the C API. `in_rust` explains the
+    three values."""
     for function in (ROOT / "raft-ffi/exports.txt").read_text().split():
         found = re.fullmatch(r"raftcore_(?:host_|group_|(?=session_))(\w+?)(?:_async)?", function)
         if found and not ONLY_IN_C.fullmatch(found[1]):
@@ -100,4 +108,7 @@ def unused_names(steps: list[Step]) -> Iterator[str]:
         used |= {(step.call[0], word.partition("=")[0]) for word in pairs}
     for where, call, name in dict.fromkeys([*in_rust(), *in_c()]):
         if (call, name) not in used:
-            yield f"{where} is in no script: offer it in every language, and use `{name}` in one"
+            yield (
+                f"no test script uses {where}: offer it in every language, and use `{name}` in "
+                "a script"
+            )

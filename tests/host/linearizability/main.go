@@ -1,5 +1,5 @@
-// Command linearizability tests processes of the host under faults and changes of members, and
-// checks that what their clients saw is linearizable: README.md.
+// Command linearizability runs host processes under faults and membership changes, and checks that
+// the history that their clients saw is linearizable. See README.md.
 package main
 
 import (
@@ -26,14 +26,15 @@ import (
 )
 
 const (
-	hosts        = 5
-	founders     = 3
-	clients      = 8
-	roaming      = 2 // of the clients also call hosts that are joining or have lost their disk
+	hosts    = 5
+	founders = 3
+	clients  = 8
+	// number of clients that also call hosts that are joining or have lost their disk
+	roaming      = 2
 	keys         = 4
-	operations   = 100 // on one key: then a new one takes its place, so that the checker can decide
+	operations   = 100 // operations per key; then a new key is used, to keep each history checkable
 	diskBytes    = "12m"
-	senderOffset = 29 // of the sender's number in the first frame of a connection
+	senderOffset = 29 // byte offset of the sender's host id in the first frame of a connection
 )
 
 // cluster is the state that the fault injector and the clients share.
@@ -41,7 +42,8 @@ type cluster struct {
 	members []*member
 	network network.Network
 	mu      sync.Mutex
-	voters  []*member // those that are known to vote; replaced, never changed in place
+	// the members known to be voters; the slice is replaced, never modified in place
+	voters  []*member
 	history []porcupine.Operation
 	counts  map[string]int
 	began   time.Time
@@ -124,7 +126,7 @@ func (c *cluster) work(ctx context.Context, client int, random *rand.Rand) {
 	}
 }
 
-// fault injects one fault for a while. Its kind and duration depend only on the seed.
+// fault injects one temporary fault. The fault's kind and duration depend only on the seed.
 func (c *cluster) fault(random *rand.Rand) {
 	kind, while := random.IntN(5), time.Duration(200+random.IntN(2000))*time.Millisecond
 	on := c.switchedOn()
@@ -216,8 +218,8 @@ func (c *cluster) settle() error {
 	return nil
 }
 
-// run runs the clients while it injects the given number of faults, and further faults until
-// operate has returned.
+// run runs the clients while it injects faults. It injects at least the given number of faults, and
+// continues until operate has returned.
 func (c *cluster) run(seed uint64, faults int, operate func() error) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -256,13 +258,17 @@ func (c *cluster) run(seed uint64, faults int, operate func() error) error {
 }
 
 func main() {
-	binary := flag.String("member", "", "the program of a member")
+	binary := flag.String("member", "", "path of the executable that runs one member")
 	directory := flag.String("dir", "", "the folder for all output")
-	seed := flag.Uint64("seed", 0, "seed of faults and calls; 0: 1, or a random seed with -for")
+	seed := flag.Uint64("seed", 0,
+		"seed for faults, operator actions and client calls; 0 means 1, or a new seed with -for")
 	faults := flag.Int("faults", 45, "the minimum number of faults")
-	count := flag.Int("rounds", 11, "how often the operator takes each kind of action")
-	length := flag.Duration("for", 0, "start more rounds until this time has passed")
-	isPlanted := flag.Bool("planted", false, "plant a stale-read bug, and expect to find it")
+	count := flag.Int("rounds", 11,
+		"the minimum number of rounds; each round performs every kind of operator action once")
+	length := flag.Duration("for", 0,
+		"keep starting rounds of operator actions until this duration has passed")
+	isPlanted := flag.Bool("planted", false,
+		"inject a stale-read bug, and expect the test to detect it")
 	flag.Parse()
 	if *seed == 0 && *length > 0 {
 		*seed = uint64(time.Now().Unix())

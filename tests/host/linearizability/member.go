@@ -15,19 +15,20 @@ import (
 	"github.com/raftcore/raftcore/tests/support/go/processes"
 )
 
-// member is one host process. While the test has it switched on, it is restarted after each kill.
+// member is one host process. The test normally restarts the process after each kill. To keep it
+// down, the test calls switchOff, and later switchOn.
 type member struct {
 	processes.Process
 	number  int
-	address string // of its proxy
+	address string // the address of the proxy in front of this member
 	command []string
-	disk    string     // a small file system of its own
-	power   sync.Mutex // held while a process starts or is killed, and taken before mu
+	disk    string     // path of a small file system that only this member uses
+	power   sync.Mutex // held while the process is started or killed; lock it before mu
 	mu      sync.Mutex
 	isOn    bool
 	isFull  bool
 	input   io.Writer
-	waiting map[int]chan string // by the number of the call; closed when the process ends
+	waiting map[int]chan string // response channels by call number; closed when the process ends
 	next    int
 }
 
@@ -37,7 +38,8 @@ func (m *member) start() error {
 	if err != nil {
 		return err
 	}
-	// StdoutPipe would close when the process ends, perhaps in the middle of a response.
+	// Use os.Pipe, because the pipe from StdoutPipe would close when the process ends, perhaps in
+	// the middle of a response.
 	output, answers, err := os.Pipe()
 	if err != nil {
 		return err
@@ -74,7 +76,8 @@ func (m *member) listen(output *os.File, waiting map[int]chan string) {
 	}
 }
 
-// ask sends a call and returns the response, or an empty string if none comes.
+// ask sends a call and returns the response, or an empty string if none comes. It returns
+// "refused" if the process is not running.
 func (m *member) ask(call string) string {
 	caller := make(chan string, 1)
 	m.mu.Lock()
@@ -143,7 +146,7 @@ func (m *member) ballast() string { return filepath.Join(m.disk, "ballast") }
 func (m *member) fill() {
 	m.mu.Lock()
 	m.isFull = true
-	m.MayEnd(true) // It cannot start without space.
+	m.MayEnd(true) // Allow the process to exit: it cannot start on a full disk.
 	m.mu.Unlock()
 	if file, err := os.Create(m.ballast()); err == nil {
 		block := make([]byte, 4096)

@@ -1,9 +1,12 @@
-//! The member program of this linearizability test: registers in a replicated map.
+//! The program that runs one member in the linearizability test. Its state machine is a map of
+//! registers.
 //!
-//! `member ID FOLDER LISTEN ADDRESS FOUNDER FOUNDER FOUNDER [stale]`, with its own address and the
-//! addresses of hosts 1 to 3 as other hosts reach them. It reads lines of a number and a call, and
-//! responds in any order with `NUMBER ok VALUE`, `NUMBER refused` or `NUMBER unknown`. With `stale`
-//! it serves reads from its local state at once: a planted bug that the test must find.
+//! Usage: `member ID FOLDER LISTEN ADDRESS FOUNDER FOUNDER FOUNDER [stale]`
+//!
+//! `ADDRESS` is this host's address, and the `FOUNDER`s are the addresses of hosts 1 to 3, all as
+//! other hosts reach them. Each input line has a number and a call. The program responds in any
+//! order with `NUMBER ok VALUE`, `NUMBER refused` or `NUMBER unknown`. With `stale` it serves reads
+//! from its local state at once: an injected bug that the test must detect.
 //!
 //! | call | value |
 //! |---|---|
@@ -96,14 +99,15 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     options.on_event = Some(Arc::new(|event| eprintln!("{event}")));
     let host = Host::open(folder, &options)?;
     let (group, registers) = match open_group(&host) {
-        // A removed host that restarts on its old folder may learn of its removal while the group
-        // opens. The error says to open the group again.
+        // A removed host that restarts on its old data folder may learn of its removal while the
+        // group opens. Open the group again, as the error message instructs.
         Err(error) if error.reason.contains("was removed from the group") => open_group(&host)?,
         opened => opened?,
     };
     for line in io::stdin().lock().lines() {
         let line = line?;
-        let (number, call) = line.split_once(' ').ok_or("a line has a number and a call")?;
+        let (number, call) =
+            line.split_once(' ').ok_or("expected a line with a number and a call")?;
         let number = number.to_owned();
         let done: Callback = Box::new(move |result| answer(&number, result));
         match call.split(' ').collect::<Vec<_>>()[..] {

@@ -12,13 +12,18 @@ import (
 	"github.com/raftcore/raftcore/tests/support/go/processes"
 )
 
-// operator changes members and wipes disks, one action at a time, during the faults. A majority of
-// the voters always keeps its folders. An action is complete when every voter shows its result.
+// operator changes the membership and wipes disks, one action at a time, while faults are injected.
+// A majority of the voters always keep their data folders. An action is complete when every voter's
+// status shows the action's result.
 type operator struct {
 	*cluster
-	random *rand.Rand // chooses the actions and their hosts
-	asking *rand.Rand // chooses whom to ask, as often as the faults make it necessary
-	// The highest member number so far. A host that joins must get a higher one.
+	random *rand.Rand // chooses the operator's actions and the hosts that they affect
+	// Chooses the voter that each request is sent to. It is separate from `random` because the
+	// number of retries depends on the faults. With a shared generator, the same seed could produce
+	// different actions.
+	asking *rand.Rand
+	// The highest member number (Raft node id) assigned so far. A host that joins must get a higher
+	// one.
 	lastMember int
 }
 
@@ -29,8 +34,8 @@ var actions = map[string]func(*operator) error{
 	"wiped":    (*operator).wipe,
 }
 
-// The possible orders of the operator's actions in one round. Each begins and ends with three
-// voters, and wipes no disk while there are only two.
+// The possible orders of the operator's actions in one round. Each order begins and ends with three
+// voters, and wipes no disk while there are only two voters.
 var rounds = [][]string{
 	{"wiped", "added", "replaced", "removed"},
 	{"added", "wiped", "removed", "replaced"},
@@ -45,8 +50,8 @@ type shown struct {
 	role   string
 }
 
-// operate runs count rounds, each with all of the operator's actions, and further rounds until the
-// duration length has passed.
+// operate runs rounds, each of which performs all of the operator's actions. It runs at least count
+// rounds, and continues until length has elapsed.
 func operate(c *cluster, seed uint64, count int, length time.Duration) error {
 	o := &operator{cluster: c, lastMember: founders,
 		random: rand.New(rand.NewPCG(seed, clients+1)),
@@ -83,8 +88,8 @@ func (o *operator) remove() error {
 		if strings.HasPrefix(m.ask(call), "ok") {
 			return true
 		}
-		// An attempt with an unknown outcome may have removed the member. Then all later attempts
-		// are rejected.
+		// Check whether the member is already removed. An earlier attempt with an unknown outcome
+		// may have removed it, in which case all later attempts are rejected.
 		members := currentMembers(m)
 		return len(members) > 0 && !slices.ContainsFunc(members, isLeaver)
 	})
@@ -101,7 +106,8 @@ func (o *operator) replace() error {
 		return err
 	}
 	leaver := pick(o.random, o.currentVoters())
-	// Do not ask the leaving member to remove itself: after its removal it could not retry.
+	// Stop sending the operator's calls to the leaving member. The "replace" call below may be
+	// retried after that member was removed, and a removed member cannot serve it.
 	o.setVoters(without(o.currentVoters(), leaver))
 	call := fmt.Sprint("replace ", leaver.number, " ", joiner.number, " ", joiner.address)
 	if err := o.repeat(call, joiner); err != nil {
@@ -111,8 +117,8 @@ func (o *operator) replace() error {
 	return o.verify(joiner)
 }
 
-// wipe empties a voter's disk, and repairs the member as the guide says: keep it running, and add
-// it again.
+// wipe deletes a voter's data folder, and repairs the member as the guide describes: the host runs
+// on the empty folder and is added to the group again.
 func (o *operator) wipe() error {
 	victim := pick(o.random, o.currentVoters())
 	o.retire(victim)
@@ -126,7 +132,7 @@ func (o *operator) wipe() error {
 		return err
 	}
 	isLost := func(s shown) bool { return s.host == victim.number && s.role == "lost" }
-	err := o.await(fmt.Sprint("showing the loss of host ", victim.number), func() bool {
+	err := o.await(fmt.Sprint("detecting the lost disk of host ", victim.number), func() bool {
 		return slices.ContainsFunc(status(o.anyVoter()), isLost)
 	})
 	if err != nil {
@@ -135,8 +141,8 @@ func (o *operator) wipe() error {
 	return o.admit(victim)
 }
 
-// startSpare starts a host that is not a member: on an empty folder, or on its folder from before
-// its removal.
+// startSpare starts a host that is not a member. The host starts on an empty data folder, or on the
+// data folder that it had before its removal.
 func (o *operator) startSpare() (*member, error) {
 	spare := pick(o.random, without(o.members, o.currentVoters()...))
 	if o.random.IntN(2) == 0 {
@@ -157,13 +163,16 @@ func (o *operator) admit(joiner *member) error {
 	return o.verify(joiner)
 }
 
-// retire switches a host off at once, so that it is not restarted.
+// retire removes a host from the operator's list of voters and switches it off at once. The host is
+// not restarted.
 func (o *operator) retire(m *member) {
 	o.setVoters(without(o.currentVoters(), m))
 	m.switchOff()
 }
 
-// repeat sends a command about a joining host to any voter, until the command succeeds.
+// repeat retries call, an operator command that concerns the host joiner, on any voter until it
+// succeeds. Before each attempt, repeat restarts joiner if that host has stopped on learning that
+// it was removed earlier.
 func (o *operator) repeat(call string, joiner *member) error {
 	return o.await(call, func() bool {
 		restartIfRemoved(joiner)
@@ -171,19 +180,20 @@ func (o *operator) repeat(call string, joiner *member) error {
 	})
 }
 
-// restartIfRemoved restarts a host that has learned of its earlier removal, as the host's error
-// message instructs.
+// restartIfRemoved restarts a host if it has stopped with an error that contains "restart it". A
+// host stops with that error when it learns that it had been removed from the group.
 func restartIfRemoved(m *member) {
 	if strings.Contains(m.ask("stopped"), "restart it") {
 		m.kill()
-		// On an error, the fault loop retries the start after its next step, and reports the error.
+		// Ignore a failed start. The loop that injects faults tries to start the host again after
+		// its next step, and reports any error.
 		_ = m.ensure()
 	}
 }
 
-// verify waits until the voters and the joining host, if there is one, show each other as the only
-// members, all as voters, and the joining host under a new member number. It does not change the
-// membership.
+// verify waits until every voter, and joiner if it is not nil, reports the expected membership:
+// exactly these hosts, all as voters. joiner must have a new member number (Raft node id). verify
+// does not change the membership.
 func (o *operator) verify(joiner *member) error {
 	voters := o.currentVoters()
 	if joiner != nil {
@@ -196,7 +206,7 @@ func (o *operator) verify(joiner *member) error {
 	}
 	var members []shown
 	for _, m := range voters {
-		err := o.await(fmt.Sprint("showing the result on host ", m.number), func() bool {
+		err := o.await(fmt.Sprint("verifying the membership on host ", m.number), func() bool {
 			if joiner != nil {
 				restartIfRemoved(joiner)
 			}
@@ -231,7 +241,8 @@ func (o *operator) setVoters(voters []*member) {
 	o.voters = voters
 }
 
-// currentMembers returns the members that a host shows just after it has caught up, or nil.
+// currentMembers returns the members in a host's status, after a linearizable read has ensured that
+// the host is up to date. It returns nil on failure.
 func currentMembers(m *member) []shown {
 	if !strings.HasPrefix(m.ask("get none"), "ok") {
 		return nil
@@ -239,7 +250,8 @@ func currentMembers(m *member) []shown {
 	return status(m)
 }
 
-// status returns the members that a host shows, or nil if it does not respond.
+// status returns the members listed in the status of m's host, or nil if that host does not
+// respond.
 func status(m *member) []shown {
 	var members []shown
 	for _, word := range strings.Fields(m.ask("members")) {

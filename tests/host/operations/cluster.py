@@ -23,7 +23,7 @@ class Write:
     """A write that was acknowledged."""
 
     result: str
-    """INDEX:KEY, as the state machine stores the write."""
+    """The string that the state machine stores for this write, in the form INDEX:KEY."""
     entry: int
     """The index of the write's log entry, or a later index."""
 
@@ -33,7 +33,8 @@ class Write:
 
 
 def ask(host: int, line: str) -> list[str]:
-    """The words of a host's response. The first is "ok" or the kind of an error."""
+    """Sends a line to a host, and returns the words of its response. The first word is "ok" or an
+    error kind."""
     try:
         client = socket.create_connection(("127.0.0.1", 8100 + host), PATIENCE_SECONDS)
     except OSError:
@@ -97,7 +98,7 @@ class Ledger(Case):
             self.cluster.start(host, *command, env={"LEDGER_FIRST_START": first_start})
 
     def destroy(self, *hosts: int) -> None:
-        """Kills hosts, and removes their folders."""
+        """Kills hosts, and removes their data folders."""
         for host in hosts:
             self.running[host].kill()
         self.cluster.stop(*hosts)
@@ -121,7 +122,8 @@ class Ledger(Case):
             self.tool("members", "add", self.data(at), host, self.addresses[host], "--wait")
             return self.execute("raftcore", "ready", self.data(host), "--wait").returncode == 0
 
-        # Retry, because adding has no effect while the leader considers the old member alive.
+        # The host may have lost its data and still be listed as a member. `members add` has no
+        # effect while the leader considers that old member alive, so retry.
         wait_until(f"host {host} to join", attempt)
 
     def replace_disk(self, host: int, at: int, program: str = "old") -> None:
@@ -138,7 +140,8 @@ class Ledger(Case):
         return wait_until(text, lambda: [it for it in hosts if text in self.cluster.log(it)])[0]
 
     def fail_a_command(self) -> int:
-        """Sends the command that makes `apply` fail. Returns a host that has stopped at it."""
+        """Sends the command "fail", which makes the state machine's `apply` fail. Returns a host
+        that has stopped at that command."""
 
         def attempt() -> list[int]:
             failed = [it for it in self.running if "planted bug" in self.cluster.log(it)]
@@ -146,10 +149,11 @@ class Ledger(Case):
                 ask(min(self.running), "fail")
             return failed
 
-        return wait_until("the command to fail", attempt)[0]
+        return wait_until("a host to stop at the failing command", attempt)[0]
 
     def skip(self, host: int) -> None:
-        """Uses the tool to inspect and skip the failing command at which a host has stopped."""
+        """Uses the `raftcore` tool to inspect and skip the failing command at which a host has
+        stopped."""
         index = self.json("log", "show", self.data(host))["index"]
         self.assertEqual(self.tool("log", "show", self.data(host), "--raw"), "fail")
         self.tool("log", "skip", self.data(host), index, "--yes")
@@ -168,7 +172,8 @@ class Ledger(Case):
         return answer
 
     def write(self, count: int) -> list[Write]:
-        """Gets `count` writes acknowledged. Returns them, with any concurrent background writes."""
+        """Writes until `count` writes are acknowledged. Returns these writes, plus any background
+        writes acknowledged meanwhile."""
         before = len(self.acknowledged)
         for _ in range(count):
             wait_until("a write", lambda: self.write_once()[0] == "ok")
@@ -176,7 +181,8 @@ class Ledger(Case):
 
     @contextmanager
     def load(self) -> Iterator[None]:
-        """Background clients write to all running hosts. After the block, no write is in flight."""
+        """Runs background clients that write to all running hosts during a `with` block. After the
+        block, no write is in flight."""
         ends = threading.Event()
 
         def keep_writing() -> None:
@@ -200,8 +206,8 @@ class Ledger(Case):
         return wait_until(f"a read on host {host}", attempt)[2:]
 
     def check(self) -> None:
-        """Checks that each running host has each acknowledged write once, at its index, and no
-        refused write."""
+        """Checks each running host's state: every acknowledged write must appear once, at its
+        index, and no refused write may appear."""
         self.write(3 * len(self.running))
         expected = {write.result for write in list(self.acknowledged)}
         states = [self.state(host) for host in self.running]
@@ -215,7 +221,9 @@ class Ledger(Case):
             self.assertEqual(state[: len(states[0])], states[0], "the members differ")
 
     def accept_loss(self, host: int, was_announced: Callable[[Write], bool]) -> list[Write]:
-        """Stops expecting the lost writes, and returns them. The tool must have announced each."""
+        """Returns the acknowledged writes that are missing on `host`, and removes them from
+        `self.acknowledged`. `was_announced` reports whether the `raftcore` tool warned that a write
+        would be lost. Fails if a write is missing without such a warning."""
         state = set(self.state(host))
         lost = [write for write in self.acknowledged if write.result not in state]
         self.assertEqual([it for it in lost if not was_announced(it)], [], "lost without notice")

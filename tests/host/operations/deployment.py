@@ -1,6 +1,7 @@
 """Tests examples/deploy: lints its files, and runs their commands on the real example service.
 
-Neither systemd nor Kubernetes runs here. The tests read the deployment files and simulate both.
+The tests run neither systemd nor Kubernetes. They read the deployment files and simulate both
+systems.
 """
 
 import re
@@ -48,7 +49,8 @@ class Systemd(Case):
         unit = self.folder / "store.service"
         unit.write_text(self.unit.replace("/usr/local/bin", str(ROOT / "target/debug")))
         done = self.execute("systemd-analyze", "verify", "--man=no", unit)
-        # systemd only warns of an unknown key. Ignore warnings about the machine's own units.
+        # Also check the output, because systemd reports an unknown key only as a warning. Warnings
+        # about the machine's own units are ignored.
         self.assertEqual(done.returncode, 0)
         self.assertNotIn(unit.name, done.stdout + done.stderr)
 
@@ -149,7 +151,8 @@ class Kubernetes(Case):
         def publish(shift: int) -> None:
             names.records = {f"{self.name(it)}.{DOMAIN}": addresses[it + shift] for it in HOSTS}
 
-        # No DNS name exists at the first start. The pods are alive, but not ready.
+        # At the first start, DNS has no records for the pods. So the liveness probe passes, but the
+        # readiness probe fails.
         for host in HOSTS:
             self.start(host, pods[host])
         wait_until(
@@ -157,14 +160,15 @@ class Kubernetes(Case):
         )
         self.wait_for_probe("livenessProbe")
         self.assertEqual(self.probe(1, self.container["readinessProbe"]), REFUSED)
-        # The DNS names appear, and each lookup takes longer than an election timeout.
+        # Publish the pods' DNS names, and make each lookup take longer than an election timeout.
         names.delay = 1.2
         publish(0)
         self.wait_for_probe("readinessProbe")
         fetch(f"{addresses[1]}:8100", "PUT", "/keys/a", "before")
         self.check_metrics([f"{addresses[host]}:8100" for host in HOSTS])
 
-        # All pods are killed and get new addresses. Two old addresses now reach the wrong member.
+        # All pods are killed and restarted with new addresses. Two of the old addresses are reused,
+        # each by a different member than before.
         names.delay = 0
         self.cluster.kill(*HOSTS)
         for host in HOSTS:
@@ -175,7 +179,7 @@ class Kubernetes(Case):
         for host in HOSTS:
             self.assertEqual(fetch(f"{addresses[host + 1]}:8100", "GET", "/keys/a"), "before")
 
-        # One pod is deleted, and comes back at another address while the others run.
+        # One pod is deleted and recreated at another address, while the other pods keep running.
         wait_until("preStop", lambda: self.probe(3, self.container["lifecycle"]["preStop"]) == 0)
         self.assertEqual(self.cluster.stop(3, signal=signal.SIGTERM), [0])
         fetch(f"{addresses[2]}:8100", "PUT", "/keys/a", "after")
@@ -184,7 +188,7 @@ class Kubernetes(Case):
         self.wait_for_probe("readinessProbe")
         self.assertEqual(fetch(f"{addresses[1]}:8100", "GET", "/keys/a"), "after")
 
-    def test_the_tool_pod_follows_the_schemas_and_matches_the_stateful_set(self) -> None:
+    def test_cli_tool_pod_manifest_is_valid_and_matches_the_stateful_set(self) -> None:
         for version in ("1.32", "1.37"):
             done = self.execute(
                 "kubernetes-validate", "--strict", "-k", version, DEPLOY / "tool-pod.yml"
@@ -256,7 +260,8 @@ class Kubernetes(Case):
         self.wait_for_probe("readinessProbe")
         for host in HOSTS:
             self.assertEqual(fetch(f"10.77.0.1{host}:8100", "GET", "/keys/a"), value)
-        # Check that all are voters: only then can any two members commit without the third.
+        # Check that all members are voters: stop each member in turn, and write through another
+        # one. All three writes can commit only if all three members vote.
         for host in HOSTS:
             self.stop_when_safe(host)
             fetch(f"10.77.0.1{host % 3 + 1}:8100", "PUT", "/keys/b", str(host))
@@ -283,7 +288,8 @@ class Kubernetes(Case):
         self.assert_all_vote_and_read("before")
 
     def check_metrics(self, addresses: list[str]) -> None:
-        """Checks that promtool accepts the metrics, and that they include all that alerts use."""
+        """Checks that promtool accepts the metrics, and that every metric used by an alert is
+        present."""
         texts = [fetch(address, "GET", "/metrics") for address in addresses]
         for text in texts:
             self.must("promtool", "check", "metrics", stdin=text)

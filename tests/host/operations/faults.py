@@ -1,7 +1,9 @@
-"""A test for each row of the guide's troubleshooting page: it causes the fault, and fixes it.
+"""One test for each row of the guide's troubleshooting page. Each test causes the row's fault and
+applies the documented fix.
 
-Each test is named after its row of the page. It fails unless the tool or a host has printed the
-test's `MESSAGES`, and each command of the row was run.
+Each test is named after its row of the troubleshooting page. To pass, a test must run every command
+in its row. In addition, the `raftcore` tool or a host must print every message that `MESSAGES`
+lists for the test.
 """
 
 import re
@@ -35,7 +37,8 @@ MESSAGES = {
 
 
 def rows() -> dict[str, str]:
-    """The rows of the troubleshooting page, by the names of their tests."""
+    """Returns the table rows of the troubleshooting page, each keyed by the name of the test that
+    covers it."""
     lines = [line for line in PAGE.read_text().splitlines() if line.startswith("| ")]
     cells = [line.removeprefix("| ").partition(" | ") for line in lines]
     return {
@@ -68,9 +71,10 @@ class Faults(Ledger):
         return rows()[self.id().rpartition(".")[2]]
 
     def see(self, *look: object, code: int = 0) -> None:
-        """Repeats a command of the tool until all of this test's messages have appeared."""
+        """Repeats a `raftcore` command until all of the current test's `MESSAGES` have been
+        printed."""
         texts = MESSAGES[self.id().rpartition(".")[2]]
-        self.assertTrue(texts, "the test expects no message")
+        self.assertTrue(texts, "MESSAGES lists no message for this test")
 
         def have_appeared() -> bool:
             self.tool(*look, code=code)
@@ -80,15 +84,16 @@ class Faults(Ledger):
         self.has_seen = True
 
     def wait_for_status(self, text: str, host: int) -> None:
-        """Waits until the host's status, and not only its log, has the text."""
+        """Waits until `text` appears in the host's status, and not only in its log output."""
         wait_until(f"{text} in the status", lambda: text in self.tool("status", self.data(host)))
 
     def cured(self) -> None:
-        """Checks that the cluster works and lost nothing, and that the documented fix was used."""
+        """Checks that the cluster works and has lost no data. Also checks that the test has run
+        every command in its row of the troubleshooting page."""
         self.check()
         self.assertTrue(self.has_seen)
         patterns = re.findall(r"`(raftcore [^`]+)`", self.row())
-        self.assertTrue(patterns, "the row has no command")
+        self.assertTrue(patterns, "this fault's troubleshooting row has no `raftcore` command")
         for pattern in patterns:
             was_run = any(is_instance(command, pattern.split()) for command in self.commands)
             self.assertTrue(was_run, f"the test has not run `{pattern}`")
@@ -129,7 +134,8 @@ class Faults(Ledger):
     def test_expired_certificate(self) -> None:
         self.found(1, 2, 3)
         self.cluster.stop(3)
-        # Create the certificate here: the tool cannot create one that expires immediately.
+        # Create the certificate with openssl, because the `raftcore` tool cannot create one that
+        # expires immediately.
         host, authority = self.certificates / "host-3", self.certificates / "authority"
         request = self.must("openssl", "req", "-new", "-key", f"{host}.key", "-subj", "/CN=3")
         (self.folder / "names").write_text("subjectAltName=IP:127.0.1.3")
@@ -201,8 +207,8 @@ class Faults(Ledger):
         self.cured()
 
     def test_lost_quorum(self) -> None:
-        # TLS handshakes are slow in a debug build. On a busy machine, too many at once all time
-        # out.
+        # Start host 4 only after the other three have connected. TLS handshakes are slow in a debug
+        # build, and on a busy machine too many concurrent handshakes all time out.
         self.plan(1, 2, 3, 4)
         self.start(1, 2, 3, first_start="found")
         wait_until("three hosts", lambda: all(self.waits_for(host) == [4] for host in (1, 2, 3)))
@@ -269,7 +275,8 @@ class Faults(Ledger):
         self.found(1, 2, 3, program="tolerant")
         wait_until("the command", lambda: ask(1, "fail")[0] == "ok")
         self.check()
-        # Host 3 has applied the command `fail`. A snapshot preserves that across its restart.
+        # Host 3 has applied the command `fail` successfully. Take a snapshot, so that host 3
+        # restarts from a state that includes the command, and does not apply it again.
         self.tool("snapshot", self.data(3))
         self.cluster.stop(1, 2, 3)
         self.start(1, 2)

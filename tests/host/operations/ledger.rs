@@ -1,9 +1,12 @@
-//! The service that the tests of operations run: a list of keys, with two versions and three bugs.
+//! The replicated service that the operations tests run. Its state is a list of keys. It can
+//! simulate two state machine versions and three bugs.
 //!
-//! `ledger ID FOLDER TLS-FOLDER CLIENT-ADDRESS MEMBERS PROGRAM`. A client sends lines, and gets a
-//! line for each: `add KEY`, `fail`, or `list`. The service has no call for operators: everything
-//! else must be done with the tool. It closes the host when its standard input ends. The variable
-//! `LEDGER_FIRST_START` may be `found` or `join`.
+//! Usage: `ledger ID FOLDER TLS-FOLDER CLIENT-ADDRESS MEMBERS PROGRAM`
+//!
+//! A client sends the lines `add KEY`, `fail` or `list`, and gets one response line for each. The
+//! service has no administrative calls: operators must use the `raftcore` tool. The service closes
+//! the host when its standard input ends. The environment variable `LEDGER_FIRST_START` may be
+//! `found` (create a new cluster) or `join`.
 
 use std::error::Error;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -17,9 +20,10 @@ use raftcore_host::{ApplyError, At, FirstStart, Group, Host, Options, StateMachi
 /// The simulated releases of the service.
 #[derive(Clone, Copy, PartialEq)]
 enum Program {
-    /// Supports only version 1.
+    /// Supports only version 1 of the state machine.
     Old,
-    /// Also supports version 2, in which it writes keys in capitals and snapshots with a header.
+    /// Supports versions 1 and 2 of the state machine. Version 2 stores keys in upper case and adds
+    /// a header to snapshots.
     New,
     /// Like `Old`, but the command `fail` succeeds.
     Tolerant,
@@ -56,7 +60,8 @@ impl StateMachine for Ledger {
         };
         let entry = format!("{}:{key}", at.index);
         self.entries.extend([&entry, " "]);
-        // The command fails after it has changed the state, which a skip must undo.
+        // The command `fail` returns its error after it has changed the state. When an operator
+        // skips the command, that change must be undone.
         if command == "fail" && self.program != Program::Tolerant {
             return Err(ApplyError::Failed("the planted bug".to_owned()));
         }
@@ -84,8 +89,8 @@ impl StateMachine for Ledger {
     }
 }
 
-/// Responds with `ok APPLIED RESULT`, or the kind and the message of an error. A command's entry
-/// has the index `APPLIED` or a lower one.
+/// Answers each client line with `ok APPLIED RESULT`, or with an error's kind and message.
+/// `APPLIED` is at least the log index of the command's entry.
 fn serve(group: &Group, mut client: &TcpStream) -> io::Result<()> {
     for line in BufReader::new(client).lines() {
         let result = match &*line? {
@@ -137,7 +142,7 @@ fn run() -> Result<(), Box<dyn Error>> {
         "new" => Program::New,
         "tolerant" => Program::Tolerant,
         "drifting" => Program::Drifting,
-        _ => return Err("the programs are old, new, tolerant and drifting".into()),
+        _ => return Err("PROGRAM must be old, new, tolerant or drifting".into()),
     };
     let host = Host::open(folder, &options(id.parse()?, members, tls.as_ref())?)?;
     let group = host.group(1, Box::new(Ledger { program, version: 1, entries: String::new() }))?;

@@ -1,7 +1,9 @@
-"""The life cycle of one cluster: with TLS, under load, using only the tool and restarts.
+"""Tests the whole life cycle of one cluster, with TLS and under load, using only the `raftcore`
+tool and restarts.
 
-Each step ends with a check of every write that was acknowledged since the first start. Two steps
-lose writes; the tool must have announced which writes beforehand.
+Each step of the test ends by checking every write that was acknowledged since the cluster first
+started. Two steps lose writes on purpose; the `raftcore` tool must have reported beforehand which
+writes would be lost.
 """
 
 from cluster import Ledger
@@ -12,7 +14,7 @@ HOSTS = (1, 2, 3)
 
 
 class Lifetime(Ledger):
-    def test_no_write_is_lost_unless_the_tool_announced_it(self) -> None:
+    def test_maintenance_never_loses_a_write_without_reporting_it(self) -> None:
         self.found(*HOSTS)
         with self.load():
             for step in (
@@ -36,7 +38,8 @@ class Lifetime(Ledger):
         self.roll(1, 2, program="new")
         self.tool("upgrade", self.data(1), "--yes", code=REFUSED)
         self.roll(3, program="new")
-        # The old program must be able to read a snapshot that the new program has saved.
+        # The old release of the service must be able to read a snapshot that the new release has
+        # saved.
         self.tool("snapshot", self.data(1))
         self.roll(1, program="old")
         self.check()
@@ -44,7 +47,8 @@ class Lifetime(Ledger):
         self.assertTrue(all(write.result.islower() for write in self.write(5)))
         self.tool("upgrade", self.data(2), "--yes")
         self.write(5)
-        # Version 2 of the state machine writes keys in capitals, from one log index on.
+        # Version 2 of the state machine stores keys in upper case. So the entries must be lower
+        # case before the upgrade, and upper case from the upgrade onwards.
         is_new = [entry.isupper() for entry in self.state(3)]
         self.assertEqual((is_new[0], is_new[-1], is_new), (False, True, sorted(is_new)))
 
@@ -82,7 +86,8 @@ class Lifetime(Ledger):
             ("authority", "finish", self.certificates, "--yes"),
         ):
             self.must("raftcore", "certs", *step)
-            # The restart makes new connections while only one host has the new certificates.
+            # Restart host 1, so that it makes new connections while it is the only host with the
+            # new certificates.
             self.copy_certificates(1)
             self.roll(1, program="new")
             self.copy_certificates(2, 3)
@@ -99,7 +104,8 @@ class Lifetime(Ledger):
         with self.load():
             self.check()
             self.cluster.stop(3)
-            # The host that will survive the loss of the quorum does not get these writes.
+            # Host 3 is stopped, so it misses these writes. It will be the only host that survives
+            # the loss of the quorum.
             self.write(10)
             self.destroy(1, 2)
         self.tool("recover", "inspect", self.data(3))
@@ -134,7 +140,8 @@ class Lifetime(Ledger):
         self.assertGreaterEqual(len(lost), 10)
         with self.load():
             self.ready(4, 5, 6)
-            # Restarting the restored host works only if the others became voters automatically.
+            # Restart host 4, which was restored from the backup. `roll` first waits until host 4 is
+            # safe to stop, so this checks that hosts 5 and 6 were promoted to voters automatically.
             self.roll(4, program="new")
             self.assertTrue(all(write.result.isupper() for write in self.write(5)))
             self.verify(5)

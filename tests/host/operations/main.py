@@ -1,7 +1,8 @@
-"""Runs each test in its own network and mount namespaces, several at a time: they mostly wait.
+"""Runs each test in its own network and mount namespaces. Several tests run at a time, because they
+spend most of their time waiting.
 
-With its own namespaces, a test may use any address and port, and reaches nothing but what it has
-started.
+Because a test has its own namespaces, it may use any address and port, and can reach only the
+processes that it has started.
 """
 
 import os
@@ -40,7 +41,7 @@ def main() -> int:
     tests = [name for it in MODULES for name in names(loader.loadTestsFromModule(__import__(it)))]
     chosen = [name for name in tests if any(word in name for word in sys.argv[1:] or [""])]
     if not chosen:
-        sys.exit("no test has such a name; there are:\n" + "\n".join(tests))
+        sys.exit("no test matches the given names; the available tests are:\n" + "\n".join(tests))
     with ThreadPoolExecutor(AT_A_TIME) as pool:
         return 0 if all(list(pool.map(passes, chosen))) else 1
 

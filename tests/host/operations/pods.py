@@ -15,7 +15,8 @@ NO_SUCH_NAME, ADDRESS_RECORD = 3, b"\0\1"
 
 
 class NameServer:
-    """Answers from `records` after `delay` seconds, and records queries for unknown names."""
+    """A DNS server that answers from `records` after `delay` seconds, and records in `unknown`
+    the requested names that it does not have."""
 
     def __init__(self, server: socket.socket) -> None:
         self.records: dict[str, str] = {}
@@ -33,7 +34,7 @@ class NameServer:
                 timer.start()
 
     def answer(self, query: bytes, client: tuple[str, int]) -> None:
-        """RFC 1035, section 4.1."""
+        """Answers a DNS query, in the message format of RFC 1035, section 4.1."""
         labels, place = [], 12
         while length := query[place]:
             labels.append(query[place + 1 : place + 1 + length].decode())
@@ -51,7 +52,8 @@ class NameServer:
 
 
 class Network:
-    """A network bridge for the pods. The test's processes use only the simulated name server."""
+    """A network bridge for the pods. Also makes the test's processes resolve names only through the
+    simulated name server."""
 
     def __init__(self, case: Case) -> None:
         self.case = case
@@ -66,7 +68,8 @@ class Network:
         self.names = NameServer(case.enterContext(socket.socket(type=socket.SOCK_DGRAM)))
 
     def add_pod(self, address: str) -> list[str]:
-        """Creates a namespace with this address. Returns the prefix that runs a command in it."""
+        """Creates a network namespace with this address. Returns the command prefix that runs a
+        command in that namespace."""
         holder = self.case.cluster.start(address, "unshare", "--net", "cat")
         namespace, own = Path(f"/proc/{holder.pid}/ns/net"), Path("/proc/self/ns/net")
         wait_until("the namespace", lambda: namespace.readlink() != own.readlink())

@@ -1,4 +1,4 @@
-"""Helpers that run the tool and other commands for these tests."""
+"""Helpers that run the `raftcore` tool and other commands for the operations tests."""
 
 import json
 import shlex
@@ -9,10 +9,11 @@ from typing import Any
 from processes import ClusterTest, wait_until
 
 ROOT = Path(__file__).resolve().parents[3]
-# The exit codes of the tool.
+# The exit codes of the `raftcore` tool.
 REFUSED, NOT_RUNNING, UNKNOWN, NOT_CONFIRMED = 1, 3, 4, 5
-# A test may retry these tool commands until they fail, because they succeed until a fault is
-# visible. Any other command that is expected to fail must never succeed.
+# The `raftcore` subcommands that may keep succeeding for a while after a fault. A test that expects
+# one of these to fail tolerates successful attempts while it waits. If a test expects any other
+# subcommand to fail, one successful attempt fails the test.
 PROBES = ("ready", "alive", "verify")
 
 
@@ -41,7 +42,8 @@ class Case(ClusterTest):
         return done.stdout
 
     def tool(self, *arguments: object, code: int = 0) -> str:
-        """Retries the tool until it exits with this code: a host may be starting or electing."""
+        """Retries a `raftcore` command until it exits with `code`, because a host may still be
+        starting or electing a leader."""
 
         def attempt() -> subprocess.CompletedProcess[str] | None:
             done = self.execute("raftcore", *arguments)

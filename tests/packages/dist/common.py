@@ -19,8 +19,9 @@ ROOT = Path(__file__).resolve().parents[3]
 # different folder each time, so cargo rebuilds them.
 CARGO = {"CARGO_TARGET_DIR": str(ROOT / "target/dist-crates"),
          "CARGO_BUILD_BUILD_DIR": str(ROOT / "target"), "CARGO_PROFILE_DEV_DEBUG": "none"}
-# The settings of `CARGO` for builds by pip, without optimisation. A rustc wrapper makes cargo keep
-# these builds separate; otherwise it would confuse a copy of this workspace with the original.
+# The `CARGO` settings, adapted for unoptimised builds by pip. pip builds a copy of this workspace,
+# which cargo's cache would confuse with the original. Setting a rustc wrapper (`env`, which changes
+# nothing) makes cargo cache the copy's builds separately.
 PIP = {**CARGO, "MATURIN_PEP517_ARGS": "--profile=dev", "RUSTC_WORKSPACE_WRAPPER": "env",
        "CARGO_TARGET_DIR": str(ROOT / "target/sdist")}
 
@@ -48,7 +49,8 @@ def expect(wanted: str, got: str) -> None:
 
 
 def try_tool(tool: Path, folder: Path) -> None:
-    """Checks that the tool creates certificates, and fails for a folder without a host."""
+    """Checks that the `raftcore` tool creates certificates, and that `status` fails on a folder
+    that no host has used."""
     expect("host-1.pem", run(tool, "certs", "init", "authority", "1=db1", folder=folder))
     expect("no host has used", run(tool, "status", "authority", folder=folder, fails=True))
 
@@ -61,10 +63,10 @@ def code_of_page(page: str, language: str, number: int = 0) -> str:
 
 
 def repository(folder: Path) -> Path:
-    """Copies this tree into a new Git repository with one commit.
+    """Copies the working tree at ROOT into a new Git repository with one commit.
 
-    ROOT may be a shallow clone. pip fetches objects when they are needed, and from a shallow clone
-    git 2.39 then starts processes without end.
+    The tests cannot clone ROOT directly, because ROOT may be a shallow clone. pip fetches Git
+    objects on demand, and doing so from a shallow clone makes git 2.39 start processes endlessly.
     """
     files = run("git", "ls-files", "--cached", "--others", "--exclude-standard", folder=ROOT)
     run("git", "init", "--quiet", "--initial-branch", "main", folder, folder=ROOT)
@@ -90,8 +92,8 @@ def try_service(*command: str | Path, folder: Path) -> None:
 
 
 def try_job_queue(program: Path) -> None:
-    """Runs the job queue of examples/host in three processes, and checks that a job added on one is
-    visible on another."""
+    """Runs the job queue of examples/host in three processes, and checks that a job added in one
+    process is visible in another."""
     with Cluster() as cluster:
         first, second, _ = (cluster.start(id, program, id) for id in (1, 2, 3))
         number = first.ask("push coffee")
@@ -120,7 +122,7 @@ def move_ports(source: Path) -> None:
 
 
 def main(suite: Callable[[Path], object]) -> int:
-    """Runs the methods whose names begin with test_, in their order."""
+    """Runs the suite's methods whose names begin with test_, one after another."""
     passed = failed = 0
     with tempfile.TemporaryDirectory(prefix="raftcore-dist-") as folder:
         tests = suite(Path(folder).resolve())

@@ -130,7 +130,7 @@ func (m *member) post(call string, request object, result any) error {
 	return json.Unmarshal(body, result)
 }
 
-// write writes new keys through all members until the test ends.
+// write keeps writing new keys, each through a randomly chosen member, until ctx is cancelled.
 func (c *cluster) write(ctx context.Context, writer int) {
 	for n := 0; ctx.Err() == nil; n++ {
 		c.mu.Lock()
@@ -172,7 +172,7 @@ func (c *cluster) awaitWrites(more int) {
 	})
 }
 
-// checkWrites expects every acknowledged write in a linearizable read on each member.
+// checkWrites checks that a linearizable read on each member returns every acknowledged write.
 func (c *cluster) checkWrites(after string) {
 	c.t.Helper()
 	var keys []string
@@ -244,10 +244,11 @@ func (c *cluster) addLearner(binary string) *member {
 			return orNotYet(err)
 		}
 		m.id = found.ID
-		expect(c.t, "it is a learner", true, found.IsLearner)
+		expect(c.t, "the new member is a learner", true, found.IsLearner)
 		return nil
 	})
-	// A new member asks any other member for the member list, so all must have applied the change.
+	// Wait until all existing members have applied the membership change, because the new member
+	// may ask any of them for the member list.
 	for _, other := range c.members[:len(c.members)-1] {
 		c.await("a read on "+other.name, func() error {
 			return other.post("kv/range", object{"key": []byte("k")}, nil)
@@ -255,6 +256,7 @@ func (c *cluster) addLearner(binary string) *member {
 	}
 	c.configure(m, "existing")
 	m.start(binary)
-	m.isUp.Store(false) // A learner takes no writes.
+	// Do not send client requests to the new member, because a learner accepts no writes.
+	m.isUp.Store(false)
 	return m
 }

@@ -40,7 +40,8 @@ func main() { println(library.Elect()) }
 // The oldest version of Go that each version of etcd's raft allows.
 var oldestGo = map[string]string{"v3.6.0": "1.23", "v3.7.0": "1.26"}
 
-// newProgram makes a program that uses a version of etcd's raft through another module.
+// newProgram creates a Go program that depends on the given version of etcd's raft indirectly,
+// through another module.
 func newProgram(t *testing.T, version string) project {
 	return emptyProject(t, "program "+version).writeProgram(version)
 }
@@ -71,7 +72,7 @@ func (p project) expectToRunOn(implementation string, flags ...string) {
 	p.run("go", append([]string{"build", "-ldflags=-w", "-o", binary}, flags...)...)
 	expectText(p.t, "the member is StateLeader", p.run(binary))
 	expect(p.t, "the program's Raft", implementation, implementations(binary))
-	// This is the check that the guide recommends.
+	// Check with `go version -m`, as the guide recommends, which library the binary contains.
 	expect(p.t, "go version -m names the replacement", implementation == "raftcore",
 		strings.Contains(p.run("go", "version", "-m", binary), "=>\t./"+replacement))
 }
@@ -94,7 +95,7 @@ func (p project) expectRefusal(sentence, command string, args ...string) {
 	p.expectFiles(before)
 }
 
-func TestTheReplacementCanBeAppliedRepeatedAndUndone(t *testing.T) {
+func TestReplaceIsIdempotentAndUndoRestoresTheProject(t *testing.T) {
 	eachVersion(t, func(t *testing.T, p project) {
 		original := p.digests()
 		p.run(script(root))
@@ -109,7 +110,7 @@ func TestTheReplacementCanBeAppliedRepeatedAndUndone(t *testing.T) {
 	})
 }
 
-func TestAfterTidyRepeatAndUndoKeepTheUsersEdits(t *testing.T) {
+func TestUndoKeepsManualEditsToGoMod(t *testing.T) {
 	eachVersion(t, func(t *testing.T, p project) {
 		p.replace()
 		p.run("go", "mod", "tidy")
@@ -137,12 +138,12 @@ func TestVendoringWorksBeforeAndAfterTheReplacement(t *testing.T) {
 	})
 }
 
-func TestInAWorkspaceOnlyGoWorkChanges(t *testing.T) {
+func TestReplacingInAWorkspaceChangesGoWorkButNotGoMod(t *testing.T) {
 	eachVersion(t, func(t *testing.T, p project) {
 		p = p.with("GOWORK=")
 		p.run("go", "work", "init", ".", "library")
-		// Give go.work the program's Go version, which for raft 3.6 is older than the generated
-		// module's.
+		// Set the Go version in go.work to that of the test program. With etcd's raft 3.6, this is
+		// older than the Go version of the generated replacement module.
 		p.run("go", "work", "edit", "-go="+strings.TrimSpace(p.run("go", "list", "-m", "-f",
 			"{{.GoVersion}}", "example.com/program")))
 		p.run("go", "work", "vendor")
@@ -156,7 +157,7 @@ func TestInAWorkspaceOnlyGoWorkChanges(t *testing.T) {
 	})
 }
 
-func TestReplacementFolderCanBeChangedOrDeleted(t *testing.T) {
+func TestARerunCanMoveOrRecreateTheGeneratedModule(t *testing.T) {
 	p := newProgram(t, "v3.7.0")
 	p.replace()
 	check(t, os.RemoveAll(p.path(replacement)))
@@ -167,14 +168,15 @@ func TestReplacementFolderCanBeChangedOrDeleted(t *testing.T) {
 	p.replace("-o", "third party/raft")
 	p.replace()
 	expectText(t, `=> "./third party/raft"`, p.read("go.mod"))
-	expect(t, "the first folder is there", false, p.has(replacement))
+	expect(t, "the previous replacement folder still exists", false, p.has(replacement))
 	check(t, os.RemoveAll(p.path("third party")))
 	p.expectRefusal("is missing: if this command wrote it, name it with -o", replacer)
 	p.replace("-o", "third party/raft")
 }
 
-func TestAnUpgradeOfUpstreamIsFollowed(t *testing.T) {
-	// Reuse the folder in which other tests compile the 3.7 replacement, for the build cache.
+func TestRerunAfterUpgradingEtcdRaftReplacesTheNewVersion(t *testing.T) {
+	// The test program starts on etcd's raft 3.6, but is compiled only after the upgrade to 3.7. So
+	// use the project folder of the other 3.7 tests, to reuse Go's build cache.
 	p := emptyProject(t, "program v3.7.0").writeProgram("v3.6.0")
 	p.withoutCompiling().replace()
 	p.run("go", "get", upstream+"@v3.7.0")
@@ -189,7 +191,7 @@ func (p project) useFork(file, text string) {
 	p.run("go", "mod", "edit", "-replace", upstream+"@v3.7.0=./fork")
 }
 
-func TestTheUsersForkOfRaftIsCopiedAndUndoRestoresIt(t *testing.T) {
+func TestTheCommandGeneratesItsModuleFromAnExistingForkOfRaft(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.useFork("quorum/forked.go", "package quorum\n\nconst Forked = true\n")
 	expectText(t, "overrides your own replacement", p.replace())
@@ -202,7 +204,7 @@ func TestTheUsersForkOfRaftIsCopiedAndUndoRestoresIt(t *testing.T) {
 	expectText(t, "overrides your own replacement, ./fork", p.replace())
 }
 
-func TestAReplacementThatDoesNotCompileChangesNothing(t *testing.T) {
+func TestNoFileChangesIfTheGeneratedModuleDoesNotCompile(t *testing.T) {
 	p := newProgram(t, "v3.7.0")
 	p.useFork("quorum/forked.go", "package quorum\n")
 	p.withoutCompiling().replace()
@@ -237,20 +239,21 @@ func TestUnsupportedSetupsFailWithoutChangingFiles(t *testing.T) {
 	other.expectRefusal("v3.6.0-alpha.0, whose API differs", replacer)
 }
 
-func TestWithoutABuiltLibraryAnInstalledOneIsNeeded(t *testing.T) {
+func TestTheCommandNeedsABuiltOrInstalledLibrary(t *testing.T) {
 	clone := emptyProject(t, "clone")
 	clone.run("mkdir", "bindings")
 	clone.run("cp", "-R", filepath.Join(root, "bindings/go"), "bindings")
-	// Go's build cache looks at CGO_CPPFLAGS, but not at the variables of pkg-config.
+	// Set a dummy CGO_CPPFLAGS to force a rebuild. Go's build cache depends on CGO_CPPFLAGS, but
+	// not on pkg-config's environment variables.
 	p := newProgram(t, "v3.7.0").with("PKG_CONFIG_PATH=", "CGO_CPPFLAGS=-DRAFTCORE_INSTALLED",
 		"PKG_CONFIG_LIBDIR="+clone.path("prefix/lib/pkgconfig"))
 	p.expectRefusal("is missing: run `make lib`", script(clone.folder))
 	clone.with("PREFIX=" + clone.path("prefix")).run(filepath.Join(root, "tools/install"))
-	expectText(t, "uses the installed library", p.run(script(clone.folder)))
+	expectText(t, "links the installed libraftcore", p.run(script(clone.folder)))
 	p.expectToRunOn("raftcore", "-tags", "raftcore_static")
 }
 
-func TestTheReplacementExportsAllThatUpstreamDoes(t *testing.T) {
+func TestTheReplacementExportsEveryNameThatEtcdRaftExports(t *testing.T) {
 	eachVersion(t, func(t *testing.T, p project) {
 		p.replace()
 		ours := exported(p.path(replacement))
@@ -266,7 +269,7 @@ func TestTheReplacementExportsAllThatUpstreamDoes(t *testing.T) {
 func exported(folder string) map[string]bool {
 	names := map[string]bool{}
 	for _, path := range must(filepath.Glob(filepath.Join(folder, "*.go"))) {
-		if filepath.Base(path) == "state_trace.go" { // It needs the build tag with_tla.
+		if filepath.Base(path) == "state_trace.go" { // This file needs the build tag with_tla.
 			continue
 		}
 		file := must(parser.ParseFile(token.NewFileSet(), path, nil, 0))

@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// The program in testdata/trace prints the same with etcd's raft and with raftcore in its place.
-func TestSeededCallsHaveUpstreamsResults(t *testing.T) {
+// The program in testdata/trace must print the same output whether it is built with etcd's raft or
+// with raftcore.
+func TestSeededCallsGiveTheSameResultsAsEtcdRaft(t *testing.T) {
 	first := must(strconv.Atoi(cmp.Or(os.Getenv("FIRST_SEED"), "1")))
 	seeds := must(strconv.Atoi(cmp.Or(os.Getenv("SEEDS"), "60")))
 	for _, version := range versions {
@@ -30,8 +31,9 @@ func TestSeededCallsHaveUpstreamsResults(t *testing.T) {
 	}
 }
 
-// buildTraces builds the program in testdata/trace twice, as "upstream" and as "raftcore". It also
-// lints the code that compiles only here: that program, and the adapter for 3.6.
+// buildTraces builds the program in testdata/trace twice: with etcd's raft as "upstream", and with
+// raftcore as "raftcore". It also lints that program and raftcore's adapter for etcd's raft 3.6,
+// which compile only in this test project.
 func buildTraces(t *testing.T, version string) project {
 	p := emptyProject(t, "program "+version)
 	p.copyFrom("testdata/trace")
@@ -51,7 +53,8 @@ func buildTraces(t *testing.T, version string) project {
 	return p
 }
 
-// compare runs both programs with a seed, and returns the number of lines that each has printed.
+// compare runs both builds of the trace program with one seed, and fails if their outputs differ.
+// It returns the number of lines compared.
 func (p project) compare(calls string, seed int) int {
 	args := []string{"-test.run=^Test" + calls + "$", fmt.Sprint("-seed=", seed)}
 	want := strings.Split(p.run(p.path("upstream"), args...), "\n")

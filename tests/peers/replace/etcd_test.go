@@ -10,7 +10,7 @@ import (
 
 const etcdServer = "go.etcd.io/etcd/server/v3"
 
-func TestEtcd(t *testing.T) {
+func TestEtcdServerOnRaftcoreSurvivesFaultsAndLibrarySwitches(t *testing.T) {
 	for _, version := range []string{"v3.7.4", "v3.6.17"} {
 		t.Run(version, func(t *testing.T) {
 			p := buildEtcd(t, version)
@@ -22,8 +22,8 @@ func TestEtcd(t *testing.T) {
 	}
 }
 
-// buildEtcd builds an etcd server with etcd's raft, runs raftcore-replace, and then builds the
-// server again, and also the guide's program.
+// buildEtcd builds an etcd server twice: with etcd's raft, and again after running
+// raftcore-replace. It also builds the example in examples/core/etcd.
 func buildEtcd(t *testing.T, version string) project {
 	p := emptyProject(t, "etcd-"+version)
 	p.copyFrom(filepath.Join(root, "examples/core/etcd"))
@@ -42,8 +42,8 @@ func buildEtcd(t *testing.T, version string) project {
 	return p
 }
 
-// firstProgram runs the guide's program in its own network namespace, because it uses etcd's fixed
-// ports.
+// firstProgram runs the example from examples/core/etcd. The example listens on etcd's fixed ports,
+// so it gets its own network namespace.
 func firstProgram(t *testing.T, binary string) {
 	const script = `ip link set lo up || exit 1
 		"$0" 2>log & trap "kill $!" EXIT
@@ -75,14 +75,15 @@ func faults(t *testing.T, binary string) {
 		return orNotYet(err)
 	})
 	learner.isUp.Store(true)
-	// Without the new voter, the other two members are not a quorum of four.
+	// Kill one of the four voters. Writes then need the promoted learner, because the other two
+	// voters are not a quorum.
 	c.members[0].kill()
 	c.awaitWrites(100)
 	c.members[0].start(binary)
 	c.checkWrites("the promotion of a learner")
 }
 
-// slowMember stops a follower until it needs a snapshot.
+// slowMember pauses a follower until it is so far behind that it needs a snapshot.
 func slowMember(c *cluster) {
 	slow := c.members[0]
 	if slow == c.leader() {
@@ -90,14 +91,15 @@ func slowMember(c *cluster) {
 	}
 	snapshots := func() int { return strings.Count(slow.read("log"), `"applied snapshot"`) }
 	before := snapshots()
-	// etcd does not compact its log for half a minute after it has sent any snapshot.
+	// Retry until the slow member needs a snapshot. This can take several attempts, because etcd
+	// does not compact its log for half a minute after it has sent any snapshot.
 	c.await("a snapshot on the slow member", func() error {
 		slow.isUp.Store(false)
 		slow.process.Freeze()
-		c.awaitWrites(800) // More than the 512 appends that can be in flight.
+		c.awaitWrites(800) // 800 writes exceed etcd's limit of 512 in-flight appends.
 		slow.process.Thaw()
 		slow.isUp.Store(true)
-		c.checkWrites("the pause of a member")
+		c.checkWrites("pausing and resuming a follower")
 		if snapshots() == before {
 			return errNotYet
 		}

@@ -1,6 +1,6 @@
 package replace
 
-// Tests that raftcore-replace keeps the user's files, and those of other projects.
+// Tests that raftcore-replace does not delete or overwrite files of the user or of other projects.
 
 import (
 	"os"
@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestFilesAddedToTheFolderSurviveRepeatAndUndo(t *testing.T) {
+func TestUserFilesInTheReplacementFolderSurviveARerunAndUndo(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.replace()
 	for _, name := range []string{".git/HEAD", "raftpb/BUILD.bazel"} {
@@ -22,24 +22,24 @@ func TestFilesAddedToTheFolderSurviveRepeatAndUndo(t *testing.T) {
 	expect(t, "files in the folder", 2, len(p.in(replacement).digests()))
 }
 
-func TestAnAddedFileIsNotOverwrittenAfterAnUpgrade(t *testing.T) {
+func TestUpgradeRefusesToOverwriteAFileThatTheUserAdded(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.useFork("quorum/forked.go", "package quorum\n")
 	p.replace()
 	p.write(replacement+"/quorum/added.go", "package quorum // mine\n")
 	p.write("fork/quorum/added.go", "package quorum\n")
-	p.expectRefusal("added.go was not written by this command", replacer)
+	p.expectRefusal("added.go is in the way and was not written by this command", replacer)
 }
 
-func TestAnotherPathToTheSameFolderDoesNotDeleteIt(t *testing.T) {
+func TestTheGeneratedModuleSurvivesARerunThroughASymlink(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.replace("-o", "real/raft")
 	check(t, os.Symlink("real", p.path("link")))
 	p.replace("-o", "link/raft")
-	expect(t, "the replacement is there", true, p.has("link/raft/go.mod"))
+	expect(t, "the replacement module still exists", true, p.has("link/raft/go.mod"))
 }
 
-func TestAReplacementFolderBelongsToOneProject(t *testing.T) {
+func TestASecondProjectCannotReuseAReplacementFolder(t *testing.T) {
 	first := newProgram(t, "v3.7.0").withoutCompiling()
 	second := first.in("library")
 	first.replace()
@@ -51,19 +51,20 @@ func TestAReplacementFolderBelongsToOneProject(t *testing.T) {
 	first.in(replacement).expectFiles(replaced)
 }
 
-func TestUndoInAWorkspaceNamesAModuleThatIsStillReplaced(t *testing.T) {
+func TestUndoInAWorkspaceFailsIfAModuleHasItsOwnReplacement(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.replace()
 	p = p.with("GOWORK=")
 	p.run("go", "work", "init", ".")
 	refusal := "the module in " + must(filepath.EvalSymlinks(p.folder)) + " has its own " +
-		"replacement by raftcore: run the command there with -undo and GOWORK=off"
+		"replacement by raftcore: first run the command in that folder with -undo and GOWORK=off"
 	p.expectRefusal(refusal, replacer, "-undo")
 	p.expectRefusal(refusal, replacer)
 }
 
-// Inside a workspace, Go ignores a module's vendor folder. Outside one, it ignores the workspace's.
-func TestAVendorFolderThatGoIgnoresStays(t *testing.T) {
+// In workspace mode, Go ignores a module's vendor folder. With GOWORK=off, Go ignores the
+// workspace's vendor folder.
+func TestAVendorFolderThatGoIgnoresIsLeftUnchanged(t *testing.T) {
 	modes := map[string]string{"mod": "GOWORK=off", "work": "GOWORK="}
 	for kind, other := range map[string]string{"mod": "work", "work": "mod"} {
 		p := newProgram(t, "v3.7.0").withoutCompiling()
@@ -81,14 +82,14 @@ func (p project) signalled(signal string) {
 	expect(p.t, "it fails", true, cmd.Run() != nil)
 }
 
-func TestAnInterruptedRunChangesNothing(t *testing.T) {
+func TestAnInterruptedReplaceCommandChangesNoFiles(t *testing.T) {
 	p := newProgram(t, "v3.7.0")
 	before := p.digests()
 	p.signalled("TERM")
 	p.expectFiles(before)
 }
 
-func TestUndoAfterAKilledRunRestoresTheUsersReplacement(t *testing.T) {
+func TestUndoRestoresTheUsersReplaceDirectiveAfterRaftcoreReplaceWasKilled(t *testing.T) {
 	p := newProgram(t, "v3.7.0")
 	p.useFork("quorum/forked.go", "package quorum\n")
 	p.signalled("KILL")
@@ -96,24 +97,26 @@ func TestUndoAfterAKilledRunRestoresTheUsersReplacement(t *testing.T) {
 	expectText(t, "=> ./fork", p.read("go.mod"))
 }
 
-func TestACheckoutWithoutTheFolderRestoresTheUsersReplacement(t *testing.T) {
+func TestUndoReturnsToAForkAfterTheGeneratedModuleWasRecreated(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.useFork("quorum/forked.go", "package quorum\n")
 	p.replace()
 	p.run("go", "mod", "tidy")
 	check(t, os.RemoveAll(p.path(replacement)))
 	p.replace()
-	expect(t, "the fork is the source", true, p.has(replacement+"/quorum/forked.go"))
+	expect(t, "the generated module contains the file from the user's fork of etcd's raft", true,
+		p.has(replacement+"/quorum/forked.go"))
 	p.replace("-undo")
 	expectText(t, "v3.7.0 => ./fork", p.read("go.mod"))
 	expect(t, "go.mod names raftcore", false, strings.Contains(p.read("go.mod"), "raftcore"))
 }
 
-func TestUndoReportsVersionsThatItCannotLower(t *testing.T) {
-	const note = "keeps any version that it raised"
+func TestUndoWarnsThatUpgradedDependenciesStayUpgraded(t *testing.T) {
+	const note = "keeps any version that the command raised"
 	p := newProgram(t, "v3.6.0").withoutCompiling()
 	p.replace()
-	expect(t, "an exact undo has the note", false, strings.Contains(p.replace("-undo"), note))
+	expect(t, "whether -undo mentions upgraded dependencies before any `go mod tidy`", false,
+		strings.Contains(p.replace("-undo"), note))
 	for repeats := range 2 {
 		expectText(t, "Run `go mod tidy`", p.replace())
 		p.run("go", "mod", "tidy")
@@ -125,7 +128,7 @@ func TestUndoReportsVersionsThatItCannotLower(t *testing.T) {
 }
 
 // Many repositories have .gitignore patterns that match files of the generated module.
-func TestGitIgnoresNoFileOfTheReplacementFolder(t *testing.T) {
+func TestGitignorePatternsDoNotExcludeFilesOfTheGeneratedModule(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.write(".gitignore", "*.a\nlib/\n*.pb.go\n*.json\n")
 	p.replace()
@@ -136,7 +139,7 @@ func TestGitIgnoresNoFileOfTheReplacementFolder(t *testing.T) {
 		"--exclude-standard", replacement, "vendor/"+upstream))
 }
 
-func TestAVendoredProjectRefusesAFolderWithASpace(t *testing.T) {
+func TestOutputPathWithASpaceIsRefusedInAVendoredProject(t *testing.T) {
 	p := newProgram(t, "v3.7.0").withoutCompiling()
 	p.run("go", "mod", "vendor")
 	p.expectRefusal("has a space", replacer, "-o", "third party/raft")

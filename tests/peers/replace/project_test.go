@@ -25,8 +25,8 @@ var (
 	root = must(filepath.Abs("../../.."))
 	// The versions of etcd's raft that raftcore-replace supports.
 	versions = []string{"v3.7.0", "v3.6.0"}
-	// The binary of raftcore-replace. TestMain builds it once, whereas the wrapper script builds it
-	// at each call.
+	// The path of the raftcore-replace binary. TestMain builds it once; the wrapper script would
+	// rebuild it at each call.
 	replacer = filepath.Join(root, "target", "replace", "raftcore-replace")
 )
 
@@ -60,8 +60,9 @@ type project struct {
 	variables []string
 }
 
-// emptyProject creates an empty folder. Go's build cache identifies a package by its folder, so
-// consecutive tests that use the same name compile the replacement only once.
+// emptyProject creates an empty project folder whose path depends only on name. A stable path lets
+// consecutive tests with the same name share Go's build cache, which identifies a package by its
+// folder. The generated replacement module is then compiled only once.
 func emptyProject(t *testing.T, name string) project {
 	folder := filepath.Join(root, "target", "replace", name)
 	check(t, os.RemoveAll(folder))
@@ -89,7 +90,7 @@ func (p project) has(name string) bool {
 
 func (p project) read(name string) string { return string(must(os.ReadFile(p.path(name)))) }
 
-// copyFrom copies the files of a folder.
+// copyFrom copies the files of a folder into the project's folder.
 func (p project) copyFrom(folder string) { check(p.t, os.CopyFS(p.folder, os.DirFS(folder))) }
 
 func (p project) command(name string, args ...string) *exec.Cmd {
@@ -125,11 +126,11 @@ func (p project) insteadOfCompiling(command string) project {
 	return p.with("PATH=" + folder + ":" + os.Getenv("PATH"))
 }
 
-// withoutCompiling skips the build, for tests that only check files. A replacement in a new folder
-// takes long to compile.
+// withoutCompiling makes raftcore-replace skip its build step, which is slow in a new folder. It is
+// for tests that only check files.
 func (p project) withoutCompiling() project { return p.insteadOfCompiling("true") }
 
-// digests returns a digest of each file.
+// digests returns a digest of each file in the project's folder.
 func (p project) digests() map[string][32]byte {
 	all := map[string][32]byte{}
 	files := os.DirFS(p.folder)
@@ -161,7 +162,8 @@ func implementations(binary string) string {
 	if bytes.Contains(data, []byte("raftcore_node_step")) {
 		found = append(found, "raftcore")
 	}
-	// Any copy of the root package of etcd's raft has this function if it can elect a leader.
+	// A binary with a working copy of etcd's raft contains the symbol becomeLeader, whatever the
+	// copy's import path.
 	if bytes.Contains(data, []byte(".(*raft).becomeLeader")) {
 		found = append(found, "upstream")
 	}

@@ -1,23 +1,23 @@
 """The known and accepted API breaks. docs/src/upgrades.md tells users what to change."""
 
 COMMIT_IN_VOTES = (
-    "0.1.1 added the field, and programs of that release may name it. "
-    "The two released forms cannot both compile, so the later one stays."
+    "0.1.1 added the field `committed`, and programs of that release may use it. The current "
+    "API cannot match both 0.1.0 and 0.1.1, so it follows 0.1.1."
 )
 INTERNAL_CONSTRUCTOR = (
-    "Programs get a session from `Group.session`. "
-    "The constructor is not documented, and takes the native object behind it."
+    "Programs get a session from `Group.session`. The constructor of `Session` is undocumented, "
+    "and takes an internal object of the native module."
 )
 AIO_SESSION = "raftcore._host.aio.Session.__init__"
 STEP_DOWN = {
     "raftcore._raftcore.Config.__new__: Parameter default was changed step_down_on_removal": (
-        "With the old default, a leader that had removed itself led forever and dropped every "
-        "write. A program that passes False keeps that behaviour."
+        "With the old default of step_down_on_removal, a leader that had removed itself led "
+        "forever and dropped every write. A program that passes False keeps that behaviour."
     )
 }
 BLOCKS = (
-    "0.1.1 dropped the header, and with it a type parameter and arguments. "
-    "The two released forms cannot both compile, so the later one stays."
+    "0.1.1 removed the block header, along with its type parameter and arguments. The current "
+    "API cannot match both 0.1.0 and 0.1.1, so it follows 0.1.1."
 )
 BLOCKS_OF_0_1_0 = [
     *(
@@ -54,4 +54,5 @@ ACCEPTED: dict[tuple[str, str], dict[str, str]] = {
     },
     ("python", "0.1.2"): STEP_DOWN,
 }
-"""For a language and a release: each line of the tool's report, and the reason."""
+"""Maps a language and a release to its accepted API breaks: each line of the API checker's report,
+with the reason for accepting it."""

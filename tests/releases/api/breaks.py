@@ -1,4 +1,5 @@
-"""Lists this tree's API breaks against a release, with the usual tool of each language."""
+"""Lists the API breaks of the current code against a release, with each language's usual API
+checker."""
 
 import os
 import re
@@ -10,13 +11,15 @@ from pathlib import Path
 
 from releases import ROOT, sources
 
-# python/requirements.txt pins griffe.
+# The versions of the API checkers for Go and Rust. The checker for Python, griffe, is pinned in
+# python/requirements.txt.
 APIDIFF = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5"
 SEMVER_CHECKS_VERSION = "0.51.0"
 
 WORK = ROOT / "target/api"
 PLANTED = "planted"
-"""A function that the test adds to its copy of each release, so that one break is reported."""
+"""The name of a dummy function that the test adds to its copy of each release. The current code
+does not have the function, so the API checker must report it as removed."""
 GO_MODULE = "github.com/raftcore/raftcore/bindings/go"
 CRATES = {
     "raftcore-blocks": "raft-blocks",
@@ -49,7 +52,8 @@ def copy_of(release: str, language: str) -> Path:
 
 
 def in_python(release: str) -> list[str]:
-    """griffe reads the sources and the stubs. stubtest compares those with the native module."""
+    """Lists the Python API breaks. griffe reads only sources and stubs; stubtest checks separately
+    that the stubs match the native module."""
     copy = copy_of(release, "python")
     stubs = copy / "python/raftcore/_raftcore.pyi"
     method = f"\\g<0>    def {PLANTED}(self) -> None: ...\n"
@@ -67,12 +71,14 @@ def apidiff() -> Path:
 
 @cache
 def go_api(tree: Path) -> Path:
-    """Writes the API of a tree's Go module into a file. That needs its headers, but no library."""
+    """Writes the API of a source tree's Go module into a file. This needs the C headers, but no
+    compiled library."""
     file = WORK / ("today.api" if tree == ROOT else f"{tree.name}.api")
     environment = {
         "CPATH": str(tree / "include"),
         "PKG_CONFIG": "true",
-        # The second macro gives these unlinked packages their own entries in Go's build cache.
+        # These builds are never linked. RAFTCORE_API_ONLY is defined only to keep them apart from
+        # normal builds in Go's build cache.
         "CGO_CPPFLAGS": "-DRAFTCORE_INSTALLED -DRAFTCORE_API_ONLY",
         "GOFLAGS": "-mod=readonly",
     }
@@ -89,13 +95,15 @@ def in_go(release: str) -> list[str]:
 
 @cache
 def semver_checks() -> str:
-    """The pinned cargo-semver-checks: the one on PATH, or else one that is compiled here."""
+    """Returns cargo-semver-checks in the pinned version: from PATH if it is there, or else compiled
+    by this function."""
     name, own = "cargo-semver-checks", WORK / "bin/cargo-semver-checks"
     for program in filter(None, (shutil.which(name), shutil.which(own))):
         if run(program, "--version").split() == [name, SEMVER_CHECKS_VERSION]:
             return program
     print(f"compiling {name} {SEMVER_CHECKS_VERSION}: some minutes", flush=True)
-    # Without the optimiser it compiles in a third of the time, and is fast enough for our crates.
+    # Without optimisation, cargo-semver-checks compiles in a third of the time and still runs fast
+    # enough.
     quick = {"CARGO_PROFILE_RELEASE_OPT_LEVEL": "0", "CARGO_PROFILE_RELEASE_LTO": "off"}
     install = ["cargo", "install", "--locked", "--force", f"{name}@{SEMVER_CHECKS_VERSION}"]
     run(*install, "--root", WORK, folder=ROOT, **quick)
@@ -114,10 +122,12 @@ def in_rust(release: str) -> list[str]:
 
 @cache
 def tree_with_visible_engine() -> Path:
-    """A copy of this tree that does not hide `raftcore_host::engine`.
+    """Returns a copy of the current source tree in which `raftcore_host::engine` is not hidden from
+    the documentation.
 
-    The module `engine` was released, and cargo-semver-checks reports hidden items instead of
-    comparing them.
+    `engine` was a documented module in an earlier release, but is hidden now. cargo-semver-checks
+    would report only that fact, and skip the items inside. The copy makes it compare those items
+    too.
     """
     copy = WORK / "rust-current"
     shutil.rmtree(copy, ignore_errors=True)
@@ -131,8 +141,9 @@ def tree_with_visible_engine() -> Path:
 
 
 def in_crate(crate: str, released: Path) -> list[str]:
-    # Before 1.0, cargo-semver-checks would allow a minor version to break programs; the release
-    # type "minor" forbids that.
+    # Make cargo-semver-checks report every API break. By default it goes by the version numbers,
+    # and allows breaks from 0.1 to 0.2. `--release-type minor` applies the stricter rule for a step
+    # such as 1.1 to 1.2.
     options = ["--package", crate, "--baseline-root", str(released), "--release-type", "minor"]
     command = [semver_checks(), "semver-checks", "--color", "never", *options]
     tree = tree_with_visible_engine()

@@ -1,4 +1,5 @@
-"""Prints the API breaks of the package in NEW against the package in OLD. Needs griffe.
+"""Prints the API breaks between the old Python package in folder OLD and the new one in folder NEW.
+Needs griffe.
 
 usage: with_griffe.py OLD NEW
 """
@@ -20,7 +21,8 @@ def load(folder: str) -> griffe.Object | griffe.Alias:
 
 
 def has_only_moved_bases(breakage: griffe.Breakage) -> bool:
-    """griffe compares base classes by their private modules, which programs do not see."""
+    """Whether a reported break only says that base classes moved between private modules, which
+    does not affect users."""
     if breakage.kind is not griffe.BreakageKind.CLASS_REMOVED_BASE:
         return False
     bases = breakage.obj.bases if isinstance(breakage.obj, griffe.Class) else []

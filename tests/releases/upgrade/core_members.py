@@ -1,9 +1,10 @@
-"""Runs members on the core and the durable log. core_upgrade.py is their network and clock.
+"""A process that runs Raft members built on the core and the durable log. core_upgrade.py drives
+it, and acts as the members' network and clock.
 
-The process runs on a released package or on this tree's, so it uses only their common API. It
-prints the folder of its package. Then each input line is a command in JSON: the id of a member, a
-method of `Member` and its arguments. The member handles all resulting Readies, and responds with a
-`Report`.
+The process runs with either a released Python package or the current one, so it uses only the API
+that both have. It first prints the package's folder. Each input line is then a JSON command: a
+member id, a method of `Member` and its arguments. The member handles all resulting Readies, and
+responds with a `Report`.
 """
 
 import json
@@ -22,7 +23,7 @@ class Report(TypedDict):
     changes: list[str]
     """The data of the membership changes in the stored log, in hex."""
     sent: list[tuple[int, str]]
-    """The receiver of each new message, and the message in hex."""
+    """The messages sent since the last report, each as its receiver's id and its bytes in hex."""
     errors: list[str]
     """The errors that the library has logged since the last report."""
 
@@ -41,8 +42,8 @@ class Member:
     log."""
 
     def __init__(self, id: int, folder: str, voters: list[int], keeps_state: bool) -> None:
-        """With `keeps_state`, the member stores its state and membership when it stops, and does
-        not replay."""
+        """With `keeps_state`, the member saves its state and membership when it stops, and does not
+        replay the log at restart."""
         first: dict[str, Any] = {"voters": voters} if voters else {}
         self.storage = raftcore.DurableStorage(folder, reserve_bytes=0, **first)
         self.checkpoint = Path(f"{folder}.json") if keeps_state else None

@@ -1,9 +1,11 @@
-"""Checks that groups on the core continue with this tree's library from logs that a release wrote.
+"""Checks that groups built on the core keep working when the current library starts on logs that a
+release wrote.
 
 usage: core_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE [OPTION OF UNITTEST...]
 
-The initial members take their membership from the storage, so no log entry of the release names
-them. Messages and ticks come in a fixed order, and nothing waits for a clock.
+The initial members take their membership from storage, and are not bootstrapped. The old release
+does not write that membership to the log. Members that join later therefore cannot learn it from
+the log. The test is deterministic: messages and ticks come in a fixed order, without a real clock.
 """
 
 import itertools
@@ -27,13 +29,15 @@ SAFE_WAYS = ("list given", "founders added again")
 # More ticks than any election timeout.
 TIMEOUT_TICKS = 20
 CURE = "propose an update of any member"
-# In hex: a release's encoding of the change that adds member 4, and the protobuf key of field 15,
-# which records the prior membership.
+# Both values are bytes in hex. `ADD_4` is the membership change that adds member 4, as a released
+# version encodes it. `FIELD_15` is the protobuf key of field 15, in which a change entry records
+# the membership from before the change.
 ADD_4, FIELD_15 = "1804", "7a"
 
 
 class Group:
-    """The network and clock for members that run on either the release or this tree."""
+    """Simulates the network and the clock for a group whose members run either a released library
+    or the current one."""
 
     def __init__(self, folder: str, *, keeps_state: bool) -> None:
         self.folder, self.keeps_state = folder, keeps_state
@@ -61,7 +65,7 @@ class Group:
             sender, to, message = self.network.popleft()
             if to in self.processes and (sender in self.cut_off) == (to in self.cut_off):
                 self.ask(to, "step", message)
-        raise AssertionError("the messages never end")
+        raise AssertionError("the members did not stop sending messages")
 
     def start(self, id: int, process: Process, voters: Iterable[int] = ()) -> None:
         self.processes[id] = process
@@ -95,7 +99,7 @@ class Group:
             if leaders := self.leaders():
                 return leaders[0]
             self.tick(1)
-        raise AssertionError(f"no leader is elected: {self.reports}")
+        raise AssertionError(f"no leader was elected in time: {self.reports}")
 
     def lead(self, id: int) -> None:
         self.order(self.leader(), "transfer", id)
@@ -113,13 +117,15 @@ class Group:
 
     def add(self, id: int, process: Process, voters: Iterable[int] = ()) -> None:
         self.change("ADD_VOTER", id)
-        # A leader that has compacted its log needs a snapshot that names the new member.
+        # A leader that has compacted its log needs a snapshot whose membership includes the new
+        # member.
         self.order(self.leader(), "snapshot")
         self.start(id, process, voters)
         self.tick(2)
 
     def remove_founders(self) -> None:
-        """Removes the initial members while one leads, and stops the last as it is removed."""
+        """Removes and stops the initial members one by one. The last member in `FOUNDERS` is made
+        leader and proposes every removal, ending with its own."""
         self.lead(FOUNDERS[-1])
         for id in FOUNDERS:
             self.order(FOUNDERS[-1], "change", "REMOVE", id)
@@ -137,14 +143,14 @@ class Upgrade(unittest.TestCase):
             command, env = (sys.executable, core_members.__file__), {"PYTHONPATH": path}
             process = cls.enterClassContext(Process(*command, folder=Path.cwd(), env=env))
             if (process.read_line() == cls.package) != bool(path):
-                sys.exit("the members run on the wrong package")
+                sys.exit("the member process imported the wrong version of the raftcore package")
             return process
 
         cls.released, cls.today = start(cls.package), start("")
 
     @contextmanager
     def founded(self, *, keeps_state: bool = False, **case: object) -> Iterator[Group]:
-        """Starts a subtest with three founders that run the release."""
+        """Starts a subtest with a group of three initial members that run the released library."""
         with self.subTest(keeps_state=keeps_state, **case), tempfile.TemporaryDirectory() as folder:
             group = Group(folder, keeps_state=keeps_state)
             for id in FOUNDERS:
@@ -155,7 +161,11 @@ class Upgrade(unittest.TestCase):
                 group.stop(id)
 
     def grow_safely(self, group: Group, way: str) -> None:
-        """Adds new members that run the release, in one of the two ways that are safe on it."""
+        """Adds members that run the old release, and makes sure that they learn the initial
+        members. The log does not list the initial members, so a new member would otherwise miss
+        them. `way` selects one of the two remedies in `SAFE_WAYS`. The first gives each new member
+        the list directly. The second adds the initial members again, only to get them into the
+        log."""
         if way == "founders added again":
             for id in FOUNDERS:
                 group.change("ADD_VOTER", id)
@@ -163,17 +173,18 @@ class Upgrade(unittest.TestCase):
             group.add(id, self.released, FOUNDERS if way == "list given" else ())
 
     def upgrade(self, group: Group, way: str) -> None:
-        """Restarts all members on today's library, and lets them elect a leader."""
+        """Restarts all members with the current library, and waits until they elect a leader."""
         group.restart_all(self.today)
         group.leader()
         if way == "founders added again":
-            # Until an initial member contacts it, a new member cannot tell whether its log names
-            # all members, and logs an error.
+            # After the restart, the added members log an error: they do not know the members. That
+            # is expected, so ignore it. They trust their logs once they hear from a leader or
+            # candidate that a log entry adds to the group.
             group.errors = [it for it in group.errors if it[0] in FOUNDERS or CURE not in it[1]]
 
     def assert_works(self, group: Group, voters: list[int]) -> None:
-        """Asserts that each member can lead and commit, and that all have these voters and every
-        write."""
+        """Asserts that each member can lead and commit, and that every member reports `voters` and
+        has every write."""
         group.write()
         for id in voters:
             group.lead(id)
@@ -181,7 +192,7 @@ class Upgrade(unittest.TestCase):
         states = {id: (it["voters"], it["items"]) for id, it in group.reports.items()}
         self.assertEqual(states, dict.fromkeys(voters, (voters, group.written)))
 
-    def test_correctly_added_members_can_lead_before_and_after_the_founders_leave(self) -> None:
+    def test_added_members_can_lead_before_and_after_the_initial_members_leave(self) -> None:
         for way, keeps_state in itertools.product(SAFE_WAYS, (False, True)):
             with self.founded(way=way, keeps_state=keeps_state) as group:
                 self.grow_safely(group, way)
@@ -193,7 +204,7 @@ class Upgrade(unittest.TestCase):
                 self.assert_works(group, JOINERS)
                 self.assertEqual(group.errors, [])
 
-    def test_added_members_elect_a_leader_if_the_founders_left_before_the_upgrade(self) -> None:
+    def test_added_members_elect_a_leader_if_initial_members_left_before_upgrade(self) -> None:
         for way, keeps_state in itertools.product(SAFE_WAYS, (False, True)):
             with self.founded(way=way, keeps_state=keeps_state) as group:
                 self.grow_safely(group, way)
@@ -204,7 +215,7 @@ class Upgrade(unittest.TestCase):
                 self.assert_works(group, [*JOINERS, 7])
                 self.assertEqual(group.errors, [])
 
-    def test_added_members_upgraded_one_by_one_elect_a_leader_when_the_founder_dies(self) -> None:
+    def test_upgraded_members_elect_a_leader_when_the_last_initial_member_dies(self) -> None:
         for way in SAFE_WAYS:
             with self.founded(way=way) as group:
                 group.lead(1)
@@ -221,10 +232,11 @@ class Upgrade(unittest.TestCase):
                 self.assert_works(group, JOINERS)
                 self.assertEqual(group.errors, [])
 
-    def test_leaders_that_compacted_differently_give_joiners_the_same_members(self) -> None:
+    def test_new_members_get_the_right_membership_however_the_leader_compacted(self) -> None:
         for way in SAFE_WAYS:
             with self.founded(way=way) as group:
-                # Member 1 keeps its whole log, 2 keeps all membership changes, and 3 keeps none.
+                # Compact the logs differently: member 1 keeps its whole log, member 2 keeps all
+                # membership changes, and member 3 keeps none.
                 group.order(2, "compact")
                 group.lead(1)
                 self.grow_safely(group, way)
@@ -240,11 +252,15 @@ class Upgrade(unittest.TestCase):
                 self.assert_works(group, [*JOINERS, 7, 8, 9])
                 self.assertEqual(group.errors, [])
 
-    def test_joiner_without_a_member_list_does_not_lead_until_a_change_supplies_it(self) -> None:
+    def test_member_added_without_a_member_list_cannot_lead_until_it_learns_one(self) -> None:
         for updated in (*FOUNDERS, 4):
             with self.founded(updated=updated) as group:
                 group.add(4, self.released)
-                self.assertEqual(group.reports[4]["voters"], [4], "the log must be an unsafe one")
+                self.assertEqual(
+                    group.reports[4]["voters"],
+                    [4],
+                    "member 4 must wrongly see itself as the only voter",
+                )
                 group.cut_off = {4}
                 group.restart_all(self.today)
                 group.order(4, "campaign")
@@ -266,7 +282,7 @@ class Upgrade(unittest.TestCase):
                 group.restart_all(self.today)
                 self.assert_works(group, [*FOUNDERS, 4])
 
-    def test_two_joiners_without_a_member_list_do_not_form_a_second_group(self) -> None:
+    def test_two_members_added_without_a_member_list_do_not_form_a_second_group(self) -> None:
         with self.founded() as group:
             for id in (4, 5):
                 group.add(id, self.released)
@@ -288,8 +304,9 @@ class Upgrade(unittest.TestCase):
             (change,) = group.reports[1]["changes"]
             self.assertRegex(change, f"^{ADD_4}{FIELD_15}")
 
-            # The new member can learn the initial members only from what the release has stored and
-            # sent.
+            # Stop member 1, the only one that was upgraded. The new member 4 then gets its log from
+            # members that run the old release. Member 4 must still learn the initial membership,
+            # which is recorded in the entry that adds member 4.
             group.stop(1)
             group.start(4, self.today)
             group.restart(2, self.released)

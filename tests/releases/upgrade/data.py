@@ -1,13 +1,13 @@
-"""Starts services on the data that the first release stored, and compares every value.
+"""Starts the key-value services on data that release 0.1.0 stored, and compares every value.
 
     data.py together COMMAND...    starts all three nodes, with these commands in turn
     data.py alone NODE COMMAND     starts one node as a new cluster
 
 The stored data contains the members' addresses, so this test needs its own network namespace.
 
-The data was written through all three nodes of a cluster: node 1 is kv-c, node 2 kv-go, node 3
-kv-python. It has overwritten, deleted, empty, binary, large and non-ASCII values, and logs that
-begin behind a snapshot.
+The stored data was written through all three nodes of a cluster: node 1 is kv-c, node 2 kv-go, node
+3 kv-python. It includes overwritten, deleted, empty, binary, large and non-ASCII values, and logs
+that were compacted after a snapshot.
 """
 
 import shlex
@@ -26,7 +26,7 @@ ARGUMENTS = [*STEADY, "--snapshot-entries", "150", "--catch-up-entries", "50"]
 
 
 def stored():
-    """Every key and its value; None for a deleted key."""
+    """Returns every key in the archived data with its expected value, or None for a deleted key."""
     values = {f"key-{i}": f"value {i}{'' if i % 3 else ', again'}".encode() for i in range(400)}
     values["key-7"] = None
     values["ключ/с путём"] = "значение ✓".encode()
@@ -37,7 +37,8 @@ def stored():
 
 
 def unpack(cluster, commands):
-    """Three nodes with the stored directories, and the addresses in them."""
+    """Unpacks the archived data directories, and returns a three-node service that runs on them.
+    The nodes use the peer addresses that are stored in those directories."""
     service = Service(cluster, commands, 3, ARGUMENTS)
     with tarfile.open(Path(__file__).with_name("data-0.1.0.tar.xz")) as archive:
         archive.extractall(cluster.folder)
@@ -62,7 +63,7 @@ def check(node, values):
 def write(node, key):
     answer = node.ask("PUT", f"/{key}", b"new")
     if answer.status != 204:
-        sys.exit(f"node {node.id} takes no write: {answer.status} {answer.reason}")
+        sys.exit(f"node {node.id} did not accept a write: {answer.status} {answer.reason}")
 
 
 def open_together(service):
@@ -79,13 +80,13 @@ def open_together(service):
 
 
 def open_alone(service, node):
-    """Starts one node alone, and checks that its directory has every value without help from the
-    other nodes."""
+    """Starts one node as a single-node cluster, and checks that it has every stored value. The
+    values can come only from its own data directory."""
     service.start(node, "--force-new-cluster")
     service.wait_for_leader()
     check(node, stored())
     write(node, "new")
-    # Check again after a restart from the data that this tree has stored.
+    # Restart and check again, this time on data that the current version has written.
     node.kill()
     service.start(node)
     service.wait_for_leader()

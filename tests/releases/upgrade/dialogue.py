@@ -1,9 +1,12 @@
-"""Starts members in a new folder, types a line into the first one, and waits for its answer.
+"""Starts the members of an example program in a new folder, sends a line to the first member's
+standard input, and waits for the expected answer.
 
 usage: dialogue.py MEMBERS LINE ANSWER COMMAND...
 
-In COMMAND, {id} stands for the number of the member. A LINE such as `PUT /keys/tea` is a request
-to port 8101 instead, with the body "green". Its answer is what a GET then finds there.
+MEMBERS is the number of members. COMMAND starts one member, and {id} in it stands for that member's
+id. LINE is the text to send, and ANSWER is the text to expect. A LINE that starts with `PUT `, such
+as `PUT /keys/tea`, is sent over HTTP instead. The script writes the fixed value "green" to that
+path on port 8101. It then reads the path back, and expects ANSWER in the response.
 """
 
 import sys

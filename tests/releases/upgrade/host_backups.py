@@ -1,10 +1,11 @@
-"""Backups of the host: a release writes them, and later ones must restore them.
+"""Writes and checks the host's backups: later versions must restore the backups that a release
+wrote.
 
     host_backups.py write FOLDER    makes them; a release packs them as backups-VERSION.tar.xz
     host_backups.py read FOLDER     restores them, and checks every value and every request id
 
-The backups have the three groups of host_data.py. An item's request id is its position in its
-group.
+The backups contain the three groups that host_data.py defines, each with a list of items. Each item
+is proposed as one command, whose request id is the item's position in its list.
 """
 
 import subprocess
@@ -55,7 +56,7 @@ def read(backups: Path) -> None:
                 expect(f"group {number}", group.read(Items.save), items)
                 group.propose("one more")
                 expect(f"group {number}", group.read(Items.save), [*items, "one more"])
-    print("every value and every request id is there")
+    print("all values and request ids were restored")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,11 @@
-"""Folders of the host and of the durable log: a release writes them, and later ones must read them.
+"""Writes and checks data folders of the host and of the durable log: later versions must read the
+folders that a release wrote.
 
     host_data.py write FOLDER    makes them; a release packs them as host-VERSION.tar.xz
     host_data.py read FOLDER     checks every value on every member, and writes one more
 
-Four hosts have three groups. Host 4 was added and host 3 was removed.
+The data comes from four hosts that run three groups. Host 4 was added after the start, and host 3
+was removed.
 """
 
 import contextlib
@@ -96,11 +98,11 @@ def read_hosts(folder: Path, *, written_since: list[str]) -> None:
 
 def read(folder: Path) -> None:
     read_hosts(folder, written_since=[])
-    # Check again, now that this tree has written to the folders.
+    # Check again, after the current version has written to the data folders.
     read_hosts(folder, written_since=["one more"])
     with raftcore.DurableStorage(folder / "log") as storage:
         expect("the log", [entry.data for entry in storage.entries(1, 101)], ENTRIES)
-    print("every value is there")
+    print("all values were read back")
 
 
 if __name__ == "__main__":

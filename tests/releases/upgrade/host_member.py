@@ -2,8 +2,8 @@
 
 usage: host_member.py FOLDER ID ADDRESS...
 
-The member runs on a released package or on this tree's, so it uses only their common API. It prints
-the folder of its package, and then responds to each command with one line:
+The member runs with either a released Python package or the current one, so it uses only the API
+that both have. It prints the package's folder, and then responds to each command with one line:
 
     write ITEM    proposes the item in a session, and prints all items
     lead          becomes the leader, and prints "leads"
@@ -22,7 +22,7 @@ import raftcore
 
 
 class Items(raftcore.StateMachine):
-    """A list of everything that was proposed."""
+    """A state machine that keeps a list of all applied commands."""
 
     def __init__(self) -> None:
         self.items: list[Any] = []
@@ -41,7 +41,8 @@ class Items(raftcore.StateMachine):
 def lead(group: raftcore.Group, id: int) -> None:
     def leads() -> bool:
         if group.status().leader != id:
-            # A leader aborts a transfer after one election timeout.
+            # The transfer can fail, because the leader aborts it after one election timeout. Ignore
+            # the error: `wait_until` tries again.
             with suppress(raftcore.RaftError):
                 group.transfer_leadership(id, timeout=5)
         return group.status().leader == id

@@ -1,4 +1,4 @@
-"""Upgrades three hosts from a release to this tree, one by one, while clients write.
+"""Upgrades three hosts from a release to the current version, one by one, while clients write.
 
 usage: host_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE
 
@@ -22,7 +22,7 @@ WRITES_WHILE_AWAY = 30
 
 
 class Group:
-    """Three members, and what they have acknowledged."""
+    """A group of three members, and the writes that they have acknowledged."""
 
     def __init__(self, cluster: Cluster, released: str) -> None:
         self.cluster, self.released = cluster, released
@@ -30,19 +30,19 @@ class Group:
         self.written: list[str] = []
 
     def start(self, id: int, *, is_released: bool) -> None:
-        print(f"member {id} starts {'as released' if is_released else 'on this tree'}", flush=True)
+        print(f"member {id} runs {'the release' if is_released else 'the new code'}", flush=True)
         command = (sys.executable, host_member.__file__, f"data-{id}", id, *self.addresses)
         env = {"PYTHONPATH": self.released if is_released else ""}
         package = self.cluster.start(id, *command, env=env).read_line()
         if (package == self.released) != is_released:
-            sys.exit(f"member {id} runs on the wrong package: {package}")
+            sys.exit(f"member {id} imported the wrong version of the package: {package}")
 
     def stop(self, id: int) -> None:
         if (codes := self.cluster.stop(id)) != [0]:
             sys.exit(f"member {id} ended with exit code {codes[0]}")
 
     def write(self, count: int) -> None:
-        """Writes through the running members in turn."""
+        """Makes `count` writes, sending them to the running members round-robin."""
         ids = sorted(self.cluster.running)
         for number in range(count):
             id, item = ids[number % len(ids)], str(len(self.written))
@@ -70,12 +70,13 @@ def upgrade(group: Group) -> None:
         group.start(id, is_released=True)
     group.write(30)
     group.cluster[1].ask("lead")
-    # Upgrade the leader first. It catches up from a leader that runs the release.
+    # Upgrade the leader first. After its restart, it catches up from a new leader that still runs
+    # the old release.
     group.restart(1, is_released=False)
     group.write_under_each_leader()
     group.restart(2, is_released=False)
     group.write_under_each_leader()
-    # The last member on the release catches up from an upgraded leader.
+    # The last member that runs the old release catches up from an upgraded leader.
     group.restart(3, is_released=True)
     group.restart(3, is_released=False)
     group.write_under_each_leader()

@@ -1,4 +1,4 @@
-"""Builds the unchanged example programs of a release on the library of this tree, and runs them."""
+"""Builds a release's unchanged example programs against the current library, and runs them."""
 
 import os
 import re
@@ -57,13 +57,15 @@ def run(*command: str | Path, folder: Path = ROOT, **environment: str) -> None:
 
 
 def find(tree: Path, path: str) -> Path:
-    """Returns a program's path in a source tree. Before 0.1.2, examples/core was examples."""
+    """Returns the path of an example program in a source tree. Before 0.1.2, the programs of
+    examples/core were directly in examples."""
     has_core = (tree / "examples/core").exists()
     return tree / (path if has_core else path.replace("examples/core/", "examples/"))
 
 
 def code(tree: Path, path: str) -> dict[str, str]:
-    """The source files of a program, without the comments of C and Rust that begin a line."""
+    """Returns the source files of an example program, without the C and Rust comments that start at
+    the beginning of a line."""
     program = find(tree, path)
     if program.suffix and program.stem != "main":
         files = [program]
@@ -77,14 +79,16 @@ def code(tree: Path, path: str) -> dict[str, str]:
 
 
 def is_new_in(release: str, path: str) -> bool:
-    """Whether a release has this program, and no earlier one has it with the same code."""
+    """Whether the example program at `path` is new or changed in `release`: no earlier release has
+    the same code for it."""
     names = list(RELEASES)
     *earlier, own = [code(sources(name), path) for name in names[: names.index(release) + 1]]
     return bool(own) and own not in earlier
 
 
 def other_part(release: str, path: str) -> str | None:
-    """The test suite that already runs this program, if the program is unchanged in this tree."""
+    """Returns another test suite that already runs the example program at `path`. Returns None if
+    there is no such suite, or if the program has changed since `release`."""
     return IN_OTHER_PARTS.get(path) if code(sources(release), path) == code(ROOT, path) else None
 
 
@@ -136,7 +140,7 @@ def build_rust(source: Path, program: Path) -> None:
 
 @cache
 def services(release: str) -> list[list[str]]:
-    """The commands of kv-c, kv-go and kv-python."""
+    """Builds a release's kv-c, kv-go and kv-python, and returns the commands that start them."""
     folder = output(release, "kv-c")
     variables = [f"RAFTCORE_CFLAGS=-I{ROOT}/include", f"RAFTCORE_LIBS={shlex.join(LIBRARY)}"]
     source = find(sources(release), "examples/core/kv-c")
@@ -145,10 +149,12 @@ def services(release: str) -> list[list[str]]:
 
 
 def native_module(release: str) -> Path:
-    """The library of a release's Python package. It is built once.
+    """Returns the native extension module of a release's Python package, and builds it on first
+    use.
 
-    cargo gives this file the same name in all versions, so they would overwrite each other in the
-    shared build folder. A separate target folder avoids that, and forces cargo to link again.
+    cargo gives the extension module the same file name in every release, so the modules would
+    overwrite each other in the shared build folder. The module is therefore linked into a new
+    temporary folder. The new output path also forces cargo to link the module again.
     """
     built = ROOT / "target/releases/built" / release
     module = built / "_raftcore.so"
@@ -181,7 +187,7 @@ def play_to_its_end(release: str, path: str) -> None:
 
 def play_journal(release: str, path: str) -> None:
     command = build(release, path)
-    if release == "0.1.0":  # It has no durable log.
+    if release == "0.1.0":  # Release 0.1.0 has no durable log.
         run(*command)
         return
     with tempfile.TemporaryDirectory() as folder:
@@ -197,7 +203,8 @@ def play_dialogue(
 
 
 def play_job_queue(release: str, path: str) -> None:
-    """The release's own test of its job queue, which kills members and looks for lost jobs."""
+    """Runs the release's own test of its job queue example. That test kills members and checks that
+    no job is lost."""
     kills = sources(release) / "examples/host/kills.py"
     run(*OWN_NETWORK, sys.executable, kills, "--rounds", "1", "--seed", "1", *build(release, path))
 
@@ -255,7 +262,8 @@ PROGRAMS: dict[str, Callable[[str, str], None]] = {
         answer="green",
     ),
 }
-"""How each program is run, in the releases that have it. `services` builds three more.
+"""Maps each example program to the function that runs it. The three key-value services are not
+listed: `services` builds them.
 
 examples/core/etcd needs etcd's server, which only `make test-etcd` compiles.
 """
@@ -273,4 +281,5 @@ IN_OTHER_PARTS = {
     "examples/host/store-axum/src/main.rs": "tests/host/examples",
     "examples/host/store-go/main.go": "tests/host/examples",
 }
-"""The programs of this tree that a test suite in tools/parts.py builds and runs."""
+"""The example programs whose current code another test suite (see tools/parts.py) already builds
+and runs."""

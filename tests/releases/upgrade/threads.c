@@ -1,5 +1,5 @@
-/* Checks on which threads a host calls the state machine. It compiles with the header of any
- * release that has a host.
+/* Checks on which threads a host calls the state machine. This file compiles with the header of any
+ * release that includes the host API.
  *
  *     threads FOLDER one     all functions run on one thread
  *     threads FOLDER pool    the state machines of two groups run at the same time
@@ -28,7 +28,8 @@ static void check_thread(void *user_data)
     CHECK(pthread_equal(first, pthread_self()));
 }
 
-/* With a thread pool, applying the command "w" waits until another group applies "r". */
+/* If a thread pool is expected, the command "w" (wait) blocks until another group applies the
+ * command "r" (release). That works only if the two groups run on different threads. */
 static raftcore_status apply(void *user_data, const raftcore_command *command, raftcore_output *out)
 {
     (void)out;

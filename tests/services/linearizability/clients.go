@@ -19,20 +19,23 @@ import (
 const (
 	clientCount = 8
 	keyLife     = 120 // operations on a key before a new key replaces it
-	attempts    = 4   // of a write that has a request id
+	attempts    = 4   // maximum tries for a write that has a request id
 )
 
-// clients are the cluster's clients and the history of their operations.
+// clients holds the state of all test clients, and the history of their operations.
 type clients struct {
 	cluster *cluster
 	seed    uint64
 	started time.Time
-	used    []atomic.Int64 // the number of operations on each current key
+	// The clients work on a fixed number of keys at a time, with one counter for each. After
+	// keyLife operations, a fresh key takes the old key's place, and the counter keeps running. So
+	// the counter divided by keyLife gives the current key's number.
+	used []atomic.Int64
 
 	mu      sync.Mutex
 	history []porcupine.Operation
-	// When each value was sent, by key and value. A stale read may only return a value that was
-	// sent.
+	// Every pair of key and value that a client has tried to write, with the time of the attempt.
+	// readStale checks that each value it reads is in this map.
 	sent    map[[2]string]int64
 	tally   tally
 	problem error
@@ -61,7 +64,7 @@ func newClients(c *cluster, seed uint64, keys int) *clients {
 
 func (c *clients) now() int64 { return int64(time.Since(c.started)) }
 
-// run lets all clients work until they are told to stop.
+// run runs all clients until the stop channel signals.
 func (c *clients) run(stop <-chan struct{}) {
 	var working sync.WaitGroup
 	for number := range clientCount {
@@ -97,8 +100,9 @@ func (c *clients) operate(number, operation int, chance *rand.Rand) {
 	}
 }
 
-// How a write is sent: once; with a request id, and retried until its outcome is known; or once
-// more after that, like a client that missed the response.
+// sending selects how a client sends a write. The mode `once` makes a single attempt. The mode
+// `untilKnown` retries with a request id until the outcome is known. The mode `onceMore` does the
+// same, and then sends the write one extra time, as if the response had been lost.
 type sending int
 
 const (
@@ -113,7 +117,8 @@ func (c *clients) keyURL(slot int, key string) string {
 	return c.cluster.at(slot).url + "/_/kv/" + key
 }
 
-// get reads a key. It returns the value, empty for a missing key, and whether a response came.
+// get reads a key. It returns the value (empty for a missing key), and whether the read
+// succeeded.
 func get(url string) (string, bool) {
 	response, text, err := request(http.MethodGet, url, "", nil)
 	switch {
@@ -134,8 +139,8 @@ func (c *clients) read(number, slot int, key string) (string, bool) {
 	return value, ok
 }
 
-// readStale reads a node's local state. The value may be old, but must have been sent before the
-// read ended.
+// readStale reads a key from a node's local state. The value may be old, but some client must have
+// sent a write of that value before the read ended.
 func (c *clients) readStale(slot int, key string) {
 	value, ok := get(c.keyURL(slot, key) + "?stale=1")
 	c.mu.Lock()
@@ -145,13 +150,14 @@ func (c *clients) readStale(slot int, key string) {
 	}
 	c.tally.stale++
 	if _, isSent := c.sent[[2]string{key, value}]; !isSent && value != "" {
-		c.problem = fmt.Errorf("%w: a stale read of %s found %q, which was never written",
+		c.problem = fmt.Errorf("%w: reading %s with ?stale=1 returned %q, but no client wrote "+
+			"that value",
 			register.ErrViolation, key, value)
 	}
 }
 
-// write writes or deletes a value. With a request id it is retried on other nodes until its outcome
-// is known, and still counts as one write.
+// write writes or deletes a value. A write with a request id is retried on other nodes until its
+// outcome is known, and counts as one operation in the history.
 func (c *clients) write(number, slot int, key, value string, how sending) {
 	call := c.now()
 	headers, tries := map[string]string{}, 1
@@ -184,11 +190,12 @@ func (c *clients) write(number, slot int, key, value string, how sending) {
 		return
 	}
 	c.mu.Lock()
-	c.tally.refused++ // not in the history, so reading its value is an error
+	c.tally.refused++ // a refused write is not recorded, so no read may return its value
 	c.mu.Unlock()
 }
 
-// repeat resends an acknowledged write. It must have no effect and get the same response.
+// repeat resends an acknowledged write. The repetition must have no effect, and must get the same
+// response as the original.
 func (c *clients) repeat(slot int, in register.Input, index uint64, headers map[string]string) {
 	time.Sleep(20 * time.Millisecond)
 	again, _ := put(c.keyURL(slot, in.Key), in.Value, headers)
@@ -196,13 +203,14 @@ func (c *clients) repeat(slot int, in register.Input, index uint64, headers map[
 	defer c.mu.Unlock()
 	c.tally.retried++
 	if again != 0 && again != index {
-		c.problem = fmt.Errorf("%w: %v was applied at index %d, and its repetition at %d",
+		c.problem = fmt.Errorf(
+			"%w: write %v was applied at index %d, but resending it returned index %d",
 			register.ErrViolation, in, index, again)
 	}
 }
 
-// put tries a write once. It returns the index at which the write was applied, or else whether it
-// may have been applied.
+// put sends a write once. It returns the index at which the write was applied (0 without an
+// acknowledgement), and whether the write may have been applied.
 func put(url, value string, headers map[string]string) (uint64, bool) {
 	method := http.MethodPut
 	if value == "" {
@@ -239,7 +247,8 @@ func (c *clients) note(number int, call int64, in register.Input, out register.O
 	})
 }
 
-// awaitProgress waits until more writes and a stale read have succeeded.
+// awaitProgress waits until 50 more writes and one more stale read (a read that need not be
+// linearizable) have succeeded.
 func (c *clients) awaitProgress() error {
 	sofar := func() tally {
 		c.mu.Lock()
@@ -251,7 +260,7 @@ func (c *clients) awaitProgress() error {
 		now := sofar()
 		return now.writes >= before.writes+50 && now.stale > before.stale || c.cluster.err() != nil
 	}) {
-		return errors.New("the cluster serves no requests after the faults")
+		return errors.New("the cluster did not resume serving requests after the faults ended")
 	}
 	return nil
 }
@@ -270,8 +279,9 @@ func (c *clients) readAll() error {
 	return nil
 }
 
-// compareReads expects that a stale read agrees with the linearizable reads before and after it.
-// Those two differ only if a write of unknown outcome takes effect between them.
+// compareReads checks that a stale read returns the same value as the linearizable reads before and
+// after it. It retries if the two linearizable reads differ, which happens only if a write of
+// unknown outcome takes effect between them.
 func (c *clients) compareReads(slot int, key string) error {
 	var value, stale string
 	if !processes.Await(func() bool {
@@ -281,10 +291,11 @@ func (c *clients) compareReads(slot int, key string) error {
 		value, stale = after, between
 		return hasBefore && hasBetween && hasAfter && before == after
 	}) {
-		return fmt.Errorf("no answer to reads of %s", key)
+		return fmt.Errorf("timed out waiting for responses to reads of %s", key)
 	}
 	if stale != value {
-		return fmt.Errorf("%s is %q, but a stale read finds %q", key, value, stale)
+		return fmt.Errorf("a linearizable read of %s returned %q, but a stale read returned %q",
+			key, value, stale)
 	}
 	return nil
 }

@@ -24,23 +24,24 @@ import (
 )
 
 const (
-	tick      = 30 * time.Millisecond // of a node without a clock fault
-	answering = time.Second           // how long a node lets a request wait
+	tick      = 30 * time.Millisecond // tick interval of a node without a clock fault
+	answering = time.Second           // a node's timeout for client requests
 )
 
-// node is a process with its addresses. Its id is never used again once it was removed.
+// node is one cluster member: a process and its addresses. The id of a removed node is never
+// reused.
 type node struct {
 	processes.Process
 	id       uint64
 	slot     int
 	command  []string
-	url      string // for clients
-	peers    string // where it listens for peers, behind the proxy
+	url      string // the URL for client requests
+	peers    string // the node's real peer address, behind the proxy
 	proxy    net.Listener
 	data     string
 	tick     time.Duration
 	joins    bool
-	diskFile string // what the shim reads its orders from
+	diskFile string // the file that tells the preload library which disk fault to inject
 }
 
 // cluster is a fixed number of slots. Each holds one node, which can be replaced by a new one.
@@ -52,9 +53,9 @@ type cluster struct {
 
 	mu     sync.Mutex
 	slots  []*node
-	all    []*node // also those that were replaced
-	first  string  // --cluster of the first members
-	failed error   // a fault that could not be played
+	all    []*node // every node so far, including replaced ones
+	first  string  // the --cluster argument of the initial members
+	failed error   // set if a fault could not be injected
 }
 
 func newCluster(directory string, commands [][]string, shim string, size int) (*cluster, error) {
@@ -82,8 +83,9 @@ func newCluster(directory string, commands [][]string, shim string, size int) (*
 	return c, nil
 }
 
-// identify reads the first request of a connection, and returns the node that opened it. If the
-// request is GET /stream, that node receives Raft messages instead of sending them.
+// identify reads the first HTTP request of a connection, and returns the id of the node that opened
+// the connection. It sets receives to true if the request is GET /stream. On such a connection, the
+// opening node receives Raft messages instead of sending them.
 func identify(connection io.Reader) (caller uint64, receives bool, err error) {
 	first, err := http.ReadRequest(bufio.NewReader(connection))
 	if err != nil {
@@ -93,7 +95,8 @@ func identify(connection io.Reader) (caller uint64, receives bool, err error) {
 	return caller, first.Method == http.MethodGet && first.RequestURI == "/stream", err
 }
 
-// newNode creates the next node for a slot, in the slot's language.
+// newNode creates a new node for a slot (a position in the cluster), using the service
+// implementation assigned to that slot.
 func (c *cluster) newNode(slot int) (n *node, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +135,8 @@ func (c *cluster) start(n *node) error {
 	process.Env = append(os.Environ(), "LD_PRELOAD="+c.shim, "DISK_ORDERS="+n.diskFile,
 		"DISK_BELOW="+n.data)
 	if isGo(n) {
-		process.Env = append(process.Env, "DISK_SYSCALLS=1") // it does not sync through libc
+		// kv-go bypasses libc, so intercept its system calls
+		process.Env = append(process.Env, "DISK_SYSCALLS=1")
 	}
 	n.MayEnd(false)
 	return n.Start(process)
@@ -155,7 +159,7 @@ func (c *cluster) err() error {
 	return err
 }
 
-// at is the node that is in a slot now.
+// at returns the node that currently occupies a slot (a position in the cluster).
 func (c *cluster) at(slot int) *node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -168,7 +172,7 @@ func (c *cluster) nodes() []*node {
 	return slices.Clone(c.slots)
 }
 
-// put puts a node into a slot.
+// put makes n the current node of its slot (its position in the cluster).
 func (c *cluster) put(n *node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -210,7 +214,7 @@ type status struct {
 	} `json:"storage"`
 }
 
-// request sends a request once. A zero status means that no response came.
+// request sends a request once. It returns an error if no complete response came.
 func request(method, url, body string, headers map[string]string) (*http.Response, string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), answering+500*time.Millisecond)
 	defer cancel()

@@ -8,8 +8,8 @@ import (
 	"github.com/raftcore/raftcore/tests/support/go/register"
 )
 
-// check returns an error if a history of the services is not linearizable or its indexes are
-// inconsistent.
+// check returns an error if the history of client operations is not linearizable, or if the log
+// indexes of its writes are inconsistent.
 func check(history []porcupine.Operation, htmlPath string) error {
 	if err := register.Check(history, htmlPath); err != nil {
 		return err
@@ -44,7 +44,8 @@ func checkIndexes(history []porcupine.Operation) error {
 		}
 		taken[index] = in
 		if index <= last {
-			return fmt.Errorf("%w: %v was applied at index %d, after the answer of index %d",
+			return fmt.Errorf("%w: %v was applied at index %d, but was sent after the write at "+
+				"index %d was acknowledged",
 				register.ErrViolation, in, index, last)
 		}
 	}

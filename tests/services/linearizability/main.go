@@ -1,5 +1,5 @@
-// Command linearizability tests clusters of the key-value services under faults, and checks that
-// what their clients saw is linearizable: README.md.
+// Command linearizability runs clusters of the key-value services under faults, and checks that the
+// clients' history is linearizable. See README.md.
 package main
 
 import (
@@ -21,30 +21,33 @@ type plan struct {
 	commands  [][]string
 	shim      string
 	directory string
-	schedule  *schedule // replayed instead of a random schedule
+	schedule  *schedule // a fault schedule to replay, or nil for random ones
 	seed      uint64
 	nodes     int
 	keys      int
 	length    time.Duration
 	rounds    int
-	duration  time.Duration // instead of a number of rounds
+	duration  time.Duration // total run time; if set, rounds is ignored
 	isPlanted bool
 }
 
 func parse() (*plan, error) {
 	p := new(plan)
 	var nodes string
-	flag.StringVar(&nodes, "nodes", "", "how the nodes are started, in turn: COMMAND,COMMAND,...")
+	flag.StringVar(&nodes, "nodes", "",
+		"the commands that start the nodes, used round-robin: COMMAND,COMMAND,...")
 	flag.StringVar(&p.shim, "shim", "", "the library that injects disk faults")
 	flag.StringVar(&p.directory, "dir", "", "the folder for all output")
-	file := flag.String("schedule", "", "play this file, once")
-	flag.Uint64Var(&p.seed, "seed", 0, "seed of the first round; 0: 1, or random with -for")
-	flag.IntVar(&p.nodes, "size", 0, "how many nodes; 0: 3 for odd seeds, 5 for even ones")
+	file := flag.String("schedule", "", "replay the fault schedule in this file, once")
+	flag.Uint64Var(&p.seed, "seed", 0,
+		"seed of the first round (default: 1, or the current time with -for)")
+	flag.IntVar(&p.nodes, "size", 0, "number of nodes (default: 3 for odd seeds, 5 for even ones)")
 	flag.IntVar(&p.keys, "keys", 4, "how many keys are in use at a time")
-	flag.DurationVar(&p.length, "round", 12*time.Second, "the duration of a round's faults")
+	flag.DurationVar(&p.length, "round", 12*time.Second, "how long each round injects faults")
 	flag.IntVar(&p.rounds, "rounds", 5, "how many rounds, each with the next seed")
-	flag.DurationVar(&p.duration, "for", 0, "begin rounds for this long, instead of -rounds")
-	flag.BoolVar(&p.isPlanted, "planted", false, "the service has a planted bug: find it")
+	flag.DurationVar(&p.duration, "for", 0, "start new rounds for this long; overrides -rounds")
+	flag.BoolVar(&p.isPlanted, "planted", false,
+		"the service has a deliberate bug, which the test must detect")
 	flag.Parse()
 	for command := range strings.SplitSeq(nodes, ",") {
 		p.commands = append(p.commands, strings.Fields(command))
@@ -129,7 +132,7 @@ func main() {
 	}
 }
 
-// play runs rounds until all have run or one fails, and prints a report.
+// play runs the test rounds, stops at the first failure, and prints a report.
 func play(p *plan) bool {
 	started, rounds := time.Now(), 0
 	var all tally

@@ -32,8 +32,9 @@ import (
 //	transfer  it is asked to lead
 //	swap      it is removed, and a new node takes its place
 //
-// A target node is a slot number from 0 up, or the current leader. The mode says whether the data
-// that the faults cut, split and isolate hold back is delivered late ("hold") or dropped ("lose").
+// A fault's target is a slot (a node's position in the cluster, from 0) or the current leader. For
+// the faults cut, split and isolate, the mode says whether blocked data is delivered late ("hold")
+// or dropped ("lose").
 type fault struct {
 	at     int
 	kind   string
@@ -52,7 +53,7 @@ func (f fault) String() string {
 type schedule struct {
 	seed   uint64
 	size   int
-	length int // in milliseconds
+	length int // duration of the round, in milliseconds
 	faults []fault
 }
 
@@ -99,7 +100,7 @@ var weights = []struct {
 	{"tick", 6}, {"full", 6}, {"fsync", 5}, {"transfer", 8}, {"swap", 6},
 }
 
-// draw generates the schedule of a seed. Faults overlap.
+// draw generates a random fault schedule from a seed. The faults may overlap in time.
 func draw(seed uint64, size, length int) *schedule {
 	chance := rand.New(rand.NewPCG(seed, 1))
 	s := &schedule{seed: seed, size: size, length: length}
@@ -150,7 +151,7 @@ func drawFault(chance *rand.Rand, at int, kind string, size int) fault {
 // nemesis injects the faults of a schedule.
 type nemesis struct {
 	cluster *cluster
-	// One lock per slot, so that a node has only one process or disk fault at a time.
+	// One lock per node, so that each node has at most one process fault or disk fault at a time.
 	busy []sync.Mutex
 	swap sync.Mutex
 
@@ -176,8 +177,8 @@ func (n *nemesis) play(s *schedule) {
 	playing.Wait()
 }
 
-// strike injects a fault. It returns false if there is no target, because there is no leader or the
-// node already has another fault.
+// strike injects a fault. It returns false if the fault cannot be injected: there is no leader to
+// target, or the target node already has another fault.
 func (n *nemesis) strike(f fault, lasts time.Duration) bool {
 	switch f.kind {
 	case "cut", "split", "isolate", "slow":
@@ -289,8 +290,9 @@ func (n *nemesis) strikeLinks(f fault, lasts time.Duration) bool {
 	return len(undo) > 0
 }
 
-// strikeDisk makes a node's disk fail. A node that exits on the error is restarted. For a program
-// that does not write through libc, a file size limit simulates a full disk.
+// strikeDisk makes a node's disk fail, and restarts the node if it exits on the error. A preloaded
+// library injects the fault into libc calls. Go programs do not write through libc, so for them a
+// file size limit simulates a full disk.
 func (n *nemesis) strikeDisk(target *node, kind string, lasts time.Duration) {
 	target.MayEnd(true)
 	pid := target.Pid()
@@ -317,14 +319,16 @@ func (n *nemesis) strikeDisk(target *node, kind string, lasts time.Duration) {
 	n.start(target)
 }
 
-// isWell waits until a node serves and writes again; false if it does not, or has ended.
+// isWell waits until a node responds and reports healthy storage again. It returns false on
+// timeout, or if the node has exited.
 func (n *node) isWell(patience time.Duration) bool {
 	end := time.Now().Add(patience)
 	for seen := 0; n.IsRunning() && time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		if s := n.status(); s != nil && s.Storage.OK {
 			seen++
 		}
-		if seen == 5 { // one that is about to end may still answer
+		// require five healthy responses: a node that is about to exit may still send a few
+		if seen == 5 {
 			return true
 		}
 	}
@@ -363,8 +367,10 @@ func (n *nemesis) replace(old *node) bool {
 	return true
 }
 
-// memberSince returns an index at which a node was a member. A new or lagging node may not list
-// that member yet, so only a node past this index can confirm a removal.
+// memberSince returns a log index at which node id was a member. The caller uses it to confirm that
+// id was later removed. The absence of id from another node's status is not enough, because a new
+// or lagging node may not know of id yet. That node must also have applied the log beyond the
+// returned index.
 func (n *nemesis) memberSince(id uint64) (index uint64, known bool) {
 	known = processes.Await(func() bool {
 		for _, s := range n.cluster.statuses() {
@@ -378,7 +384,8 @@ func (n *nemesis) memberSince(id uint64) (index uint64, known bool) {
 	return index, known
 }
 
-// insist retries a membership change until a node's status shows it.
+// insist sends a membership change to each node in turn, skipping the node passed as `but`. It
+// retries until a node acknowledges the change, or until isDone returns true for a node's status.
 func (n *nemesis) insist(but *node, method string, id uint64, body string,
 	isDone func(*status) bool,
 ) bool {
@@ -392,7 +399,7 @@ func (n *nemesis) insist(but *node, method string, id uint64, body string,
 				return true
 			}
 			if s := asked.status(); s != nil && isDone(s) {
-				return true // it was applied there, so it was committed
+				return true // this node has applied the change, so it is committed
 			}
 		}
 		return false

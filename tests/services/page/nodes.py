@@ -1,10 +1,12 @@
-"""Runs a node in C, one in Go and one in Python for cluster.mjs, until its input ends.
+"""Runs three key-value nodes (C, Go and Python) for the browser test cluster.mjs, until standard
+input is closed.
 
-It prints the nodes' URLs, and responds to each command with a line: `kill ID`, `start ID`, or
-`logs`.
+The script prints the nodes' URLs. It then reads the commands `kill ID`, `start ID` and `logs`, and
+responds to each with one line.
 """
 
-# The demo has no annotations.
+# The next line lets mypy accept calls into examples/core/demo/cluster.py, which has no type
+# annotations.
 # mypy: allow-untyped-calls
 
 import sys

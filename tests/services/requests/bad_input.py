@@ -3,8 +3,8 @@
 
     KV_BINARY=path/to/kv-c python3 tests/services/requests/bad_input.py
 
-One cluster of three serves all tests of `Clients`, another those of `Peers`; after each test its
-nodes must still run and respond.
+All tests of `Clients` share one three-node cluster, and all tests of `Peers` share another. After
+each test, the cluster's nodes must still run and respond.
 """
 
 import random
@@ -35,7 +35,8 @@ LIMITS = ["--max-key", "64", "--max-value", "1000", "--max-peer-body", "70000"]
 
 
 class ClusterCase(ServiceTest):
-    """Three nodes, which must still work after each test."""
+    """Base class for tests that share a three-node cluster, which must still work after each
+    test."""
 
     @classmethod
     def arguments(cls):
@@ -44,7 +45,8 @@ class ClusterCase(ServiceTest):
     @classmethod
     def setUpClass(cls):
         cls.shared = cls.enterClassContext(Cluster())
-        # These tests need no second election, so the election timeout is five seconds.
+        # Use a long election timeout (five seconds). These tests keep their first leader, so they
+        # never wait for another election.
         cls.service = Service(cls.shared, [COMMAND], 3, ["--tick-ms", "500", *cls.arguments()])
         cls.leader = cls.service.start_all()
         cls.follower = next(n for n in cls.service.nodes.values() if n is not cls.leader)
@@ -140,7 +142,7 @@ class Clients(ClusterCase):
             self.expect(node, 404, "GET", "/my-key", reason="no such key")
             self.expect(node, 204, "DELETE", "/_/kv/my-key")
 
-    def test_keys_and_values_are_any_bytes(self):
+    def test_keys_and_values_may_contain_any_bytes(self):
         for key in (
             "a/b//c",
             "%00",
@@ -168,7 +170,7 @@ class Clients(ClusterCase):
         # The HTTP library may refuse this large body itself, with its own error text.
         self.assertEqual(self.leader.ask("PUT", "/k", b"v" * 5_000_000).status, 413)
 
-    def test_invalid_requests_get_their_status_and_reason(self):
+    def test_invalid_requests_get_the_expected_status_and_error_text(self):
         for status, method, path, body, headers, reason in INVALID_REQUESTS:
             with self.subTest(method=method, path=path, body=body, headers=headers):
                 self.expect(self.leader, status, method, path, body, headers, reason)
@@ -185,8 +187,9 @@ class Clients(ClusterCase):
             reason=f"node {self.follower.id} is a member already, at {url}",
         )
 
-    def test_an_error_message_missing_from_the_protocol_is_detected(self):
-        """The lists in PROTOCOL.md are not empty, and no pattern matches everything."""
+    def test_is_listed_rejects_undocumented_error_messages(self):
+        """Tests the helper `is_listed`: it must accept an error message only if PROTOCOL.md lists
+        that message for the given status."""
         self.assertGreater(len(LISTED), 50)
         self.assertTrue(is_listed(413, "the key is longer than 64 bytes"))
         for status, reason in (
@@ -238,11 +241,12 @@ class Peers(ClusterCase):
         self.assertEqual(answer.status, status, answer.reason)
         self.assertTrue(answer.reason)
         self.assertIn(reason, answer.reason)
-        if status != 413:  # that one may be the HTTP library's
+        if status != 413:  # a 413 may come from the HTTP library, with its own text
             self.expect_listed(answer)
 
-    # Encodes a message of term 0 with only type, to and from. Type 9 is a heartbeat response, 8 a
-    # heartbeat, and 2 a proposal.
+    # Encodes a Raft message to the leader. Only the fields `type`, `to` and `from` are set, so its
+    # term is 0. `kind` is the type: 9 for a heartbeat response, 8 for a heartbeat, 2 for a
+    # proposal.
     def message(self, kind, sender=None):
         return bytes([0x08, kind, 0x10, self.leader.id, 0x18, sender or self.follower.id])
 
@@ -273,7 +277,7 @@ class Peers(ClusterCase):
             (frame(b"\x08"), "frame 1 is not a message"),
             (frame(self.message(8)) + b"\0\0\0\5abc", "the body ends within frame 2"),
             (frame(self.message(8)) + b"\0\0\0\0\0\0\0\1\xff", "frame 3 is not a message"),
-            # A node-local message type, and an unknown type.
+            # Type 1 is local to a node and never sent by a peer. Type 99 does not exist.
             (frame(self.message(1)), "frame 1 is not a message"),
             (frame(self.message(99)), "frame 1 is not a message"),
         ):
@@ -283,8 +287,8 @@ class Peers(ClusterCase):
         self.refused(413, b"x" * 100_000)
         self.refused(404, frame(self.message(8)), path="/my-key")
         self.refused(405, frame(self.message(8)), method="PUT")
-        # A snapshot of index 9 with invalid data: type 7, term 50, and
-        # snapshot{data, metadata{conf {1}, 9, 50}}.
+        # Build a snapshot message (type 7, term 50) whose snapshot has invalid data. Its metadata
+        # has voter 1, index 9 and term 50.
         metadata = b"\x0a\x02\x08\x01" + b"\x10\x09" + b"\x18\x32"
         snapshot = b"\x0a\x03abc" + b"\x12" + bytes([len(metadata)]) + metadata
         self.refused(
@@ -293,7 +297,7 @@ class Peers(ClusterCase):
             reason="snapshot",
         )
 
-    def test_random_messages_change_nothing(self):
+    def test_random_peer_messages_do_not_disturb_the_cluster(self):
         before = self.leader.status()
         chance = random.Random(4)
         for _ in range(300):
@@ -321,7 +325,8 @@ class Peers(ClusterCase):
         self.refused(405, b"", path="/stream")
 
     def test_a_new_stream_request_replaces_the_old_stream(self):
-        """The test's request takes over a member's stream. That member then requests it again."""
+        """The test poses as a follower and requests that follower's message stream from the leader.
+        The leader closes the real follower's stream, so the real follower must reconnect."""
         head = (
             f"GET /stream HTTP/1.1\r\nHost: x\r\nRaft-Cluster: kv\r\n"
             f"Raft-From: {self.follower.id}\r\nRaft-To: {self.leader.id}\r\n"
@@ -337,14 +342,15 @@ class Peers(ClusterCase):
         answer, _, said = heard.partition(b"\r\n\r\n")
         self.assertIn(b" 200 ", answer)
         self.assertIn(b"Raft-Cluster: kv", answer)
-        # The first chunk begins with a frame: the library's messages begin with their type, 0x08.
+        # The first HTTP chunk must begin with a length-prefixed Raft message. Each encoded message
+        # begins with 0x08, the protobuf key of its type.
         frames = said.partition(b"\r\n")[2]
         self.assertRegex(frames, rb"(?s)\A(\0\0\0\0)*(\0\0..\x08|\r\n)")
         self.expect(self.follower, 204, "PUT", "/heard", b"again")
 
 
 class Secrets(ClusterCase):
-    """A cluster whose peers have a secret."""
+    """Tests of a cluster whose nodes authenticate each other with a shared secret."""
 
     @classmethod
     def arguments(cls):
@@ -371,7 +377,7 @@ class Secrets(ClusterCase):
         answer = client.request("POST", "/raft", message, {**own, "Raft-Secret": "the-right-one"})
         self.assertNotEqual(answer.status, 403, answer.reason)
 
-    def test_a_member_without_the_secret_logs_that_it_is_refused(self):
+    def test_a_member_logs_a_refusal_if_it_lacks_the_secret(self):
         self.follower.kill()
         term = self.leader.status()["term"]
         self.follower.start(["--cluster", self.service.members])
@@ -409,8 +415,8 @@ class Recovery(ServiceTest):
         again = one.ask("PUT", "/29", b"29", {"Request-Id": "id-29"})
         self.assertEqual(again.headers["Raft-Index"], answer.headers["Raft-Index"])
 
-        # Repeating --force-new-cluster changes nothing. The lost nodes are refused. A new node can
-        # be added.
+        # Check that repeating --force-new-cluster changes nothing, that the cluster refuses its
+        # former members, and that a new node can be added.
         one.stop(PATIENCE_SECONDS)
         service.start(one, "--force-new-cluster")
         wait_until("a leader", lambda: role(one) == "leader")
@@ -431,8 +437,8 @@ class Recovery(ServiceTest):
         self.assertEqual(exit_code(one), 3)
         self.assertIn("nothing is stored", one.log_tail())
 
-    def test_without_a_leader_a_write_does_not_wait_for_one(self):
-        """The write must fail at once: the client would give up long before --timeout-ms."""
+    def test_a_write_fails_at_once_when_no_leader_is_known(self):
+        """--timeout-ms is far longer than the client waits, so only an immediate failure passes."""
         leader = self.start(3, "--timeout-ms", "600000")
         for node in self.service.nodes.values():
             if node is not leader:
@@ -446,7 +452,8 @@ class Overload(ServiceTest):
     """Tests in which clients send more requests than the cluster can apply."""
 
     def refusal(self, *arguments):
-        """Returns the first 503 that one of many writers gets."""
+        """Overloads a cluster with many writers, and returns the error text of the first 503
+        response."""
         leader, refusals = self.start(3, *arguments), []
 
         def write(writer):
@@ -478,7 +485,7 @@ class Overload(ServiceTest):
 
 
 class Failures(ServiceTest):
-    """Nodes that are new, down, stopped or removed, and clients that disconnect."""
+    """Tests with nodes that are new, down, paused or removed, and with clients that disconnect."""
 
     def setUp(self):
         self.leader = self.start(3, "--snapshot-entries", "20", "--catch-up-entries", "2")
@@ -488,8 +495,9 @@ class Failures(ServiceTest):
         self.assertEqual(self.leader.ask("PUT", "/key", b"old").status, 204)
         for node in self.others:
             node.kill(signal.SIGSTOP)
-        # Try a client that disconnects while it waits, then one that keeps waiting, then a stale
-        # read.
+        # The leader has lost its quorum. First send a write and disconnect before the response.
+        # Then send a write and a linearizable read, which both time out. A stale read still
+        # succeeds.
         raw(
             self.leader.client_port, b"PUT /key HTTP/1.1\r\nContent-Length: 1\r\n\r\nx", seconds=0.1
         )
@@ -521,14 +529,15 @@ class Failures(ServiceTest):
         self.assertEqual(new.ask("PUT", "/key", b"while it was frozen").status, 204)
         self.leader.kill(signal.SIGCONT)
         answer = wait_until(
-            "the frozen node's answer",
+            "the resumed former leader to answer a read",
             lambda: (a := self.leader.ask("GET", "/key")).status != 503 and a,
         )
         self.assertEqual(answer.body, b"while it was frozen")
         self.assertGreaterEqual(self.leader.status()["term"], status["term"])
 
     def test_a_leader_restored_from_a_snapshot_recognises_a_repeated_write(self):
-        """A node that got a snapshot instead of a write's entry still knows its request id."""
+        """A node that received a write through a snapshot, rather than as a log entry, still knows
+        the write's request id."""
         headers = {"Request-Id": "the-one"}
         first = self.leader.ask("PUT", "/key", b"first", headers)
         self.assertEqual(first.status, 204)
@@ -552,10 +561,15 @@ class Failures(ServiceTest):
         self.assertEqual(new.ask("GET", "/key").body, b"49")
 
     def test_a_read_index_response_from_before_a_restart_confirms_no_read(self):
-        """The test acts as the leader, and sends a read index response after the node restarts."""
+        """A node may restart, and then receive the leader's response to a read from before the
+        restart. That response must not confirm a new read. This test needs no real restart. It
+        poses as the leader, and sends responses with read ids that an earlier process might have
+        used."""
         self.assertEqual(self.leader.ask("PUT", "/key", b"x").status, 204)
         node = self.others[0]
-        wait_until("the write to arrive", lambda: (node.status() or {}).get("applied", 0) >= 4)
+        wait_until(
+            "the follower to apply the write", lambda: (node.status() or {}).get("applied", 0) >= 4
+        )
         status = node.status()
         for other in self.service.nodes.values():
             if other is not node:
@@ -569,7 +583,8 @@ class Failures(ServiceTest):
             answer = client.request("POST", "/raft", frame(bytes(head) + rest), headers)
             self.assertEqual(answer.status, 204, answer.reason)
 
-        def question(name):  # a read's confirmation: index{commit}, entries[{data}]
+        # Returns the body of the leader's response (MsgReadIndexResp) to the read with id `name`.
+        def question(name):
             entry = b"\x22" + bytes([len(name)]) + name
             return b"\x30" + bytes([status["commit"]]) + b"\x3a" + bytes([len(entry)]) + entry
 
@@ -587,7 +602,7 @@ class Failures(ServiceTest):
             wait_until("the answer to the read", is_answered)
         self.assertEqual(read.result().status, 503)
 
-    def test_leadership_is_handed_over_when_a_follower_is_asked(self):
+    def test_a_leadership_transfer_requested_at_a_follower_succeeds(self):
         to = self.others[0]
         answer = self.others[1].ask("PUT", "/_/leader", str(to.id).encode())
         self.assertEqual(answer.status, 204, answer.reason)
@@ -600,7 +615,8 @@ class Failures(ServiceTest):
         self.assertEqual(exit_code(self.leader), 0)
         new, _ = self.service.wait_for_leader()
         self.assertEqual(new.ask("GET", "/key").body, b"value")
-        # The removed node's id cannot be used again, and its directory is refused.
+        # The removed node's id cannot be added again, and the node exits if it is restarted on its
+        # old data directory.
         self.assertEqual(
             new.ask("POST", f"/{self.leader.id}", self.leader.peer_url.encode()).status, 409
         )
@@ -617,7 +633,8 @@ class Failures(ServiceTest):
         self.assertIn("removed from the cluster", away.log_tail())
 
     def test_a_new_member_of_a_quiet_cluster_is_caught_up_by_a_snapshot(self):
-        """With a compacted log and no later writes, a new member needs a fresh snapshot."""
+        """With a compacted log and no later writes, a new member needs a fresh snapshot whose
+        membership includes it."""
         for i in range(30):
             self.assertEqual(self.leader.ask("PUT", f"/{i}", b"x").status, 204)
         new = self.service.new_node(4)
@@ -640,7 +657,7 @@ class Failures(ServiceTest):
             self.assertEqual(self.leader.ask("PUT", "/key", b"value").status, 204)
             return role(double) not in ("follower", None) and "same id" in double.log_tail(100)
 
-        wait_until("the second node to campaign", has_campaigned_and_was_told)
+        wait_until("the node with the duplicate id to campaign", has_campaigned_and_was_told)
         self.assertEqual(self.leader.ask("PUT", "/key", b"value").status, 204)
         self.assertEqual(self.leader.status()["term"], term)
 
@@ -654,14 +671,15 @@ class Failures(ServiceTest):
 
 
 def frame(message):
-    """A message with a length prefix."""
+    """Returns `message` with a length prefix."""
     return struct.pack(">I", len(message)) + message
 
 
 def raw(port, data, patience=0.1, seconds=2.0):
     """Sends bytes and returns the response, up to the end of its headers.
 
-    After `patience` seconds, close the sending side, so that a silent server ends the read too.
+    If no response arrives within `patience` seconds, the sending side of the socket is closed, so
+    that a server waiting for more input ends the connection.
     """
     answer = b""
     with socket.create_connection(("127.0.0.1", port), PATIENCE_SECONDS) as connection:
@@ -673,7 +691,7 @@ def raw(port, data, patience=0.1, seconds=2.0):
             while b"\r\n\r\n" not in answer and (chunk := connection.recv(65536)):
                 answer += chunk
         except OSError:
-            pass  # a reset or no response is allowed
+            pass  # the server may reset the connection or not respond
     return answer
 
 
@@ -709,7 +727,7 @@ def garbage_at(case, port):
             status = answer.split(b" ", 2)[1]
             case.assertIn(status[:1], (b"4", b"5"), (sample[:60], answer[:200]))
     case.assertGreater(answered, 5)
-    # Incomplete requests must not block others.
+    # Incomplete requests must not block other clients' requests.
     held = [socket.create_connection(("127.0.0.1", port)) for _ in range(20)]
     for connection in held:
         connection.sendall(b"PUT /k HTTP/1.1\r\nContent-Length: 100\r\n\r\nhalf")

@@ -1,4 +1,4 @@
-"""Tests of connection reuse and of memory that requests leak. A part of bad_input.py."""
+"""Tests of connection reuse and of memory leaks in request handling. bad_input.py runs them."""
 
 import socket
 
@@ -9,7 +9,7 @@ class Connections(ServiceTest):
     """Tests on a single node."""
 
     def test_a_head_request_leaves_its_connection_intact(self):
-        """A HEAD response has no body, which a client would parse as the next response."""
+        """A HEAD response must have no body: the client would parse a body as the next response."""
         one = self.start(1)
         self.assertEqual(one.ask("PUT", "/key", b"value").status, 204)
         for port, path, status in (
@@ -51,11 +51,11 @@ class Connections(ServiceTest):
         after = memory_after(6000)
         self.assertLess(after - before, 3000, "KiB more after 6,000 requests")
 
-    def test_a_value_that_no_service_can_store_is_refused(self):
-        """The hard limit on the size of a value holds whatever --max-value says."""
+    def test_a_value_above_the_hard_size_limit_is_refused(self):
+        """The hard limit on a value's size applies even if --max-value is higher."""
         one = self.start(1, "--max-value", str(1 << 30), "--max-peer-body", str((1 << 31) - 1))
         if one.status()["language"] != "c":
-            self.skipTest("its HTTP library keeps a gigabyte in memory before the service sees it")
+            self.skipTest("this service's HTTP library would buffer the whole 1 GB body in memory")
         with socket.create_connection(("127.0.0.1", one.client_port), PATIENCE_SECONDS) as stream:
             stream.sendall(b"PUT /key HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000000\r\n\r\n")
             for _ in range(1000):

@@ -1,4 +1,5 @@
-"""Full or damaged disks, and directories of other nodes: a part of bad_input.py."""
+"""Tests with full or damaged disks, and with other nodes' data directories. bad_input.py runs
+them."""
 
 import ctypes
 import glob
@@ -17,25 +18,28 @@ SHIM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lineariza
 
 
 def obey_permissions():
-    """Runs in the child process, and makes root obey file permissions too.
+    """Makes a child process obey file permissions even if it runs as root. Called in the child,
+    before exec.
 
-    Do not switch users: the node's interpreter may be readable only by root.
+    This function drops a capability and does not switch to another user, because the program that
+    runs the node (such as the Python interpreter) may be readable only by root.
     """
     if os.geteuid() != 0:
         return
     pr_capbset_drop, cap_dac_override = 24, 1
     if ctypes.CDLL(None).prctl(pr_capbset_drop, cap_dac_override, 0, 0, 0) != 0:
-        raise OSError("root cannot give up CAP_DAC_OVERRIDE here")
+        raise OSError("could not drop the capability CAP_DAC_OVERRIDE")
 
 
 class Disks(ServiceTest):
-    """A disk that is full, and directories that are not this node's."""
+    """Tests with a full or damaged disk, and with data directories that belong to another node."""
 
     def setUp(self):
         self.plan(3)
 
     def refused(self, node, code, text, *arguments, **popen):
-        """Starts another process and expects it to end with this code and text."""
+        """Starts a node process with `arguments`, and expects it to exit with `code` and to print
+        `text` to standard error."""
         with open(node.log_path, "ab") as log:
             log.write(b"--- now a start that must be refused\n")
         process = subprocess.run(
@@ -49,15 +53,15 @@ class Disks(ServiceTest):
         self.assertEqual(process.returncode, code, process.stderr)
         self.assertIn(text, process.stderr)
 
-    def test_a_full_disk_loses_nothing(self):
+    def test_a_full_disk_on_the_leader_loses_no_acknowledged_write(self):
         leader = self.service.start_all()
         acknowledged = {}
         for i in range(50):
             self.assertEqual(leader.ask("PUT", f"/before-{i}", b"x" * 500).status, 204)
             acknowledged[f"before-{i}"] = b"x" * 500
 
-        # From now on the leader's disk is full. It refuses writes or exits, and the others elect
-        # another leader.
+        # Fill the leader's disk. The leader must refuse writes or exit, and the other nodes must
+        # elect a new leader.
         limit(leader, 3000)
         refused = None
         for i in range(500):
@@ -73,7 +77,7 @@ class Disks(ServiceTest):
                 refused = answer
                 break
         if leader.running:
-            self.assertIsNotNone(refused, "the full disk was not noticed")
+            self.assertIsNotNone(refused, "the leader refused no write although its disk is full")
             self.assertEqual(refused.status, 503)
             status = leader.status()
             self.assertFalse(status["storage"]["ok"])
@@ -87,7 +91,8 @@ class Disks(ServiceTest):
         self.assertEqual(other.ask("PUT", "/meanwhile", b"z").status, 204)
         acknowledged["meanwhile"] = b"z"
 
-        # Once the disk has space again, the node continues, without a restart if it still runs.
+        # The former leader must recover once its disk has space again. If it is still running, lift
+        # its limit. If it has exited, restart it.
         if leader.running:
             limit(leader, None)
         else:
@@ -99,7 +104,7 @@ class Disks(ServiceTest):
             self.assertEqual((answer.status, answer.body), (200, value), key)
         self.assertEqual(leader.ask("PUT", "/after", b"a").status, 204)
 
-    def test_a_disk_that_fills_up_everywhere_loses_nothing_over_a_restart(self):
+    def test_full_disks_on_all_nodes_lose_no_acknowledged_write_after_a_restart(self):
         leader = self.service.start_all()
         for node in self.service.nodes.values():
             limit(node, 400_000)
@@ -154,7 +159,7 @@ class Disks(ServiceTest):
         self.refused(one, 3, "must contain this node", "--id", "9", "--data", empty, *members)
         self.assertTrue(leader.running or leader is one)
 
-    def test_a_read_only_directory_fails_the_start(self):
+    def test_a_node_refuses_to_start_on_a_read_only_directory(self):
         with tempfile.TemporaryDirectory() as directory:
             os.chmod(directory, 0o555)
             for data in (directory, os.path.join(directory, "below")):
@@ -171,7 +176,7 @@ class Disks(ServiceTest):
                     preexec_fn=obey_permissions,
                 )
 
-    def test_overwritten_data_files_fail_the_start(self):
+    def test_a_node_refuses_to_start_with_overwritten_data_files(self):
         self.service.start_all()
         one = self.service.nodes[1]
         for i in range(20):
@@ -193,8 +198,9 @@ class Disks(ServiceTest):
         self.service.start(one)
         self.service.wait_caught_up(one, self.service.wait_for_leader()[1]["commit"])
 
-    def test_damaged_bits_are_noticed_or_do_no_harm(self):
-        """With a flipped bit in any file, the node refuses to start or still has everything."""
+    def test_a_flipped_bit_on_disk_is_detected_or_harmless(self):
+        """After a bit flip in any data file, the node must either refuse to start or still have all
+        its data."""
         chance = random.Random(9)
         self.service.arguments += ["--snapshot-entries", "40", "--catch-up-entries", "10"]
         leader = self.service.start_all()
@@ -224,11 +230,13 @@ class Disks(ServiceTest):
                 refused += 1
                 self.assertIn(one.process.returncode, (1, 3), path)
                 self.assertIn(one.data, one.log_tail(3), path)
-        # Not every damaged file is noticed: kv-go has replaced some files by newer ones.
+        # Some bit flips go unnoticed, because they hit kv-go files that newer files have
+        # superseded.
         self.assertGreater(refused, 2)
 
-    def test_a_flipped_bit_in_the_last_writes_loses_nothing(self):
-        """The flipped bits look like a write torn by a power loss, but the data was synced."""
+    def test_a_flipped_bit_near_the_log_end_causes_no_silent_data_loss(self):
+        """A bit flip near the end of the log resembles a write torn by a power loss. The data was
+        synced, so the node must not discard it."""
         chance = random.Random(5)
         one = self.start(1)
         for i in range(20):
@@ -257,12 +265,13 @@ class Disks(ServiceTest):
 
     @staticmethod
     def may_be(i, status):
-        """The allowed answers for key `i`. A node that still replays its log may lack the key."""
+        """The allowed responses to a read of key `i`. A node that is still replaying its log may
+        not have the key yet."""
         there = (200, b"x" * 200)
         return (there,) if status["applied"] > i + 10 else (there, (404, b"no such key\n"))
 
-    def test_a_torn_tail_is_repaired(self):
-        """The power fails during a write that was not acknowledged."""
+    def test_a_torn_write_at_the_log_end_is_repaired_at_startup(self):
+        """Simulates a power loss during a write that was not acknowledged."""
         leader = self.service.start_all()
         for i in range(50):
             self.assertEqual(leader.ask("PUT", f"/{i}", b"x" * 200).status, 204)
@@ -273,11 +282,14 @@ class Disks(ServiceTest):
         self.assertEqual(leader.ask("PUT", "/long", b"x" * 5000).status, 503)
         leader.kill()
         mark_of(leader, mark)
-        # Not simply the newest file: the system may touch SQLite's shared memory later.
+        # Select the log file by its contents, not just by modification time. The most recently
+        # modified file may be SQLite's shared-memory file, because the OS can update that file
+        # after the log was written.
         paths = [path for path, _ in written(leader.data) if b"x" * 600 in Path(path).read_bytes()]
         with open(max(paths, key=os.path.getmtime), "r+b") as file:
             size = os.fstat(file.fileno()).st_size
-            # Some sectors of the long value are on the disk; the rest of the file is zeros.
+            # Simulate a torn write: keep the first sectors of the long value, and zero the rest of
+            # the file.
             file.truncate((file.read().index(b"x" * 600) + 600) // 512 * 512)
             file.truncate(size)
         for node in self.service.nodes.values():
@@ -300,8 +312,9 @@ class Disks(ServiceTest):
                 paths = file.read().splitlines()
         self.assertIn(os.path.realpath(os.path.dirname(one.data)), paths)
 
-    def test_a_power_loss_after_a_killed_transaction_loses_nothing(self):
-        """The remains of the killed transaction are not mistaken for acknowledged writes."""
+    def test_a_failed_transaction_then_a_kill_then_a_power_loss_loses_nothing(self):
+        """A node is killed after a failed transaction, which leaves data in SQLite's write-ahead
+        log. After a later power loss, that data must not be mistaken for acknowledged writes."""
         one = self.start(1, "--max-value", "8000000")
         wal = os.path.join(one.data, "kv.sqlite-wal")
         if not os.path.exists(wal):
@@ -326,7 +339,7 @@ class Disks(ServiceTest):
         for key in ("/before", "/first", "/second"):
             self.assertEqual(one.ask("GET", key).status, 200, key)
 
-    def test_invalid_options_fail_the_start(self):
+    def test_a_node_refuses_to_start_with_invalid_options(self):
         for arguments in (
             [],
             ["--id", "1"],
@@ -369,7 +382,8 @@ def written(directory):
 
 
 def mark_of(node, mark=None):
-    """Returns a node's record of its last sync. With `mark`, resets it to that old value."""
+    """Returns the node's sync mark: the contents of its file `lock`, where the node records its
+    last sync. If `mark` is given, first overwrites the file with that earlier value."""
     path = os.path.join(node.data, "lock")
     if mark is not None:
         with open(path, "wb") as file:
@@ -381,11 +395,14 @@ def mark_of(node, mark=None):
 
 
 def lose_power(wal, before):
-    """Undoes some of the writes to SQLite's write-ahead log since it had the content `before`.
+    """Simulates a power loss: undoes some of the writes made to SQLite's write-ahead log since its
+    content was `before`.
 
-    Each write of a key is two transactions: a synced one with the entry, and an unsynced one that
-    applies it. The power fails during the second sync. Of the transactions since the first sync,
-    the first loses a page, and the last is lost completely.
+    Writing a key takes two SQLite transactions. The first appends the Raft entry and is synced. The
+    second applies the entry and is not synced. Suppose that keys A and B were written, and power
+    failed during the sync for B. The transaction that applied A was not yet safe on disk, so it
+    loses one page. The transaction that applied B would never have started, so it loses all its
+    pages.
     """
     with open(wal, "rb") as file:
         after = bytearray(file.read())
@@ -401,8 +418,8 @@ def lose_power(wal, before):
 
 
 def damage(whole, copy, chance):
-    """Copies a directory and flips a bit in one file, not near its end: the last record could be
-    mistaken for a torn one. Returns the position."""
+    """Copies a directory and flips a bit in one of its files. Avoids the end of the file, where
+    damage could be mistaken for a torn write. Returns the position of the flip."""
     shutil.rmtree(copy)
     shutil.copytree(whole, copy)
     path, end = chance.choice(sorted(written(copy)))

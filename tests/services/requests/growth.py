@@ -3,8 +3,8 @@
 
     KV_BINARY=path/to/kv-c python3 tests/services/requests/growth.py
 
-Costs are CPU time of the node's process, so that they hardly depend on the machine or on what else
-it does. Each test compares the cost of the same work at two sizes.
+Cost is measured as the CPU time of the node's process, so the results hardly depend on the machine
+or its load. Each test compares the cost of the same work at two sizes.
 """
 
 import os
@@ -21,7 +21,7 @@ CLIENTS = 64
 
 def cpu_seconds(node):
     """The CPU time that a node's process has used so far, in all of its threads."""
-    return time.clock_gettime(~node.process.pid << 3 | 2)  # as clock_getcpuclockid(3) makes it
+    return time.clock_gettime(~node.process.pid << 3 | 2)  # as clock_getcpuclockid(3) computes it
 
 
 class Growth(ServiceTest):
@@ -31,7 +31,8 @@ class Growth(ServiceTest):
         return super().start(size, "--timeout-ms", str(1000 * PATIENCE_SECONDS), *arguments)
 
     def send(self, node, requests, clients=CLIENTS):
-        """Sends (method, path, body), from several clients at once. Each must succeed."""
+        """Sends `requests`, each a tuple (method, path, body), from several clients at once. Each
+        request must succeed."""
 
         def work(share):
             with closing(Client(node.client_port, timeout=PATIENCE_SECONDS)) as client:
@@ -43,7 +44,7 @@ class Growth(ServiceTest):
             list(pool.map(work, (requests[i::clients] for i in range(clients))))
 
     def cost(self, node, requests, clients=CLIENTS):
-        """The CPU time of one of these requests."""
+        """Sends `requests`, and returns the node's average CPU time per request."""
         before = cpu_seconds(node)
         self.send(node, requests, clients)
         return (cpu_seconds(node) - before) / len(requests)
@@ -53,8 +54,9 @@ class Growth(ServiceTest):
         print(f"\n    {what}: {small * 1e6:.0f} us, then {large * 1e6:.0f} us: {ratio:.2f} times")
         self.assertLess(ratio, most, what)
 
-    def test_cost_scales_to_ten_times_the_keys(self):
-        """Writes (with snapshots), reads and the status cost nearly the same at both sizes."""
+    def test_request_cost_stays_flat_with_ten_times_the_keys(self):
+        """Writes (including snapshots), reads and status requests cost nearly the same with ten
+        times as many keys."""
         one = self.start(1, "--snapshot-entries", "50", "--catch-up-entries", "10")
 
         def costs(keys):
@@ -83,21 +85,22 @@ class Growth(ServiceTest):
             stream.close()
         return (cpu_seconds(node) - before) / count
 
-    def test_cost_scales_to_ten_times_the_concurrent_requests(self):
+    def test_request_cost_stays_flat_with_ten_times_the_concurrent_requests(self):
         one = self.start(1)
         for what, head, body in (("a write", "PUT /*", b"x"), ("a read", "GET /*", b"")):
             small = sum(self.burst(one, 90, head, body) for _ in range(10)) / 10
             large = sum(self.burst(one, 900, head, body) for _ in range(3)) / 3
             self.expect_ratio(f"{what} among others", small, large, 2.5)
 
-    def test_cost_scales_to_ten_times_the_value_size(self):
+    def test_write_cost_grows_at_most_linearly_with_the_value_size(self):
         one = self.start(1, "--snapshot-entries", "20", "--catch-up-entries", "5")
         small = self.cost(one, [("PUT", f"/{i}", b"x" * 100_000) for i in range(200)], 4)
         large = self.cost(one, [("PUT", f"/{i}", b"x" * 1_000_000) for i in range(60)], 4)
         self.expect_ratio("a write of a value", small, large, 15)
 
-    def test_cost_scales_to_ten_times_the_members(self):
-        """The added members never start, so they stay learners and one node is the quorum."""
+    def test_adding_a_member_costs_at_most_linearly_more_in_a_larger_cluster(self):
+        """The added members are never started, so they stay learners and the first node alone
+        remains a quorum."""
         one = self.start(1)
 
         def add(first, count):
@@ -108,7 +111,7 @@ class Growth(ServiceTest):
         add(7, 45)
         self.expect_ratio("adding a member", small, add(52, 5), 10)
 
-    def test_restart_cost_scales_to_ten_times_the_store(self):
+    def test_restart_cpu_time_grows_at_most_linearly_with_the_number_of_keys(self):
         one = self.start(1, "--snapshot-entries", "100", "--catch-up-entries", "10")
 
         def restart(keys):

@@ -1,10 +1,11 @@
-"""New members: learners first, voters when they have caught up. A part of bad_input.py."""
+"""Tests that new members join as learners, and become voters when they have caught up. bad_input.py
+runs these tests."""
 
 from support import STEADY, ServiceTest, exit_code, free_port, wait_until, writing
 
 
 class Members(ServiceTest):
-    """Adding members with POST /ID."""
+    """Tests of adding members with the request POST /ID."""
 
     def expect(self, node, status, method, path, body=None, reason=""):
         answer = node.ask(method, path, body)
@@ -17,7 +18,7 @@ class Members(ServiceTest):
     def wait_for_voters(self, node, voters):
         wait_until(f"the voters {voters}", lambda: self.voters(node) == voters)
 
-    def test_a_mistyped_url_does_not_stop_a_cluster_of_one(self):
+    def test_adding_a_member_with_a_wrong_url_does_not_block_a_one_node_cluster(self):
         one = self.start(1)
         url = f"http://127.0.0.1:{free_port()}".encode()
         self.expect(one, 204, "POST", "/2", url)
@@ -46,7 +47,8 @@ class Members(ServiceTest):
         self.assertEqual(self.voters(one), [1, 2])
 
         def transfer():
-            """The node cannot lead before it has applied its own promotion, so retry."""
+            """Try to make node 2 the leader. This fails until node 2 has applied its own promotion
+            to voter, so the caller retries."""
             one.ask("PUT", "/_/leader", b"2")
             return two.status()["role"] == "leader"
 
@@ -55,7 +57,7 @@ class Members(ServiceTest):
         self.assertEqual(exit_code(one), 0)
         self.expect(two, 204, "PUT", "/key", b"alone")
 
-    def test_a_new_member_catches_up_under_load_and_with_another_leader(self):
+    def test_a_new_member_catches_up_under_load_after_a_leader_change(self):
         leader = self.start(3, "--snapshot-entries", "50", "--catch-up-entries", "5")
         new = self.service.new_node(4)
         self.expect(leader, 204, "POST", "/4", new.peer_url.encode())
@@ -74,7 +76,8 @@ class Members(ServiceTest):
         two = self.service.new_node(2)
         answer = one.ask("POST", "/2", two.peer_url.encode())
         self.service.join(two)
-        # The learner becomes a voter within the next few ticks.
+        # Stop both nodes as soon as the learner has caught up: a few ticks later it would be
+        # promoted to voter.
         self.service.wait_caught_up(two, int(answer.headers["Raft-Index"]))
         one.kill()
         two.kill()

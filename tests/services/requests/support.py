@@ -1,6 +1,8 @@
-"""Shared fixtures: the service that KV_BINARY names, and clients that keep it busy."""
+"""Shared test fixtures: the key-value service that KV_BINARY selects, and clients that put load on
+it."""
 
-# The demo has no annotations.
+# The next line lets mypy accept calls into examples/core/demo/cluster.py, which has no type
+# annotations.
 # mypy: allow-untyped-calls
 
 import os
@@ -41,14 +43,14 @@ def role(node: Any) -> str | None:
 
 
 def exit_code(node: Any) -> int:
-    """Waits until a node ends by itself."""
+    """Waits until a node exits by itself, and returns its exit code."""
     code: int = node.process.wait(PATIENCE_SECONDS)
     return code
 
 
 @contextmanager
 def writing(node: Any, value: bytes) -> Iterator[None]:
-    """Four clients write this value again and again."""
+    """Keeps four clients writing `value` to `node` while the `with` block runs."""
     done = threading.Event()
 
     def write() -> None:

@@ -1,4 +1,4 @@
-"""The error messages that examples/core/PROTOCOL.md lists: a part of bad_input.py."""
+"""Reads the error messages that examples/core/PROTOCOL.md lists, for the tests in bad_input.py."""
 
 import os
 import re
@@ -9,8 +9,8 @@ PROTOCOL = os.path.join(
 
 
 def listed(page):
-    """The status and a pattern for each row `| status | reason |`. <Placeholders> match
-    anything."""
+    """Returns the HTTP status and a regular expression for each table row `| status | reason |` of
+    the page. A <placeholder> in the reason matches any text."""
     rows = re.findall(r"^\| (\d{3}) \| `(.*)` \|$", page, re.MULTILINE)
     return [
         (int(status), re.compile(re.sub(r"<[^>]*>", ".+", re.escape(reason)), re.DOTALL))

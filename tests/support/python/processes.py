@@ -1,4 +1,5 @@
-"""Clusters of processes for tests: starting, asking, killing, waiting, and free ports.
+"""Test helpers for clusters of processes: start, query and kill them, wait for conditions, and find
+free ports.
 
     class Queue(ClusterTest):
         def test_a_job_survives_a_kill(self) -> None:
@@ -8,10 +9,11 @@
             self.cluster.kill(1)
             self.assertIn("tea", self.cluster[2].call("list"))
 
-`Process` is one program that answers lines. `Cluster` has several in a temporary folder, and shows
-their logs after a failure. `ClusterTest` gives each test a cluster. `wait_until` waits for a
-condition, and `request` for an answer over HTTP. `free_port` finds ports; programs with fixed ones
-run behind `OWN_NETWORK`.
+`Process` is a child process that answers each input line with an output line. `Cluster` runs
+several processes in a temporary folder, and shows their logs after a failure. `ClusterTest` gives
+each test a cluster. `wait_until` waits for a condition, and `request` waits for an HTTP response.
+`free_port` finds free ports. Programs with fixed ports run in their own network namespace, through
+`OWN_NETWORK`.
 """
 
 import http.client
@@ -32,11 +34,11 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 PATIENCE_SECONDS = 300
-"""The timeout after which a test counts as hanging. No test asserts a shorter time limit."""
+"""How long a test waits before it assumes a hang. No test has a shorter deadline."""
 OWN_NETWORK = ["unshare", "--map-root-user", "--net", "--mount"]
 OWN_NETWORK += ["sh", "-c", 'ip link set lo up && exec "$@"', "-"]
 RETRYABLE = re.compile("not accepted|the outcome is unknown")
-"""The messages of the host's errors that a client retries."""
+"""Matches the host's error messages after which a client should retry."""
 
 T = TypeVar("T")
 Name = int | str
@@ -47,7 +49,7 @@ _probing = threading.Lock()
 
 
 def wait_until(what: str, condition: Callable[[], T | None]) -> T:
-    """Returns the first result of `condition` that is true."""
+    """Calls `condition` repeatedly, and returns its first truthy result."""
     began = time.monotonic()
     while not (result := condition()):
         waited = time.monotonic() - began
@@ -60,7 +62,8 @@ def wait_until(what: str, condition: Callable[[], T | None]) -> T:
 class Process(subprocess.Popen[str]):
     """A program that reads lines and prints lines. It is killed at the end of a `with` block.
 
-    Its standard error is appended to `log`, if there is one. `env` adds to the environment.
+    The process's standard error is appended to the file `log`, if given. The variables in `env` are
+    added to its environment.
     """
 
     def __init__(
@@ -84,11 +87,12 @@ class Process(subprocess.Popen[str]):
 
     def tell(self, line: str) -> None:
         assert self.stdin
-        with suppress(BrokenPipeError):  # `read_line` reports that the program has ended.
+        with suppress(BrokenPipeError):  # The next `read_line` reports the exit.
             print(line, file=self.stdin, flush=True)
 
     def read_line(self) -> str:
-        """Raises `EOFError` if the program ends first. A program that stays silent is killed."""
+        """Returns the program's next output line. Raises `EOFError` if the program exits first.
+        Kills the program if it prints nothing before the timeout."""
         assert self.stdout
         watchdog = threading.Timer(PATIENCE_SECONDS, self.kill)
         watchdog.start()
@@ -105,7 +109,8 @@ class Process(subprocess.Popen[str]):
         return self.read_line()
 
     def call(self, line: str) -> str:
-        """Sends a line as a client of the host would: it retries after retryable errors."""
+        """Sends a line and returns the answer. Retries after retryable errors, as a client of the
+        host would."""
 
         def final_answer() -> list[str]:
             answer = self.ask(line)
@@ -115,13 +120,15 @@ class Process(subprocess.Popen[str]):
 
 
 class Cluster(ExitStack):
-    """Named processes in a temporary folder. A `with` block kills and deletes them at its end."""
+    """Named processes in a temporary folder. Leaving the `with` block kills the processes and
+    deletes the folder."""
 
     def __init__(self, parent: str | None = None) -> None:
         super().__init__()
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(dir=parent)))
         self.running: dict[Any, Process] = {}
-        """The processes that were started, and neither killed nor stopped, by name."""
+        """The processes by name. A process is added when it is started, and removed when it is
+        killed or stopped."""
         self.log_files: dict[Name, Path] = {}
         self.push(lambda failure, *_: self.print_logs() if failure else None)
 
@@ -143,7 +150,8 @@ class Cluster(ExitStack):
         self.stop(*names)
 
     def stop(self, *names: Name, signal: int | None = None) -> list[int]:
-        """Sends a signal, or else closes standard input. Waits, and returns the exit codes."""
+        """Stops the named processes with `signal`, or by closing their standard input if no signal
+        is given. Waits for them, and returns their exit codes."""
         processes = [self.running.pop(name) for name in names]
         for process in processes:
             if signal:
@@ -154,7 +162,8 @@ class Cluster(ExitStack):
         return [process.wait(PATIENCE_SECONDS) for process in processes]
 
     def log(self, *names: Name) -> str:
-        """The standard error output of these processes (default: all) over all their runs."""
+        """The standard error output of the named processes (default: all), including the output
+        from before restarts."""
         files = (self.log_files[name] for name in names or self.log_files)
         return "".join(file.read_text(errors="replace") for file in files if file.exists())
 
@@ -164,7 +173,7 @@ class Cluster(ExitStack):
 
 
 class ClusterTest(unittest.TestCase):
-    """Each test has an empty cluster."""
+    """Base class that gives each test a new, empty `Cluster`."""
 
     cluster: Cluster
 
@@ -181,9 +190,10 @@ class ClusterTest(unittest.TestCase):
 def request(
     servers: Iterable[str], method: str, path: str, body: str = "", **headers: object
 ) -> tuple[int, str]:
-    """Returns status and body. Tries the servers in turn while they are down or send 503 or 504.
+    """Sends an HTTP request, and returns the response's status and body. Tries the next server
+    whenever one is down or responds with 503 or 504.
 
-    An underscore in the name of a header stands for a hyphen.
+    Underscores in header names are sent as hyphens.
     """
     named = {name.replace("_", "-"): str(value) for name, value in headers.items()}
     turns = itertools.cycle(servers)
@@ -209,9 +219,11 @@ RESERVED = 100
 
 
 def _own_blocks() -> Iterator[int]:
-    """Ports that no other test process uses, also while their members are down.
+    """Yields ports that are reserved for this test process. No other test process takes such a
+    port, even while the member that listens on it is down.
 
-    A process reserves a block of 100 ports by binding the first of them for UDP.
+    A process reserves a block of 100 ports by binding a UDP socket to the block's first port. Other
+    test processes then fail to bind that port, and skip the block.
     """
     starts = PORTS[::RESERVED]
     for start in random.sample(starts, len(starts)):
@@ -228,7 +240,8 @@ _blocks = _own_blocks()
 
 
 def free_port() -> int:
-    """Returns the first of four consecutive free loopback ports, new ones at each call."""
+    """Finds four consecutive free loopback ports, and returns the first. Each call returns
+    different ports."""
     with _probing:
         for first in _blocks:
             with suppress(OSError), ExitStack() as probes:
@@ -243,6 +256,6 @@ def free_addresses(ids: Iterable[int]) -> dict[int, str]:
 
 
 def with_free_ports(source: str) -> str:
-    """Replaces the ports 7100 to 7103, which may be in use, in an example's source."""
+    """Replaces the fixed ports 7100 to 7103 in an example's source code with free ports."""
     first = free_port()
     return re.sub(r"\b710([0-3])\b", lambda found: str(first + int(found[1])), source)

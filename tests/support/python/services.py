@@ -1,6 +1,7 @@
-"""Runs the key-value services with the demo's node classes, in a test `Cluster`'s folder."""
+"""Runs the key-value services in the folder of a test `Cluster`, using the node classes of
+examples/core/demo/cluster.py."""
 
-# The demo has no annotations.
+# The imported module examples/core/demo/cluster.py has no type annotations.
 # mypy: allow-untyped-calls
 
 import sys
@@ -19,7 +20,8 @@ STEADY = ("--tick-ms", "200")
 
 
 class Service(demo.Cluster):
-    """Nodes that run the given commands round-robin. They are killed when `cluster` ends."""
+    """A cluster of key-value nodes, started from the given commands round-robin. The nodes are
+    killed when `cluster` is closed."""
 
     def __init__(
         self, cluster: Cluster, commands: list[list[str]], size: int, arguments: Sequence[str] = ()

@@ -1,7 +1,7 @@
 //! Computes the struct layouts of the headers for 64-bit platforms, for authors of bindings.
 //!
-//! The result does not depend on the machine that runs this. A test in `raft-ffi/src/layout.rs`
-//! compares it with the layouts that the compilers use.
+//! The computed layouts do not depend on the machine that generates them. A test in
+//! `raft-ffi/src/layout.rs` compares them with the layouts that the compilers use.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -40,7 +40,7 @@ struct Declared<'a> {
 /// Returns the text of `raftcore_layouts.txt` for the concatenated headers.
 ///
 /// # Errors
-/// Returns a message if a field has a type or an array length that is unknown here.
+/// Returns an error message if a field's type or array length is unknown to this module.
 pub(crate) fn layouts(headers: &str) -> Result<String, String> {
     let sizes = [("char", 1), ("int32_t", 4), ("uint32_t", 4)].into_iter();
     let sizes = sizes.chain(["int64_t", "uint64_t", "size_t", "double"].map(|name| (name, 8)));
@@ -87,7 +87,8 @@ impl Declared<'_> {
         self.types.get(c_type).copied().ok_or_else(|| format!("unknown type {c_type}"))
     }
 
-    /// Lays out a struct by the rules of C. Returns its shape and a line for each field.
+    /// Lays out a struct by the rules of C. Returns its size and alignment, and a line of text for
+    /// each field.
     fn lay_out<'b>(&self, body: impl Iterator<Item = &'b str>) -> Result<(Shape, String), String> {
         let (mut end, mut align, mut fields) = (0_usize, 1, String::new());
         let mut is_arm_only = false;
@@ -110,7 +111,7 @@ impl Declared<'_> {
         Ok((Shape { size: end.next_multiple_of(align), align }, fields))
     }
 
-    /// Parses a field's declaration into its name, type and shape.
+    /// Parses a field's declaration into its name, its type, and its size and alignment.
     fn field<'b>(&self, text: &'b str) -> Result<(&'b str, String, Shape), String> {
         let (text, length) = text.split_once('[').map_or((text, None), |(a, b)| (a, Some(b)));
         let (c_type, name) = text.split_at(text.rfind([' ', '*']).map_or(0, |at| at + 1));

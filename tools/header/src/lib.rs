@@ -1,8 +1,9 @@
 //! Generates the headers in `include` from the sources of raft-ffi.
 //!
-//! cbindgen sorts constants, types and functions into three sections. The headers must read as a
-//! manual, so each item goes through cbindgen by itself. A source file becomes a chapter, and its
-//! `//!` comment the chapter's introduction. Its items keep their order and their blank lines.
+//! cbindgen would sort constants, types and functions into three sections. The headers should read
+//! like a manual, so each item is passed to cbindgen separately. Each source file becomes a
+//! chapter, with its `//!` comment as the introduction. The items keep their order and the blank
+//! lines between them.
 
 mod layouts;
 
@@ -14,13 +15,15 @@ use std::path::Path;
 pub struct Header {
     /// The header's file name in `include`.
     pub file: &'static str,
-    /// The source files of raft-ffi for each chapter, ordered so that a type precedes its first
-    /// use. The last file of a chapter supplies its introduction; the others contain types that
-    /// internal code also needs.
+    /// The chapters of the header. Each chapter is generated from a list of raft-ffi source files.
+    /// The order of the files ensures that each type is declared before its first use. The last
+    /// file of a chapter supplies the introduction. Earlier files define types that the C API
+    /// shares with raft-ffi's internal code.
     pub chapters: &'static [&'static [&'static str]],
-    /// The file with the text before the generated chapters.
+    /// The file whose text opens the header, before the generated chapters.
     overview: &'static str,
-    /// The file with the macros and inline functions after the generated chapters.
+    /// The file that contains the header's macros and inline functions. Its text goes after the
+    /// generated chapters.
     inline: &'static str,
 }
 
@@ -94,7 +97,7 @@ const CHAPTERS: [&[&str]; 26] = [
 /// Generates a header from the sources below `root`, the workspace's folder.
 ///
 /// # Errors
-/// Returns a message if a file cannot be read or cbindgen cannot parse an item.
+/// Returns an error message if a file cannot be read or cbindgen cannot parse an item.
 pub fn generate(root: &Path, which: Header) -> Result<String, String> {
     let crate_dir = root.join("raft-ffi");
     let scratch = std::env::temp_dir().join(format!(
@@ -132,7 +135,7 @@ pub const EXPORTS: &str = "raft-ffi/exports.txt";
 /// The text of [`EXPORTS`]: the functions of both headers, sorted, one on each line.
 ///
 /// # Errors
-/// Returns a message if a file cannot be read.
+/// Returns an error message if a file cannot be read.
 pub fn exports(root: &Path) -> Result<String, String> {
     let mut lines = Vec::new();
     for file in [CORE, HOST].iter().flat_map(|header| header.chapters.concat()) {
@@ -150,13 +153,13 @@ pub const LAYOUTS: &str = "include/raftcore_layouts.txt";
 /// The text of [`LAYOUTS`], computed from the headers in `include`.
 ///
 /// # Errors
-/// Returns a message if a header cannot be read, or a field has an unknown type.
+/// Returns an error message if a header cannot be read, or a field has an unknown type.
 pub fn layouts(root: &Path) -> Result<String, String> {
     let [core, host] = [CORE, HOST].map(|header| read(&root.join("include").join(header.file)));
     layouts::layouts(&(core? + &host?))
 }
 
-/// The names of the header's chapters in their order, as a paragraph of its overview.
+/// Returns the header's table of contents: a paragraph that lists the chapter names in order.
 fn contents(header: &str) -> String {
     let after_rule = header.lines().zip(header.lines().skip(1));
     let titles = after_rule.filter(|(line, _)| line.starts_with("/* ---"));
@@ -196,7 +199,7 @@ fn banner(source: &str) -> String {
     out
 }
 
-/// A declaration for C in a source file, its comment and attributes included.
+/// A Rust item that is exported to C, with its comment and attributes.
 struct Item {
     text: String,
     name: String,
@@ -229,7 +232,7 @@ fn items(source: &str) -> Vec<Item> {
     items
 }
 
-/// The name that a line declares for C, if it does.
+/// Returns the name of the exported item that a source line declares, or `None` for any other line.
 fn exported_name(line: &str) -> Option<&str> {
     let rest = line.strip_prefix("pub ")?.trim_start_matches("unsafe ");
     let name = ["struct ", "type ", "const ", "extern \"C\" fn "]
@@ -266,7 +269,7 @@ fn declaration(path: &Path, item: &Item) -> Result<String, String> {
     if text.contains(&item.name) {
         Ok(parenthesized(&text))
     } else {
-        Err("cbindgen left it out".to_owned())
+        Err("cbindgen generated no declaration for the item".to_owned())
     }
 }
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 #[test]
-fn the_headers_are_current() {
+fn committed_headers_match_the_sources() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     for header in [raftcore_header::CORE, raftcore_header::HOST] {
         let fresh = raftcore_header::generate(&root, header).unwrap();
@@ -12,13 +12,16 @@ fn the_headers_are_current() {
         let differing = fresh.lines().zip(committed.lines()).position(|(new, old)| new != old);
         if fresh != committed {
             let line = differing.map_or(0, |at| at + 1);
-            panic!("{} is stale (first at line {line}): run `make header`", header.file);
+            panic!(
+                "{} is out of date (first difference at line {line}): run `make header`",
+                header.file
+            );
         }
     }
 }
 
 #[test]
-fn the_struct_layouts_are_current() {
+fn committed_struct_layouts_match_the_headers() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let committed = fs::read_to_string(root.join(raftcore_header::LAYOUTS)).unwrap();
     let is_current = raftcore_header::layouts(&root).unwrap() == committed;

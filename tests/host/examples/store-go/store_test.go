@@ -1,5 +1,5 @@
-// Package store tests examples/host/store-go as three processes under kills.
-// bindings/go/run runs it.
+// Package store tests examples/host/store-go by running it as three processes and killing them. The
+// script bindings/go/run runs this test.
 package store
 
 import (
@@ -127,7 +127,9 @@ func TestAcknowledgedWritesSurviveKills(t *testing.T) {
 	}
 	waitForWrites()
 	members[0].Kill()
-	waitForWrites() // The joiners continue without the founder.
+	// The member that created the group is down. The two members that joined later must keep
+	// accepting writes.
+	waitForWrites()
 	members[1].Kill()
 	members[2].Kill()
 	for _, m := range members {

@@ -33,7 +33,7 @@ static raftcore_error error = RAFTCORE_ERROR_INIT;
 
 static void unknown(const char *name)
 {
-    fprintf(stderr, "no call or option %s\n", name);
+    fprintf(stderr, "unknown call or option %s\n", name);
     exit(1);
 }
 
@@ -258,8 +258,8 @@ static raftcore_status open_many(struct slot *slot, char **words)
 
 /* ---- Work that only the leader does */
 
-/* The thread that a script's `lead` step starts to watch for leadership. It owns the group handle
- * that it is given. */
+/* The body of the thread that watches for leadership. A test script's `lead` step starts this
+ * thread, which takes ownership of the `group` handle. */
 static void *watch(void *group)
 {
     raftcore_group_state *state;
@@ -292,7 +292,7 @@ static raftcore_status lead(const raftcore_group *group)
 static sem_t has_answer;
 static raftcore_status last_status;
 static char last_message[sizeof error.message];
-/* The results of the last API call, whether it blocked or used a callback. */
+/* The results of the last API call. Blocking calls and callbacks both store them here. */
 static uint64_t number;
 static raftcore_buffer buffer = RAFTCORE_BUFFER_INIT;
 
@@ -338,8 +338,8 @@ static raftcore_status await(raftcore_status started)
     return last_status;
 }
 
-/* These macros make a blocking or a callback API call, as the driver was told at its start. CALL is
- * for functions without a result, and GET for those with one. */
+/* These macros call the API in its blocking or its callback form, as selected by the driver's
+ * command line. CALL is for functions without a result, and GET for functions with one. */
 #define CALL(function, ...) \
     (waits ? function(__VA_ARGS__, &error) \
            : await(function##_async(__VA_ARGS__, on_answer, slot, &error)))
@@ -347,7 +347,7 @@ static raftcore_status await(raftcore_status started)
     (waits ? function(__VA_ARGS__, result, &error) \
            : await(function##_async(__VA_ARGS__, callback, slot, &error)))
 
-/* Makes an API call whose result is a number, and puts that number into the response. */
+/* Makes an API call that returns a number, and writes that number to the driver's response. */
 #define COUNT(function, ...) show_number(GET(function, &number, on_number, __VA_ARGS__))
 
 static raftcore_status show_number(raftcore_status status)

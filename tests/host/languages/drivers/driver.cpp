@@ -126,8 +126,8 @@ static void recover_survivor(const words &given)
 
 static bool waits;
 
-/// Calls the blocking or the future form of an API function, as the driver was told at its start,
-/// and returns the result.
+/// Calls an API function and returns its result. The driver's command line selects the blocking
+/// form or the form that returns a future.
 #define CALL(function, ...) \
     (waits ? function(__VA_ARGS__) : function##_async(__VA_ARGS__).get()).value()
 

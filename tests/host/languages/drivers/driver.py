@@ -127,7 +127,8 @@ class Slot:
     groups: dict[int, Any]
     leading: object
     session: Any
-    # Counts the session's commands: the Python API shows a command's number only after an error.
+    # The number of commands sent in the client session. The driver counts them itself, because the
+    # Python API exposes a command's sequence number only after an error.
     commands = 0
 
     async def open(self, path: str, options: dict[str, Any]) -> None:

@@ -14,7 +14,8 @@ use raftcore_host::{
     inspect_survivor, recover_lost_quorum, recover_survivor, restore_backup,
 };
 
-/// The state machine: one value. Read closures get a clone of this struct.
+/// The state machine, which stores one string. Each read closure gets a clone of this struct, and
+/// the clones share the string.
 #[derive(Clone, Default)]
 struct Register {
     value: Arc<Mutex<String>>,
@@ -186,7 +187,7 @@ fn show_recovered(recovered: &[Recovered]) -> String {
     lines.collect::<Vec<_>>().join(" ")
 }
 
-/// Makes an API call that acts on a folder and needs no running host.
+/// Makes an API call that acts on a data folder and needs no running host.
 fn run_on_folder(call: &str, words: &[&str]) -> Answer<String> {
     let paths: Vec<&Path> = words.iter().map(Path::new).collect();
     match call {

@@ -73,13 +73,14 @@ static void show_recovered(const raftcore_recovered *it, const char *folder)
     show(" folder=%s", folder);
 }
 
-/* Logs to standard error that the leader-only task of the `lead` step has started or stopped. */
+/* Logs to standard error that the leader-only task has started or stopped. This is the task that
+ * the `lead` command of a test script registers. */
 static void tell_task(uint64_t host, const char *verb, uint64_t term)
 {
     fprintf(stderr, "host %lld %s its task in term %lld\n", (long long)host, verb, (long long)term);
 }
 
-/* Writes the response to standard output, and begins the next one. */
+/* Writes the current response to standard output, and clears `shown` for the next response. */
 static void reply(raftcore_status status, int32_t detail, const char *message)
 {
     const char *kind = status == RAFTCORE_OK                    ? "ok"

@@ -1,6 +1,8 @@
-//! A second Rust library, which uses enough of the standard library to link its symbols.
+//! An unrelated Rust library for testing that it can be linked next to raftcore. It uses enough of
+//! the standard library to pull in the standard library's symbols.
 
-/// Returns the number of digits. It also catches a panic, to link the unwinder.
+/// Returns the number of digits of `number`. The function also catches a panic, so that the
+/// unwinder is linked in.
 #[unsafe(no_mangle)]
 pub extern "C" fn other_length_of(number: u32) -> u32 {
     let caught = std::panic::catch_unwind(|| std::panic::resume_unwind(Box::new(number)));

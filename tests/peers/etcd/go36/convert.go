@@ -8,8 +8,8 @@ import (
 
 const version = "3.6"
 
-// Up to 3.6, raftpb uses gogo/protobuf: structs with plain fields, which are all encoded, zeros
-// too.
+// Up to etcd's raft 3.6, raftpb uses gogo/protobuf. Its structs have non-pointer fields, and every
+// field is encoded even if it is zero.
 type (
 	message  = pb.Message
 	entry    = pb.Entry

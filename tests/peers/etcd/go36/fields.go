@@ -74,7 +74,8 @@ func describeHardState(s *pb.HardState) string { return fmt.Sprint(s.Term, s.Vot
 
 func describeMessage(m *pb.Message) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s %d->%d term %d at %d/%d commit %d vote %d reject %v hint %d context %q",
+	fmt.Fprintf(&b, "%s %d->%d term %d log term %d index %d commit %d vote %d "+
+		"reject %v hint %d context %q",
 		m.Type, m.From, m.To, m.Term, m.LogTerm, m.Index, m.Commit, m.Vote, m.Reject,
 		m.RejectHint, m.Context)
 	for i := range m.Entries {

@@ -63,7 +63,7 @@ func decode(form interop.Form, encoded []byte) (decoded codec, err error) {
 	return decoded, unmarshal(encoded, decoded)
 }
 
-// codec is the interface of all types of raftpb.
+// codec is the interface that every protobuf message in raftpb implements.
 type codec = proto.Message
 
 func unmarshal(encoded []byte, into codec) error { return proto.Unmarshal(encoded, into) }
@@ -74,7 +74,8 @@ func describeHardState(s *pb.HardState) string {
 
 func describeMessage(m *pb.Message) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s %d->%d term %d at %d/%d commit %d vote %d reject %v hint %d context %q",
+	fmt.Fprintf(&b, "%s %d->%d term %d log term %d index %d commit %d vote %d "+
+		"reject %v hint %d context %q",
 		m.GetType(), m.GetFrom(), m.GetTo(), m.GetTerm(), m.GetLogTerm(), m.GetIndex(),
 		m.GetCommit(), m.GetVote(), m.GetReject(), m.GetRejectHint(), m.GetContext())
 	for _, e := range m.GetEntries() {

@@ -2,7 +2,7 @@ package upstream
 
 import "fmt"
 
-// logger prints nothing, but panics where the default logger of etcd's raft would.
+// logger prints nothing, but panics when etcd's raft reports an error through Fatal or Panic.
 type logger struct{}
 
 func (logger) Debug(...any)            {}

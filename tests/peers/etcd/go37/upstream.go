@@ -1,7 +1,7 @@
 // Package upstream runs the interoperability cases with go.etcd.io/raft/v3.
 //
-// The tests of both versions of etcd's raft use this file; in go36 it is a symlink. The types of
-// raftpb differ between the versions: see convert.go.
+// The tests for both versions of etcd's raft share this file: go36/upstream.go is a symlink to the
+// one in go37. The raftpb types differ between the versions: see convert.go.
 package upstream
 
 import (
@@ -12,7 +12,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Upstream makes members of go.etcd.io/raft/v3.
+// Upstream creates members that run on go.etcd.io/raft/v3.
 type Upstream struct{}
 
 // Name implements [interop.Kind].
@@ -63,15 +63,17 @@ type member struct {
 	node    *raft.RawNode
 	storage *storage
 	conf    interop.ConfState
-	// The Ready that was handed out and is not advanced yet.
+	// The Ready that was returned to the test and has not been advanced yet.
 	outstanding raft.Ready
 	readies     uint64
-	// Pending work of the append and apply threads, keyed by the sequence number of its Ready.
+	// Pending work of the append and apply threads, keyed by the sequence number of the Ready that
+	// it came from.
 	appends, applies map[uint64]message
 	memberErrors     []*interop.MemberError
 }
 
-// fill loads the member's storage from a disk, which either implementation may have written.
+// fill loads the member's storage from a simulated disk, which raftcore or etcd's raft may have
+// written.
 func (m *member) fill(d *interop.Disk) {
 	if d.Snapshot != nil {
 		m.storage.restore(d.Snapshot.Encoded)
@@ -84,8 +86,8 @@ func (m *member) fill(d *interop.Disk) {
 	m.storage.fill(d.HardState, d.Entries)
 }
 
-// try records an error of the node. etcd's raft reports some errors with a panic, which ends the
-// test.
+// try records the error, if any, that the node returned from the call named `call`. Errors that
+// etcd's raft reports by panicking are not recorded: a panic ends the test.
 func (m *member) try(call string, err error) error {
 	reason := interop.Broken
 	switch {
@@ -142,8 +144,9 @@ func (m *member) ReportSnapshot(id uint64, arrived bool) {
 
 func (m *member) HasReady() bool { return m.node.HasReady() }
 
-// Ready marks all packets to be sent after the disk write, as etcd's raft requires. With
-// asynchronous storage writes, only the packets inside the MsgStorageAppend must wait.
+// Ready returns the node's next Ready. It marks the packets that must not be sent until the disk
+// write is done. Normally etcd's raft requires this of all packets. With asynchronous storage
+// writes, it applies only to the packets inside the MsgStorageAppend.
 func (m *member) Ready() *interop.Ready {
 	rd := m.node.Ready()
 	m.outstanding = rd
@@ -196,7 +199,8 @@ func (m *member) ApplyDone(r *interop.Ready) {
 	m.respond(work.Responses)
 }
 
-// respond steps a storage thread's responses to this node. Responses to other nodes become packets.
+// respond delivers a storage thread's responses to this node, by calling Step. It skips responses
+// for other nodes, because those travel separately, as packets.
 func (m *member) respond(responses []message) {
 	for _, response := range responses {
 		if target(response) == m.id {
@@ -258,7 +262,8 @@ func (m *member) Errors() []*interop.MemberError {
 
 func (m *member) Close() {}
 
-// must panics on errors that only a bug in the tests can cause.
+// must is a helper that panics if err is not nil. Use it where only a bug in the tests can cause an
+// error.
 func must(err error) {
 	if err != nil {
 		panic(err)

@@ -23,13 +23,15 @@ type Case struct {
 	Run    func(*Cluster)
 }
 
-// The lineups say which library each member runs: 'o' is raftcore, 'u' etcd's raft. Each library is
-// the first member, which leads first, in one lineup, and the last in another.
+// A lineup is a string with one letter per member, which selects the member's library: 'o' is
+// raftcore, 'u' is etcd's raft. The first member becomes the initial leader. In each list below,
+// every library appears at least once as the first member and at least once as the last.
 var (
 	three = []Lineup{"ouu", "uoo"}
 	both  = []Lineup{"ouu", "uoo", "oou", "uuo"}
 	five  = []Lineup{"oouuu", "uuooo"}
-	// Lineups that include the previous version of etcd's raft ('v'), if a program for it is given.
+	// These lineups have a member ('v') that runs the previous version of etcd's raft. They are
+	// used only if a child program for that version is given.
 	mixed = []Lineup{"ouv", "vou", "uvo", "vovuo"}
 	all   = slices.Concat(both, five, mixed)
 )
@@ -48,7 +50,8 @@ func Cases() (cases []Case) {
 // Run runs all interoperability tests with the given version of etcd's raft.
 func Run(t *testing.T, up Upstream) {
 	if os.Getenv(hostVariable) == "" {
-		t.Fatalf("%s does not name the host program: use tests/peers/etcd/run", hostVariable)
+		t.Fatalf("the environment variable %s is not set: run the tests with tests/peers/etcd/run",
+			hostVariable)
 	}
 	defer closeHosts()
 	runAll(t, up, nil, Cases())
@@ -86,10 +89,10 @@ func runAll(t *testing.T, up Upstream, ours Kind, cases []Case) {
 			}
 		})
 	}
-	t.Logf("%d cases, runs %d times with %s", len(cases), runs, up.Name())
+	t.Logf("ran %d cases, %d runs in total, with %s", len(cases), runs, up.Name())
 }
 
-// seedFactor returns the factor for the number of seeds, from INTEROP_SEEDS.
+// seedFactor returns INTEROP_SEEDS, the factor by which each case's number of seeds is multiplied.
 func seedFactor(t *testing.T) uint64 {
 	text := os.Getenv("INTEROP_SEEDS")
 	if text == "" {
@@ -124,9 +127,10 @@ func runCase(
 			t.Errorf("panic: %v\n%s", reason, debug.Stack())
 		}
 		if t.Failed() {
-			t.Logf("the last that happened:\n%s", c.trace.String())
+			t.Logf("the last events before the failure:\n%s", c.trace.String())
 			t.Logf("you can reproduce this failure with: tests/peers/etcd/run '^%s$'", t.Name())
-			// A child process that runs nodes may have crashed, so stop them all.
+			// The failure may have crashed one of the child processes that run the nodes, so stop
+			// all of those processes.
 			closeHosts()
 		}
 	}()
@@ -140,8 +144,8 @@ func runCase(
 // The running child processes, keyed by the environment variable that names their program.
 var running = map[string]*Host{}
 
-// host returns a child process for running nodes, reset to have none. It starts the process if
-// necessary.
+// host returns a child process that runs Raft nodes. The given environment variable names the
+// program to run. host starts the process if necessary, and removes any nodes left in it.
 func host(t *testing.T, variable string, seed uint64) *Host {
 	h := running[variable]
 	if h == nil {

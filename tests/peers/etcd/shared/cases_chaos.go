@@ -33,8 +33,9 @@ func chaotic(c *Cluster) {
 			c.Restart(n.ID)
 		}
 	}
-	// A group in a joint membership must leave it. This may need members that have only just been
-	// added: they ignore a snapshot that does not contain them, so a newer one is necessary.
+	// Wait until the group has left any joint membership. Committing that change may need the newly
+	// added members. A new member ignores a snapshot that does not list it, so each attempt takes
+	// new snapshots on all nodes.
 	c.retry("all nodes agree and the membership is not joint", 80, 15, func() func() bool {
 		for _, n := range c.Nodes() {
 			n.compact(1)
@@ -102,7 +103,8 @@ func (c *Cluster) restartSome() {
 	}
 }
 
-// anyChange proposes a change that keeps a majority of the founding members.
+// anyChange proposes a random membership change. The change never removes or demotes a majority of
+// the initial members.
 func (c *Cluster) anyChange(n *Node) {
 	if leader := c.Leader(); leader != nil && c.rng.IntN(3) > 0 {
 		n = leader
@@ -132,9 +134,10 @@ func (c *Cluster) anyChange(n *Node) {
 	_ = n.member.ProposeConfChange(change)
 }
 
-// Checks that a seed gives the same run twice, so that it can reproduce a failure.
+// Checks that running the same seed twice gives the same trace, so that a seed can reproduce a
+// failure.
 func toldTwice(c *Cluster) {
-	var ours Kind // in this process, or nil
+	var ours Kind // creates raftcore nodes in this process; nil if they run in a child process
 	if c.host == nil {
 		ours = c.kinds['o']
 	}

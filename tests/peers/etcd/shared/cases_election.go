@@ -35,8 +35,8 @@ func electionWon(c *Cluster) {
 	for _, n := range c.Nodes() {
 		if old := c.Leader(); old != nil {
 			c.Crash(old.ID)
-			// The followers' lease on the old leader must expire first. Another node may campaign
-			// earlier.
+			// Wait until the followers' lease on the old leader has expired. A node other than n
+			// may campaign in the meantime.
 			c.Within(30, c.nobodyFollows)
 			c.Restart(old.ID)
 		}
@@ -48,14 +48,14 @@ func electionWon(c *Cluster) {
 			}
 		}
 		if votes <= len(c.lineup)/2 {
-			c.Fatalf("node %d leads by %d votes", n.ID, votes)
+			c.Fatalf("node %d became leader with only %d votes", n.ID, votes)
 		}
 		c.Replicate(n.ID, 1)
 	}
 	c.Checker.Settle()
 }
 
-// nobodyFollows reports whether no node knows a leader.
+// nobodyFollows reports whether every running node is without a known leader.
 func (c *Cluster) nobodyFollows() bool {
 	for _, n := range c.Nodes() {
 		if n.state.Leader != 0 {
@@ -90,7 +90,8 @@ func staleLogIsDenied(c *Cluster) {
 	if !c.defaults.CheckQuorum {
 		stale.member.Campaign()
 	} else {
-		// Voters consider the candidate's request only when they have no active leader.
+		// With CheckQuorum, voters ignore vote requests while they have an active leader. So crash
+		// the leader before the stale node campaigns.
 		c.Crash(1)
 		c.Ticks(2 * ElectionTicks)
 		stale.member.Campaign()
@@ -104,8 +105,8 @@ func staleLogIsDenied(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A member that was cut off returns: with pre-vote it does not disturb the group, and without it
-// the group still elects a leader.
+// A partitioned member reconnects. With pre-vote, it does not disturb the group. Without pre-vote,
+// the group still ends up with a leader.
 func absentMemberReturns(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -116,7 +117,8 @@ func absentMemberReturns(c *Cluster) {
 	c.Ticks(6 * ElectionTicks)
 	raised := absent.member.State().Term
 	if c.defaults.PreVote == (raised > term) {
-		c.Fatalf("alone, node %d went from term %d to %d", absent.ID, term, raised)
+		c.Fatalf("partitioned node %d went from term %d to %d; the term must rise if and only if "+
+			"pre-vote is off", absent.ID, term, raised)
 	}
 	c.Net.Heal(c.now)
 	if c.defaults.PreVote {
@@ -125,11 +127,13 @@ func absentMemberReturns(c *Cluster) {
 	}
 	c.Ticks(4 * ElectionTicks)
 	if c.defaults.PreVote && c.Node(1).member.State().Term != term {
-		c.Fatalf("the leader's term %d was disturbed: now %d", term, c.Node(1).member.State().Term)
+		c.Fatalf("the reconnected member changed the leader's term from %d to %d despite pre-vote",
+			term, c.Node(1).member.State().Term)
 	}
 	c.Checker.Settle()
 	if got := c.Leader().state.Term; got < raised {
-		c.Fatalf("the group is at term %d, node %d was at %d", got, absent.ID, raised)
+		c.Fatalf("the group's term %d is below the term of the reconnected node %d, which was %d",
+			got, absent.ID, raised)
 	}
 }
 
@@ -148,8 +152,8 @@ func leaderWithoutQuorum(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// While there is a leader, the members ignore a candidate. The leader's next message makes the
-// candidate a follower again.
+// While there is a leader, the members ignore a candidate: they do not answer its vote requests,
+// and do not adopt its term.
 func leaseDeniesVotes(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -164,16 +168,17 @@ func leaseDeniesVotes(c *Cluster) {
 	c.Node(3).member.Campaign()
 	c.Ticks(2)
 	if answers > 0 {
-		c.Fatalf("%d votes were answered within the lease", answers)
+		c.Fatalf("%d vote requests were answered during the leader's lease", answers)
 	}
 	if c.Node(2).member.State().Term == c.Node(3).member.State().Term {
-		c.Fatalf("a candidate raised the term within the lease")
+		c.Fatalf("a candidate raised a follower's term during the leader's lease")
 	}
 	c.Checker.Settle()
 }
 
-// One member has pre-vote still off, a higher term and a shorter log. The member that can win must
-// learn that term from the first member's answer, or the group would wait forever.
+// One member ran without pre-vote, so it has a higher term, but a shorter log. The member with the
+// longer log must learn that term from the response to its pre-vote request. Otherwise no leader
+// would ever be elected.
 func preVoteSwitchedOn(c *Cluster) {
 	c.Found(c.lineup)
 	for i, high := range []uint64{3, 2} {
@@ -185,7 +190,7 @@ func preVoteSwitchedOn(c *Cluster) {
 		c.Net.Partition([]uint64{high})
 		c.Replicate(1, 2)
 		c.Ticks(8 * ElectionTicks)
-		c.Until("the other is up to date", 10, func() bool {
+		c.Until("the connected follower is up to date", 10, func() bool {
 			return c.Node(long).Applied() == c.Node(1).Applied()
 		})
 		c.Crash(1)
@@ -211,13 +216,13 @@ func forgottenLeader(c *Cluster) {
 		n.member.ForgetLeader()
 	}
 	c.Node(3).member.Campaign()
-	c.Until("node 3 leads at once", 4, func() bool {
+	c.Until("node 3 becomes leader without waiting for an election timeout", 4, func() bool {
 		return c.Leader() != nil && c.Leader().ID == 3
 	})
 	c.Checker.Settle()
 }
 
-// A group whose initial membership is in the storage, and not in log entries.
+// Tests a group whose initial membership is in the storage, and not in log entries.
 func groupGiven(c *Cluster) {
 	c.FoundGiven(c.lineup)
 	c.Until("somebody leads", 400, func() bool { return c.Leader() != nil })

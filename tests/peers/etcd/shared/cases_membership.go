@@ -29,7 +29,7 @@ func single(operation int, id uint64) ConfChange {
 	return ConfChange{V1: true, Changes: []Change{{operation, id}}, Context: []byte("v1")}
 }
 
-// founders returns the ids of the founding members.
+// founders returns the ids of the group's initial members.
 func (c *Cluster) founders() (ids []uint64) {
 	for i := range c.lineup {
 		ids = append(ids, uint64(i+1))
@@ -50,7 +50,8 @@ func with(ids []uint64, more ...uint64) []uint64 {
 	return append(append([]uint64(nil), ids...), more...)
 }
 
-// A learner of each implementation joins, catches up, is promoted, leads, and leaves again.
+// A learner joins, catches up, is promoted, becomes leader, and is removed again. This is done
+// twice: with a learner that runs etcd's raft, and with one that runs raftcore.
 func learnerIsPromoted(c *Cluster) {
 	c.Found(c.lineup)
 	voters := c.founders()
@@ -71,7 +72,8 @@ func learnerIsPromoted(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// One member replaces another in one joint change, which the group leaves automatically.
+// One member replaces another in a single joint change, and the group leaves the joint membership
+// automatically.
 func jointAuto(c *Cluster) {
 	c.Found(c.lineup)
 	voters := c.founders()
@@ -92,14 +94,15 @@ func jointAuto(c *Cluster) {
 		c.Replicate(next, 1)
 		next++
 	}
-	// A change of a single member, through a joint membership.
+	// Demote one voter to a learner, using a joint membership.
 	c.MakeLeader(1)
 	demote := ConfChange{Transition: JointImplicit, Changes: []Change{{AddLearner, 2}}}
 	c.Change(1, demote, ConfState{Voters: without(voters, 2), Learners: []uint64{2}})
 	c.Checker.Settle()
 }
 
-// The application decides when a joint membership is left. Until then, both majorities are needed.
+// The application decides when the group leaves a joint membership. Until then, decisions need a
+// majority of both voter sets.
 func jointExplicit(c *Cluster) {
 	c.Found(c.lineup)
 	voters := c.founders()
@@ -155,7 +158,8 @@ func changesThroughFollowers(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// The leader is removed, in one step or through a joint membership. The others continue.
+// The leader is removed, in one step or through a joint membership. The remaining members continue
+// to work.
 func leaderIsRemoved(c *Cluster) {
 	c.Found(c.lineup)
 	voters := c.founders()
@@ -178,8 +182,8 @@ func leaderIsRemoved(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// removeLeader lets the leader propose its own removal, and stops that node once the others know of
-// the removal.
+// removeLeader makes the leader propose its own removal, and stops that node once the other members
+// know of the removal.
 func (c *Cluster) removeLeader(change ConfChange, id uint64, want ConfState) {
 	c.Helper()
 	c.retry("the leader is removed", 30, 15, func() func() bool {
@@ -215,14 +219,14 @@ func leaderIsDemoted(c *Cluster) {
 	})
 	c.Replicate(c.Leader().ID, 2)
 	c.Checker.Settle()
-	// Add the removed node again for the next step.
+	// Make node 1 a voter again, so that it can lead again.
 	c.Change(c.Leader().ID, single(AddVoter, 1), ConfState{Voters: []uint64{1, 2, 3}})
 	c.MakeLeader(1)
 	c.Checker.Settle()
 }
 
-// The leader crashes in a joint membership that it is about to leave. The next leader, of the other
-// implementation, leaves it.
+// The leader crashes just before it would leave a joint membership. The next leader, which runs the
+// other library, leaves the joint membership.
 func autoLeaveByNextLeader(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -249,8 +253,8 @@ func autoLeaveByNextLeader(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A membership change that is not allowed now becomes an empty entry, with leaders of both
-// libraries.
+// Leaders of both libraries replace a membership change that is currently not allowed with an empty
+// entry.
 func refusedChanges(c *Cluster) {
 	c.Found(c.lineup)
 	for _, leader := range []uint64{1, 3} {
@@ -270,11 +274,12 @@ func refusedChanges(c *Cluster) {
 			Voters: []uint64{1, 3}, VotersOutgoing: []uint64{1, 2, 3}, LearnersNext: []uint64{2},
 		}
 		c.Until("the first change is applied", 20, func() bool { return c.hasMembership(joint) })
-		// Invalid too: in a joint membership, any change other than leaving it.
+		// In a joint membership, any change other than leaving the joint membership is invalid.
 		_ = m.ProposeConfChange(single(Remove, 2))
 		c.Ticks(5)
 		if !c.hasMembership(joint) {
-			c.Fatalf("a change of a joint membership was taken\n%s", c.describe())
+			c.Fatalf("a membership change was accepted while the membership was joint\n%s",
+				c.describe())
 		}
 		c.Change(leader, ConfChange{}, ConfState{Voters: []uint64{1, 3}, Learners: []uint64{2}})
 		c.Change(leader, single(AddVoter, 2), voters)
@@ -282,7 +287,8 @@ func refusedChanges(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// Every node restarts in a joint membership, from its log alone or with the application's state.
+// Every node restarts while the configuration is joint. Some nodes restart from their log alone,
+// and others also from the application state that they have stored.
 func restartWhileJoint(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)

@@ -27,7 +27,7 @@ func readsAtEverybody(c *Cluster) {
 			before := c.Checker.answered[n.ID]
 			for range 5 {
 				if err := c.Read(n.ID); err != nil {
-					c.Fatalf("a read at node %d: %v", n.ID, err)
+					c.Fatalf("a read at node %d failed: %v", n.ID, err)
 				}
 			}
 			c.ProposeMany(leader, 2)
@@ -93,15 +93,15 @@ func readBeforeCommit(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A leader that was replaced and does not know it cannot confirm a read.
+// A deposed leader that still believes it is the leader cannot confirm a read.
 func readAtDeposedLeader(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
 	c.Replicate(1, 1)
 	c.Net.Partition([]uint64{1})
 	c.Node(1).member.ReportUnreachable(2)
-	// Make the others vote without waiting for the old leader's lease. The old leader steps down
-	// only at its own quorum check.
+	// Nodes 2 and 3 forget leader 1, so that they can elect a new leader without waiting for its
+	// lease to expire. Node 1 still acts as a leader until its next quorum check.
 	c.Node(2).member.ForgetLeader()
 	c.Node(3).member.ForgetLeader()
 	c.Node(3).member.Campaign()
@@ -136,13 +136,14 @@ func readWhileJoint(c *Cluster) {
 	for _, n := range c.Nodes() {
 		c.ReadUntilAnswered(n.ID)
 	}
-	// A majority of only one of the two voter sets is not enough.
+	// Cut off nodes 2 and 3. Node 1 then reaches a majority of the incoming voters, but not of the
+	// outgoing voters, so it must not answer a read.
 	before := c.Checker.answered[1]
 	c.Net.Partition([]uint64{2, 3})
 	_ = c.Read(1)
 	c.Ticks(5)
 	if c.Checker.answered[1] != before {
-		c.Fatalf("a read was answered by one majority of a joint membership")
+		c.Fatalf("a read was answered with a majority of only one voter set of a joint membership")
 	}
 	c.Net.Heal(c.now)
 	c.Until("the read is answered", 20, func() bool { return c.Checker.answered[1] > before })

@@ -35,11 +35,11 @@ func replicationClean(c *Cluster) {
 	c.exactlyOnce(taken, 50)
 }
 
-// exactlyOnce checks that this many proposals were accepted, and each applied once.
+// exactlyOnce checks that count proposals were accepted, and that each was applied once.
 func (c *Cluster) exactlyOnce(taken []string, count int) {
 	c.Helper()
 	if len(taken) != count {
-		c.Fatalf("%d of %d proposals were taken", len(taken), count)
+		c.Fatalf("%d of %d proposals were accepted", len(taken), count)
 	}
 	for _, payload := range taken {
 		if _, ok := c.Checker.applied[payload]; !ok {
@@ -47,7 +47,7 @@ func (c *Cluster) exactlyOnce(taken []string, count int) {
 		}
 	}
 	if got := c.Leader().machine.Count; got != uint64(count) {
-		c.Fatalf("%d payloads were applied, %d proposed", got, count)
+		c.Fatalf("%d payloads were applied, but %d were proposed", got, count)
 	}
 }
 
@@ -67,8 +67,9 @@ func replicationUnderFaults(c *Cluster) {
 	}
 }
 
-// Uncommitted entries of several terms, on both sides of changing partitions. The last leader finds
-// where the logs agree, and overwrites the rest.
+// Changing partitions leave uncommitted entries of several terms on both sides. The final leader
+// finds the last index at which each follower's log matches its own, and overwrites the later
+// entries.
 func conflictingTails(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -79,7 +80,7 @@ func conflictingTails(c *Cluster) {
 			c.Within(100, func() bool { return c.Leader() != nil })
 			continue
 		}
-		// The leader is in a minority: its entries stay uncommitted.
+		// Partition the leader into a minority, so that its new entries stay uncommitted.
 		side := []uint64{leader.ID}
 		if len(c.Nodes()) > 3 {
 			side = append(side, c.other(leader.ID))
@@ -98,7 +99,7 @@ func conflictingTails(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// other returns a random node other than this one.
+// other returns a random node whose id differs from id.
 func (c *Cluster) other(id uint64) uint64 {
 	nodes := c.Nodes()
 	for {
@@ -108,8 +109,8 @@ func (c *Cluster) other(id uint64) uint64 {
 	}
 }
 
-// A leader without uncommitted proposals accepts one of any size. Otherwise the limit on
-// uncommitted entries counts their payload bytes.
+// Tests the limit on uncommitted entries, which counts their payload bytes. A leader with no
+// uncommitted proposals accepts a proposal of any size.
 func uncommittedLimit(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -124,12 +125,13 @@ func uncommittedLimit(c *Cluster) {
 			continue
 		}
 		if !isDropped(err) {
-			c.Fatalf("a proposal above the limit: %v", err)
+			c.Fatalf("a proposal above the uncommitted size limit should be dropped, got: %v", err)
 		}
 	}
-	// The payload p9 has two bytes, and the later payloads three.
+	// Seven payloads fit under the limit. The first one is the string "p9" (two bytes), and the
+	// following ones ("p10" and so on) have three bytes each.
 	if taken != 7 {
-		c.Fatalf("%d proposals were taken under the limit", taken)
+		c.Fatalf("%d proposals were accepted under the uncommitted size limit, want 7", taken)
 	}
 	c.Checker.Settle()
 }

@@ -1,7 +1,7 @@
 package interop
 
-// Nodes that crash at any step of a Ready and restart from their disks, with and without
-// asynchronous storage writes.
+// Test cases in which nodes crash at any step of handling a Ready and restart from their disks,
+// with and without asynchronous storage writes.
 func restarts() []Case {
 	plain := func(c *Config) { c.PreVote, c.CheckQuorum = false, false }
 	plainAsync := func(c *Config) { c.PreVote, c.CheckQuorum, c.Async = false, false, true }
@@ -15,8 +15,9 @@ func restarts() []Case {
 		{"crashes_under_harsh_faults", both, 6, nil, Harsh, crashesUnderLoad},
 		{"all_restart_at_once", all, 3, nil, Mild, restartAtOnce},
 		{"candidate_dies_before_its_write", both, 1, plain, Clean, candidateDies},
-		// A candidate of etcd's raft fails this test with asynchronous storage writes, so the
-		// candidate here runs raftcore.
+		// With asynchronous writes, etcd's raft requests votes before its log is on disk. It would
+		// fail this test, so the candidate (node 3) must run raftcore. Each letter of a lineup
+		// selects one node's library: 'o' is raftcore, 'u' is etcd's raft.
 		{"candidate_dies_async", []Lineup{"uoo", "uuo"}, 1, plainAsync, Clean, candidateDies},
 		{"async_writes", all, 3, async, Clean, asyncWrites},
 		{"async_writes_under_faults", all, 4, async, Harsh, replicationUnderFaults},
@@ -98,7 +99,8 @@ func restartAtOnce(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// The append threads of both libraries are slow, and no message is sent before they have finished.
+// Both libraries run with slow append threads. A message that depends on a write is sent only after
+// that write has finished.
 func asyncWrites(c *Cluster) {
 	c.Found(c.lineup)
 	for _, leader := range []uint64{1, 3} {
@@ -111,9 +113,10 @@ func asyncWrites(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A member receives entries, campaigns and crashes before it has written them. If its vote request
-// had left already, a vote for the log that it has lost would be counted when it campaigns again in
-// the same term, and a committed entry would be lost.
+// A member receives entries, campaigns, and crashes before it has written the entries to disk. It
+// must not send its vote request before that write. If it did, it could win votes because of
+// entries that it loses in the crash. After the restart it campaigns again in the same term, so
+// those votes would still count. It could then become leader without a committed entry.
 func candidateDies(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -122,7 +125,7 @@ func candidateDies(c *Cluster) {
 	candidate := c.Node(3)
 	c.Net.Hold = func(p Packet) bool { return p.To == 3 && p.Kind == MsgApp }
 	c.Replicate(1, 1)
-	// One more entry, which only the candidate receives.
+	// Propose one more entry, which only the future candidate receives.
 	c.Net.Cut(1, 2)
 	_, _ = c.Propose(1)
 	c.Ticks(1)

@@ -1,7 +1,7 @@
 package interop
 
-// Test cases for snapshots, sent by either library: a member that is behind the beginning of the
-// leader's log is restored from the leader's snapshot.
+// Test cases for snapshots, sent by either library. A member that needs entries that the leader has
+// compacted is restored from the leader's snapshot.
 func snapshots() []Case {
 	return []Case{
 		{"lagging_follower_gets_a_snapshot", all, 3, nil, Clean, laggingFollower},
@@ -45,19 +45,21 @@ func laggingFollower(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// Without ReportSnapshot, the member's own response is enough for the leader to continue.
+// If the application never calls ReportSnapshot, the follower's response to the snapshot is enough
+// for the leader to resume replication.
 func snapshotNotReported(c *Cluster) {
 	c.silent = true
 	laggingFollower(c)
 }
 
-// A member that is behind, but not behind the beginning of the log, gets the missing entries.
+// A lagging member gets entries rather than a snapshot if the leader has not compacted those
+// entries.
 func noSnapshotNeeded(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
 	c.Replicate(1, 3)
 	for _, lagging := range c.Nodes()[1:] {
-		c.Until("all are up to date", 20, c.Checker.agree)
+		c.Until("all nodes are up to date", 20, c.Checker.agree)
 		c.Node(1).compact(0)
 		c.Net.Partition([]uint64{lagging.ID})
 		c.Replicate(1, 8)
@@ -66,7 +68,8 @@ func noSnapshotNeeded(c *Cluster) {
 			return lagging.Applied() == c.Node(1).Applied()
 		})
 		if lagging.Disk.Snapshot != nil {
-			c.Fatalf("node %d was sent a snapshot", lagging.ID)
+			c.Fatalf("node %d was sent a snapshot although the leader still had the missing "+
+				"entries", lagging.ID)
 		}
 		c.MakeLeader(1)
 	}
@@ -89,7 +92,8 @@ func newMemberBySnapshot(c *Cluster) {
 			_ = leader.member.ProposeConfChange(single(AddVoter, id))
 			return func() bool { return leader.member.ConfState().voter(id) }
 		})
-		// A member ignores a snapshot whose membership does not include that member.
+		// Take a new snapshot, whose membership includes the new member. The new member would
+		// ignore an older snapshot, which does not include it.
 		leader.compact(0)
 		c.Until("the new member is restored", 200, func() bool { return c.hasMembership(want) })
 		if c.Node(id).Disk.Snapshot == nil {
@@ -100,7 +104,8 @@ func newMemberBySnapshot(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A snapshot in a joint membership contains both voter sets.
+// A snapshot that is taken during a joint configuration contains both the incoming and the outgoing
+// voters.
 func snapshotWhileJoint(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -128,8 +133,8 @@ func snapshotWhileJoint(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// The leader assumes that a member is behind its log, but only the responses were lost. The
-// snapshot only raises the commit index, and replication continues.
+// A follower's responses are lost, so the leader wrongly assumes that the follower needs a
+// snapshot. The snapshot only raises the follower's commit index, and replication continues.
 func snapshotAlreadyThere(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -151,7 +156,8 @@ func snapshotAlreadyThere(c *Cluster) {
 	c.Replicate(1, 3)
 	c.Until("node 3 follows", 20, func() bool { return c.Node(3).Applied() == c.Node(1).Applied() })
 	if c.Node(3).Disk.Snapshot != nil {
-		c.Fatalf("node 3 replaced a log by a snapshot that it had already")
+		c.Fatalf("node 3 replaced its log with a snapshot although it already had the snapshot's " +
+			"entries")
 	}
 	c.Checker.Settle()
 }

@@ -14,7 +14,8 @@ func transfers() []Case {
 	}
 }
 
-// Every node transfers leadership to every other node, before its leader lease has expired.
+// Every node transfers leadership to every other node. Each transfer completes without waiting for
+// the old leader's lease to expire.
 func transferAround(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -27,9 +28,11 @@ func transferAround(c *Cluster) {
 			}
 			term := c.Node(from).state.Term
 			_ = c.Node(from).member.Transfer(to)
-			c.Until("the target leads at once", 4, func() bool { return c.Leads(to) })
+			c.Until("the transfer target becomes leader immediately",
+				4, func() bool { return c.Leads(to) })
 			if got := c.Node(to).state.Term; got != term+1 {
-				c.Fatalf("handing over from %d to %d took from term %d to %d", from, to, term, got)
+				c.Fatalf("the transfer from node %d to node %d moved the term from %d to %d, "+
+					"want an increase of one", from, to, term, got)
 			}
 		}
 	}
@@ -52,7 +55,8 @@ func transferUnderFaults(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A follower forwards the transfer request, whether it is the target or not.
+// A follower forwards a leadership transfer request to the leader, whether or not that follower is
+// the target.
 func transferAskedAtFollower(c *Cluster) {
 	c.Found(c.lineup)
 	for _, to := range []uint64{3, 2} {
@@ -66,7 +70,7 @@ func transferAskedAtFollower(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// A transfer target that lags first receives the entries that it lacks.
+// A lagging transfer target receives its missing entries before it becomes leader.
 func transferToLagging(c *Cluster) {
 	c.Found(c.lineup)
 	for _, to := range []uint64{3, 2} {
@@ -80,15 +84,17 @@ func transferToLagging(c *Cluster) {
 		c.Net.Partition()
 		_ = c.Node(1).member.Transfer(to)
 		if _, err := c.Propose(1); !isDropped(err) {
-			c.Fatalf("the leader takes a proposal while it hands over: %v", err)
+			c.Fatalf("the leader should drop a proposal during a leadership transfer, got: %v", err)
 		}
-		c.Until("the lagging target leads", 30, func() bool { return c.Leads(to) })
+		c.Until("the lagging transfer target becomes leader",
+			30, func() bool { return c.Leads(to) })
 		c.Replicate(to, 1)
 	}
 	c.Checker.Settle()
 }
 
-// The transfer target does not answer: the leader resumes its work after an election timeout.
+// If the transfer target does not respond, the leader accepts proposals again after an election
+// timeout.
 func transferToDead(c *Cluster) {
 	c.Found(c.lineup)
 	for _, to := range []uint64{3, 2} {
@@ -98,12 +104,13 @@ func transferToDead(c *Cluster) {
 		c.Crash(to)
 		_ = c.Node(1).member.Transfer(to)
 		if _, err := c.Propose(1); !isDropped(err) {
-			c.Fatalf("the leader takes a proposal while it hands over: %v", err)
+			c.Fatalf("the leader should drop a proposal during a leadership transfer, got: %v", err)
 		}
 		c.Ticks(ElectionTicks + 1)
 		c.Replicate(1, 2)
 		if got := c.Leader(); got.ID != 1 || got.state.Term != term {
-			c.Fatalf("node %d leads term %d, not node 1 term %d", got.ID, got.state.Term, term)
+			c.Fatalf("node %d leads term %d, want node 1 to lead term %d",
+				got.ID, got.state.Term, term)
 		}
 		c.Restart(to)
 	}
@@ -118,7 +125,8 @@ func transferToLearner(c *Cluster) {
 	c.Change(1, ConfChange{Changes: []Change{{AddLearner, 4}, {AddLearner, 5}}},
 		ConfState{Voters: c.founders(), Learners: []uint64{4, 5}})
 	for _, to := range []uint64{4, 5} {
-		// A follower forwards a transfer to a learner, and a leader of either library ignores it.
+		// Request a leadership transfer to a learner. A follower forwards the request, and a leader
+		// of either library ignores it.
 		for _, asked := range []uint64{2, 3} {
 			_ = c.Node(asked).member.Transfer(to)
 			c.Replicate(1, 1)

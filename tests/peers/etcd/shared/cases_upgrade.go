@@ -1,7 +1,7 @@
 package interop
 
-// Members are replaced one by one by members of the other implementation, on the same disk and with
-// the same id: a rolling upgrade, and its rollback.
+// Test cases for a rolling upgrade and its rollback. One by one, members switch to the other
+// library, and keep their disk and id.
 func upgrades() []Case {
 	same := []Lineup{"uuu", "ooo", "uuuuu", "uou", "vvv", "vvuoo"}
 	lease := func(c *Config) { c.LeaseBasedReads = true }
@@ -14,8 +14,8 @@ func upgrades() []Case {
 	}
 }
 
-// swap replaces a node by one of the other library. The new node starts from the log alone, from a
-// snapshot with a part of the log, or with the application's stored state.
+// swap replaces a node with a node of the other library. The new node starts in one of three ways:
+// from the log alone, from a snapshot and part of the log, or with the application's stored state.
 func (c *Cluster) swap(id uint64) {
 	n := c.Node(id)
 	if n.Up() {
@@ -82,7 +82,8 @@ func upgradeWhileJoint(c *Cluster) {
 	for _, id := range c.founders() {
 		c.Replicate(id, 1)
 		c.swap(id)
-		c.Until("the group is still joint", 200, func() bool { return c.hasMembership(joint) })
+		c.Until("the nodes report the joint membership after the "+
+			"swap", 200, func() bool { return c.hasMembership(joint) })
 	}
 	c.Change(c.Leader().ID, ConfChange{}, ConfState{Voters: []uint64{1, 3}, Learners: []uint64{2}})
 	c.Checker.Settle()

@@ -2,7 +2,8 @@ package interop
 
 import "bytes"
 
-// Test cases for encodings: each library can decode what the other writes, and encode it again.
+// Test cases for encodings: each library can decode the bytes that the other library writes, and
+// encode them again.
 func wire() []Case {
 	return []Case{
 		{"bytes_mean_the_same", both, 1, nil, Mild, bytesMeanTheSame},
@@ -10,7 +11,7 @@ func wire() []Case {
 	}
 }
 
-// peerKinds are all kinds of message that members send.
+// peerKinds lists every kind of message that members send to each other.
 var peerKinds = []int{
 	MsgProp, MsgApp, MsgAppResp, MsgVote, MsgVoteResp, MsgSnap, MsgHeartbeat, MsgHeartbeatResp,
 	MsgTransfer, MsgTimeoutNow, MsgReadIndex, MsgReadIndexResp, MsgPreVote, MsgPreVoteResp,
@@ -40,18 +41,18 @@ func (c *Cluster) checkBytes(form Form, encoded []byte, writer string) {
 	c.Helper()
 	want, err := c.upstream.Fields(form, encoded)
 	if err != nil {
-		c.Fatalf("upstream does not read what %s wrote: %v\n%x", writer, err, encoded)
+		c.Fatalf("etcd's raft cannot decode the bytes that %s wrote: %v\n%x", writer, err, encoded)
 	}
 	ours, err := c.host.Reencode(form, encoded)
 	if err != nil {
-		c.Fatalf("raftcore does not read what %s wrote: %v\n%s", writer, err, want)
+		c.Fatalf("raftcore cannot decode the bytes that %s wrote: %v\n%s", writer, err, want)
 	}
 	if got, err := c.upstream.Fields(form, ours); err != nil || got != want {
 		c.Fatalf("%s wrote\n%s\nraftcore makes of it\n%s (%v)", writer, want, got, err)
 	}
 	theirs, err := c.upstream.Reencode(form, encoded)
 	if err != nil {
-		c.Fatalf("upstream does not encode %s: %v", want, err)
+		c.Fatalf("etcd's raft cannot encode %s: %v", want, err)
 	}
 	again, err := c.host.Reencode(form, theirs)
 	if err != nil || !bytes.Equal(again, ours) {
@@ -82,7 +83,8 @@ func bytesMeanTheSame(c *Cluster) {
 	c.checkDisks()
 }
 
-// campaigns crashes a leader twice, so that each library requests pre-votes from the other.
+// campaigns crashes the leader twice, and lets a different node campaign each time. In this way
+// raftcore and etcd's raft each request pre-votes from the other.
 func (c *Cluster) campaigns(leader *Node) {
 	for i := range 2 {
 		c.MakeLeader(leader.ID)
@@ -109,7 +111,8 @@ func (r *recorder) everyKindOnce(leader *Node) {
 		if n == leader {
 			continue
 		}
-		// A follower forwards these requests, and the leader responds to them.
+		// Send a proposal and a read request to this node. A follower forwards both, and the leader
+		// responds.
 		c.Replicate(n.ID, 1)
 		c.ReadUntilAnswered(n.ID)
 		_ = n.member.ProposeConfChange(ConfChange{
@@ -134,7 +137,7 @@ func bytesAfterChaos(c *Cluster) {
 	c.checkDisks()
 }
 
-// checkDisks runs checkBytes on the stored data.
+// checkDisks runs checkBytes on the data stored on every node's disk.
 func (c *Cluster) checkDisks() {
 	for _, n := range c.nodes {
 		name := n.Kind.Name()

@@ -15,14 +15,15 @@ type Checker struct {
 	history map[uint64]string
 	// The highest commit index of all nodes so far.
 	committed uint64
-	// The pending reads, each with the lowest index that may answer it.
+	// The pending reads, each with the lowest read index that would be a correct answer.
 	reads map[string]uint64
 	// The number of answered reads of each node.
 	answered map[uint64]int
-	// The payloads that were proposed, and the index at which each was applied.
+	// proposed holds every payload that was proposed. applied gives the log index of each payload
+	// that was applied.
 	proposed map[string]bool
 	applied  map[string]uint64
-	// The last term of each node.
+	// The latest term observed on each node.
 	terms map[uint64]uint64
 }
 
@@ -43,15 +44,15 @@ func (j *Checker) observe(n *Node, r *Ready) {
 	j.terms[n.ID] = s.Term
 	if s.Role == Leader {
 		if other, ok := j.leaders[s.Term]; ok && other != n.ID {
-			j.c.Fatalf("nodes %d and %d lead term %d", other, n.ID, s.Term)
+			j.c.Fatalf("nodes %d and %d are both leaders in term %d", other, n.ID, s.Term)
 		}
 		j.leaders[s.Term] = n.ID
 	}
 	was := n.state
 	if was.Role == Leader && s.Role == Leader && was.Term == s.Term && s.Commit > was.Commit {
 		if term := n.termAt(r, s.Commit); term != s.Term {
-			j.c.Fatalf("node %d, which leads term %d, committed %d of term %d",
-				n.ID, s.Term, s.Commit, term)
+			j.c.Fatalf("node %d, the leader of term %d, advanced its commit index to %d, "+
+				"an entry of term %d", n.ID, s.Term, s.Commit, term)
 		}
 	}
 	j.committed = max(j.committed, s.Commit)
@@ -61,14 +62,15 @@ func (j *Checker) observe(n *Node, r *Ready) {
 			j.c.Fatalf("node %d answers a read %q that was never requested", n.ID, read.Context)
 		}
 		if read.Index < floor {
-			j.c.Fatalf("node %d answers a read with %d, but %d was committed before it was asked",
-				n.ID, read.Index, floor)
+			j.c.Fatalf("node %d returned read index %d, but index %d was committed before "+
+				"the read was requested", n.ID, read.Index, floor)
 		}
 		j.answered[n.ID]++
 	}
 }
 
-// led reports whether a node led a term, not counting the first `after` terms that had a leader.
+// led reports whether node id was ever the leader, ignoring the first `after` terms that had a
+// leader.
 func (j *Checker) led(id uint64, after int) bool {
 	var terms []uint64
 	for term := range j.leaders {
@@ -89,7 +91,8 @@ func (j *Checker) apply(n *Node, e Entry) {
 	}
 	text := j.canonical(e)
 	if first, ok := j.history[e.Index]; ok && first != text {
-		j.c.Fatalf("node %d applies %s at %d, another applied %s", n.ID, text, e.Index, first)
+		j.c.Fatalf("node %d applied %s at index %d, but another node applied %s",
+			n.ID, text, e.Index, first)
 	}
 	j.history[e.Index] = text
 	if e.Type != EntryNormal || len(e.Data) == 0 {
@@ -111,12 +114,12 @@ func (j *Checker) canonical(e Entry) string {
 	}
 	change, err := j.c.upstream.DecodeConfChange(e.Type, e.Data)
 	if err != nil {
-		j.c.Fatalf("the change at %d cannot be decoded: %v", e.Index, err)
+		j.c.Fatalf("the membership change at index %d cannot be decoded: %v", e.Index, err)
 	}
 	return fmt.Sprintf("%d/%d type %d %s %q", e.Term, e.Index, e.Type, change, change.Context)
 }
 
-// checkErrors fails the test on errors that a correct group does not cause.
+// checkErrors fails the test if a node reported an error that never occurs in a correct group.
 func (j *Checker) checkErrors(n *Node, memberErrors []*MemberError) {
 	for _, o := range memberErrors {
 		if o.Reason >= Refused {
@@ -142,7 +145,7 @@ func (j *Checker) Settle() {
 	j.compare()
 }
 
-// agree reports whether there is a leader that all members follow, and all have applied its log.
+// agree reports whether all members follow one leader and have applied that leader's whole log.
 func (j *Checker) agree() bool {
 	c := j.c
 	leader := c.Leader()
@@ -178,10 +181,12 @@ func (j *Checker) compare() {
 			continue
 		}
 		if got := n.member.State(); got.Commit != leader.state.Commit {
-			c.Fatalf("node %d committed %d, the leader %d", n.ID, got.Commit, leader.state.Commit)
+			c.Fatalf("node %d's commit index is %d, but the leader's is %d",
+				n.ID, got.Commit, leader.state.Commit)
 		}
 		if n.machine != leader.machine {
-			c.Fatalf("node %d's machine is %+v, the leader's %+v", n.ID, n.machine, leader.machine)
+			c.Fatalf("node %d's state machine is %+v, but the leader's is %+v",
+				n.ID, n.machine, leader.machine)
 		}
 		if got := n.member.ConfState(); got.String() != conf.String() {
 			c.Fatalf("node %d's membership is %s, the leader's %s", n.ID, got, conf)
@@ -190,8 +195,8 @@ func (j *Checker) compare() {
 	}
 }
 
-// compareLogs compares a node's log with the leader's and with the applied entries, and its disk
-// with both. The disk is read with the decoder of etcd's raft.
+// compareLogs compares a node's log with the leader's log, with the entries that were applied, and
+// with the node's disk. The disk is read with the decoder of etcd's raft.
 func (j *Checker) compareLogs(n *Node, reference map[uint64]string) {
 	c := j.c
 	last := uint64(0)
@@ -202,10 +207,11 @@ func (j *Checker) compareLogs(n *Node, reference map[uint64]string) {
 	for _, e := range log {
 		text := j.canonical(e)
 		if want, ok := reference[e.Index]; ok && want != text {
-			c.Fatalf("node %d has %s, the leader %s", n.ID, text, want)
+			c.Fatalf("node %d has the entry %s, but the leader has %s", n.ID, text, want)
 		}
 		if want, ok := j.history[e.Index]; ok && want != text {
-			c.Fatalf("node %d has %s, but %s was applied", n.ID, text, want)
+			c.Fatalf("node %d has the entry %s, but the entry applied at that index was %s",
+				n.ID, text, want)
 		}
 		last = max(last, e.Index)
 	}
@@ -213,19 +219,22 @@ func (j *Checker) compareLogs(n *Node, reference map[uint64]string) {
 		c.Fatalf("node %d's log ends at %d, the leader's at %d", n.ID, last, leader.state.Commit)
 	}
 	if len(log) > len(n.Disk.Entries) {
-		c.Fatalf("node %d has %d entries, its disk %d", n.ID, len(log), len(n.Disk.Entries))
+		c.Fatalf("node %d has %d entries in its log, but only %d on its disk",
+			n.ID, len(log), len(n.Disk.Entries))
 	}
 	stored := n.Disk.Entries[len(n.Disk.Entries)-len(log):]
 	for i, e := range log {
 		decoded, err := c.upstream.DecodeEntry(stored[i].Encoded)
 		if err != nil {
-			c.Fatalf("node %d's disk at %d: %v", n.ID, e.Index, err)
+			c.Fatalf("node %d: cannot decode the entry on disk at index %d: %v", n.ID, e.Index, err)
 		}
 		if j.canonical(decoded) != j.canonical(e) {
-			c.Fatalf("node %d has %s, its disk %s", n.ID, j.canonical(e), j.canonical(decoded))
+			c.Fatalf("node %d has the entry %s in its log, but %s on its disk",
+				n.ID, j.canonical(e), j.canonical(decoded))
 		}
 		if !bytes.Equal(decoded.Data, e.Data) {
-			c.Fatalf("node %d's disk has other data at %d", n.ID, e.Index)
+			c.Fatalf("node %d: the entry data on disk differs from the log at index %d",
+				n.ID, e.Index)
 		}
 	}
 }

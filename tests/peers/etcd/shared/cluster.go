@@ -25,7 +25,7 @@ type Cluster struct {
 	nodes    []*Node
 	defaults Config
 	lineup   Lineup
-	// Slow is the fraction of the delivery rounds in which a node does not handle its Ready.
+	// Slow is the probability that a node does not handle its Ready in a round of message delivery.
 	Slow  float64
 	trace trace
 	// If silent is set, delivered snapshots are not reported to their sender.
@@ -36,13 +36,13 @@ type Cluster struct {
 	props     uint64
 }
 
-// Lineup has a letter for the library of each founding member: 'o' for raftcore, 'u' for etcd's
-// raft, 'v' for the previous version of etcd's raft.
+// Lineup has one letter for each initial member, which selects its library: 'o' for raftcore, 'u'
+// for etcd's raft, 'v' for the previous version of etcd's raft.
 type Lineup string
 
-// NewCluster makes a cluster without nodes. With `ours`, raftcore's nodes run in this process.
-// Otherwise they run in the first child process of hosts. The last child process can run the
-// previous version of etcd's raft.
+// NewCluster makes a cluster without nodes. If `ours` is nil, raftcore's nodes run in the child
+// process hosts[0]; otherwise they run in this process. hosts[1] is optional: it is the child
+// process that runs the previous version of etcd's raft.
 func NewCluster(
 	t *testing.T, up Upstream, ours Kind, hosts []*Host, seed uint64, defaults Config,
 ) *Cluster {
@@ -73,8 +73,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// Found makes the founding members, with ids from 1. Their logs begin with the entries that add
-// them.
+// Found creates the group's initial members, with ids starting at 1. Their logs begin with the
+// membership changes that add these members.
 func (c *Cluster) Found(lineup Lineup) {
 	peers := make([]uint64, len(lineup))
 	for i := range peers {
@@ -85,8 +85,8 @@ func (c *Cluster) Found(lineup Lineup) {
 	}
 }
 
-// FoundGiven makes the founding members of a group whose initial membership is in the storage, and
-// not in log entries.
+// FoundGiven creates the group's initial members, with the initial membership in their storage
+// rather than in log entries.
 func (c *Cluster) FoundGiven(lineup Lineup) {
 	var conf ConfState
 	for i := range lineup {
@@ -144,8 +144,8 @@ func (c *Cluster) Nodes() []*Node {
 	return up
 }
 
-// Phase runs one of the rounds that make up a tick: it ticks the nodes if that is due, delivers
-// packets, and lets all nodes handle their Readies.
+// Phase advances the cluster by a fraction of a tick. It delivers packets, and lets all nodes
+// handle their Readies. Once every phasesPerTick calls, it first ticks the nodes.
 func (c *Cluster) Phase() {
 	c.now++
 	if c.now%phasesPerTick == 0 {
@@ -166,7 +166,8 @@ func (c *Cluster) Phase() {
 		}
 	}
 	for _, n := range c.Nodes() {
-		// Handling a Ready can produce another one, so limit their number in one round.
+		// Handling a Ready can produce another Ready, so limit the number of Readies per delivery
+		// round.
 		for i := 0; i < 20 && n.Up() && !c.slow() && c.work(n); i++ {
 		}
 	}
@@ -184,15 +185,17 @@ func (c *Cluster) Ticks(n int) {
 	}
 }
 
-// Until runs until a condition holds, and fails if this takes too long.
+// Until runs the cluster until a condition holds, and fails the test if that takes more than the
+// given number of ticks.
 func (c *Cluster) Until(what string, ticks int, holds func() bool) {
 	c.Helper()
 	if !c.Within(ticks, holds) {
-		c.Fatalf("after %d ticks it still does not hold that %s\n%s", ticks, what, c.describe())
+		c.Fatalf("timed out after %d ticks waiting until %s\n%s", ticks, what, c.describe())
 	}
 }
 
-// Within runs until a condition holds, for a limited time, and reports whether it holds.
+// Within runs the cluster until a condition holds, for at most the given number of ticks. It
+// reports whether the condition holds.
 func (c *Cluster) Within(ticks int, holds func() bool) bool {
 	for range ticks * phasesPerTick {
 		if holds() {
@@ -220,7 +223,8 @@ func (c *Cluster) deliver(p Packet) {
 	}
 }
 
-// A snapshot's sender must learn of a failure. The report of a success can be lost.
+// reportSnapshot tells a snapshot's sender whether the snapshot arrived. A failure is always
+// reported. A success is not reported if c.silent is set.
 func (c *Cluster) reportSnapshot(p Packet, arrived bool) {
 	if arrived && c.silent {
 		return
@@ -246,7 +250,8 @@ func (c *Cluster) send(n *Node, packets []Packet) {
 	}
 }
 
-// work handles a node's Ready, and reports whether there was one.
+// work handles a node's Ready, if there is one, and may run one step of each of its storage
+// threads. It reports whether it did anything.
 func (c *Cluster) work(n *Node) bool {
 	worked := false
 	if n.member.HasReady() {
@@ -329,8 +334,8 @@ func (c *Cluster) restore(n *Node, s *Snapshot) {
 	}
 	machine, ok := DecodeMachine(s.Data)
 	if !ok || machine.Index != s.Index {
-		c.Fatalf("node %d was sent a snapshot at %d with %d bytes of a machine at %d",
-			n.ID, s.Index, len(s.Data), machine.Index)
+		c.Fatalf("node %d received an invalid snapshot at index %d: "+
+			"%d bytes, state machine at index %d", n.ID, s.Index, len(s.Data), machine.Index)
 	}
 	n.machine = machine
 }
@@ -347,7 +352,8 @@ func (c *Cluster) Crash(id uint64) {
 	n := c.Node(id)
 	c.trace.note(c.now, "node %d crashes", id)
 	c.Checker.checkErrors(n, n.member.Errors())
-	// The crash loses a term that was not written to disk, so the node's term may go back.
+	// Forget the node's last observed term. A crash loses a term that was not written to disk, so
+	// the term may decrease.
 	delete(c.Checker.terms, id)
 	n.crash()
 }
@@ -367,7 +373,7 @@ func (c *Cluster) Restart(id uint64) {
 	c.trace.note(c.now, "node %d starts as %s", id, n.Kind.Name())
 }
 
-// Replace starts a node of another library on the same disk.
+// Replace restarts a node on its existing disk, with the library that kind selects.
 func (c *Cluster) Replace(id uint64, kind rune) {
 	n := c.Node(id)
 	if n.Up() {

@@ -1,14 +1,15 @@
 package interop
 
-// Disk is what survives a crash of a member. Each member writes its own encoding, and members of
-// both libraries can start from it.
+// Disk holds the data that survives a member's crash. A member encodes the data with the Raft
+// library that it runs, raftcore or etcd's raft. The member can restart from that data with either
+// library.
 type Disk struct {
 	HardState []byte
 	Snapshot  *Snapshot
 	Entries   []Entry
-	// Applied is the applied index that the application stored, together with the membership at
-	// that index. A member that starts with it does not return those entries again. Zero if the
-	// application stores none.
+	// Applied is the applied index that the application stored, or zero if it stores none. After a
+	// restart, only the entries after Applied are applied again. ConfState is the membership at
+	// index Applied.
 	Applied   uint64
 	ConfState *ConfState
 	Machine   Machine
@@ -32,8 +33,8 @@ func (d *Disk) Save(w *Write) {
 	}
 }
 
-// Compact stores a snapshot of the application and drops the entries in it, except for the last
-// few.
+// Compact stores a snapshot of the application, and drops the entries that the snapshot covers,
+// except for the last `kept` entries.
 func (d *Disk) Compact(s *Snapshot, kept uint64) {
 	d.Snapshot = s
 	if s.Index >= d.Applied {
@@ -55,7 +56,8 @@ func (d *Disk) last() (term, index uint64) {
 	return 0, 0
 }
 
-// Mark stores the application's state separately from the log.
+// Mark stores the application's applied index, membership and state machine, separately from the
+// log.
 func (d *Disk) Mark(applied uint64, state ConfState, m Machine) {
 	d.Applied, d.ConfState, d.Machine = applied, &state, m
 }

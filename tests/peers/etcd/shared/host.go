@@ -27,8 +27,8 @@ type answer struct {
 	body     []byte
 }
 
-// The limit on commands whose answers are not read yet. The child process answers in order, and its
-// unread answers must fit into a pipe.
+// maxPending limits the number of commands whose answers have not been read yet. The child process
+// answers in order, and its unread answers must fit into a pipe.
 const maxPending = 256
 
 // The environment variables with the paths of the programs that run nodes in a child process: one
@@ -62,7 +62,7 @@ func (h *Host) Close() {
 	_ = h.cmd.Wait()
 }
 
-// Reset removes all nodes from the child process, so that the next test begins as with a new one.
+// Reset removes all nodes from the child process, so that the next test starts from a clean state.
 func (h *Host) Reset(seed uint64) { h.call(opReset, 0, appendU64(nil, seed)) }
 
 // queue sends a command without waiting for its answer.
@@ -84,14 +84,14 @@ func (h *Host) call(op byte, handle uint64, args []byte) (a answer) {
 	return a
 }
 
-// flush waits for the answers to all commands. If the child process stops, the test fails; that
-// process has printed the reason.
+// flush waits for the answers to all queued commands. If the child process has exited, the test
+// fails, and the child's own output gives the reason.
 func (h *Host) flush() {
 	if len(h.pending) == 0 {
 		return
 	}
 	if _, err := h.in.Write(h.frames); err != nil {
-		panic(fmt.Sprintf("writing to the host failed: %v", err))
+		panic(fmt.Sprintf("writing to the child process failed: %v", err))
 	}
 	h.frames = h.frames[:0]
 	pending := h.pending
@@ -99,11 +99,11 @@ func (h *Host) flush() {
 	for _, done := range pending {
 		var length [4]byte
 		if _, err := io.ReadFull(h.out, length[:]); err != nil {
-			panic(fmt.Sprintf("reading from the host failed: %v", err))
+			panic(fmt.Sprintf("reading from the child process failed: %v", err))
 		}
 		body := make([]byte, binary.LittleEndian.Uint32(length[:]))
 		if _, err := io.ReadFull(h.out, body); err != nil {
-			panic(fmt.Sprintf("reading from the host failed: %v", err))
+			panic(fmt.Sprintf("reading from the child process failed: %v", err))
 		}
 		done(answer{code: body[0], hasReady: body[1] != 0, body: body[2:]})
 	}
@@ -120,7 +120,7 @@ func (h *Host) Reencode(form Form, encoded []byte) ([]byte, error) {
 	return r.bytes(), nil
 }
 
-// Encoding of the frames.
+// Helpers that encode the command frames sent to the child process.
 
 func appendU64(b []byte, n uint64) []byte { return binary.LittleEndian.AppendUint64(b, n) }
 func appendU32(b []byte, n int) []byte    { return binary.LittleEndian.AppendUint32(b, uint32(n)) }

@@ -28,8 +28,8 @@ const (
 	opLog
 )
 
-// Hosted creates members that run in a child process. It sends membership changes in the encoding
-// of etcd's raft.
+// Hosted creates members that run in a child process. Membership changes are sent to that process
+// in the encoding of etcd's raft.
 type Hosted struct {
 	Label    string
 	Host     *Host
@@ -49,7 +49,8 @@ func (h Hosted) New(c Config, d *Disk, peers []uint64) Member {
 	if d.ConfState != nil {
 		m.conf = *d.ConfState
 	}
-	// A configuration error is recorded as a member's error.
+	// The error can be ignored: if the configuration is invalid, m.now has already added the error
+	// to m.memberErrors.
 	_, _ = m.now(opCreate, "create", createArgs(c, d, peers))
 	return m
 }
@@ -98,8 +99,8 @@ func createArgs(c Config, d *Disk, peers []uint64) []byte {
 	return b
 }
 
-// PeerContext is the context of the entry that adds a founding member. It must be the same on all
-// nodes.
+// PeerContext returns the context of the bootstrap entry that adds an initial member. The context
+// must be the same on all nodes.
 func PeerContext(id uint64) []byte { return []byte{'@', byte('0' + id)} }
 
 type hosted struct {
@@ -121,8 +122,9 @@ func (m *hosted) later(op byte, call string, args []byte) {
 	})
 }
 
-// now sends a command and waits for its answer. It returns the member's error, and also records an
-// error that a correct group never causes.
+// now sends a command to the member, waits for the answer, and returns the member's error, if any.
+// An error that a correct group never produces is also added to m.memberErrors, for the checker to
+// report.
 func (m *hosted) now(op byte, call string, args []byte) (reader, error) {
 	a := m.host.call(op, m.handle, args)
 	m.hasReady = a.hasReady

@@ -1,9 +1,9 @@
 // Package interop tests that nodes of raftcore and nodes of go.etcd.io/raft/v3 can form one group.
 //
-// It has everything that does not depend on upstream's version: a simulated network and disk, the
-// cluster, the checks, and the cases. [Member] is the interface of both kinds of node; they
-// exchange encoded messages. The modules go36 and go37 add upstream's node in its two versions, and
-// run the cases.
+// The package contains everything that does not depend on the version of etcd's raft: a simulated
+// network and disk, the cluster, the checks, and the test cases. [Member] is the interface to nodes
+// of both libraries, which exchange encoded messages. The modules go36 and go37 each add a node for
+// one version of etcd's raft, and run the cases.
 package interop
 
 import "fmt"
@@ -154,7 +154,7 @@ type ReadState struct {
 	Context []byte
 }
 
-// Write is what must be made durable, and the messages that may be sent after it.
+// Write holds the data that must be made durable, and the messages that may be sent afterwards.
 type Write struct {
 	HardState []byte
 	Snapshot  *Snapshot
@@ -167,7 +167,7 @@ type Write struct {
 type Ready struct {
 	Number uint64
 	State  State
-	// Packets to send at once.
+	// Before holds the packets to send at once, without waiting for the write.
 	Before []Packet
 	Write
 	// HasWrite reports, with asynchronous storage writes, that there is work for the append thread.
@@ -179,13 +179,14 @@ type Ready struct {
 // Reason is the kind of a member's error.
 type Reason int
 
-// The kinds of errors. In a correct group, only the first two occur.
+// The kinds of member error. In a correct group, only UnknownPeer and Dropped occur.
 const (
 	// UnknownPeer: a response from a node that is not a member.
 	UnknownPeer Reason = iota + 1
 	// Dropped: a proposal was dropped.
 	Dropped
-	// Refused: an invalid message. etcd's raft panics where it detects one.
+	// Refused: the node refused an invalid message. When etcd's raft detects such a message, it
+	// panics.
 	Refused
 	// Broken: any other error.
 	Broken
@@ -200,8 +201,8 @@ type MemberError struct {
 
 func (o *MemberError) Error() string { return o.Call + ": " + o.Text }
 
-// Member is a node of either implementation. Calls without a result may be delayed until the next
-// call with a result; Errors returns their errors.
+// Member is a node of raftcore or of etcd's raft. Methods that return no result may be deferred
+// until the next method that returns one. Errors returns the errors of those deferred calls.
 type Member interface {
 	Tick()
 	Step(p Packet)
@@ -215,9 +216,9 @@ type Member interface {
 	ReportSnapshot(id uint64, arrived bool)
 	HasReady() bool
 	Ready() *Ready
-	// Advance must be called when a Ready is handled. With asynchronous storage writes, call
-	// AppendDone and ApplyDone instead, for each Ready in order. These calls apply the membership
-	// changes.
+	// Advance must be called after a Ready has been handled. With asynchronous storage writes, call
+	// AppendDone and ApplyDone instead, for each Ready in order. Advance and ApplyDone apply the
+	// committed membership changes.
 	Advance(r *Ready)
 	AppendDone(r *Ready)
 	ApplyDone(r *Ready)
@@ -230,10 +231,11 @@ type Member interface {
 	Close()
 }
 
-// Kind makes members of one implementation.
+// Kind is a factory for members that use one Raft implementation.
 type Kind interface {
 	Name() string
-	// New starts a member from its disk. With peers, it bootstraps a group.
+	// New starts a member from its disk. If peers is not empty, the member bootstraps a group with
+	// these peers.
 	New(c Config, d *Disk, peers []uint64) Member
 }
 
@@ -245,8 +247,8 @@ type Upstream interface {
 	DecodeConfChange(entryType int, data []byte) (ConfChange, error)
 	DecodeEntry(encoded []byte) (Entry, error)
 	DecodeSnapshot(encoded []byte) (*Snapshot, error)
-	// Fields decodes bytes and lists their fields. The list is the same whether or not zero fields
-	// were encoded.
+	// Fields decodes an encoded value and lists its fields as text. The list is the same whether or
+	// not fields with a zero value were encoded.
 	Fields(form Form, encoded []byte) (string, error)
 	// Reencode decodes bytes and encodes them again.
 	Reencode(form Form, encoded []byte) ([]byte, error)

@@ -33,13 +33,14 @@ type Network struct {
 	cut map[[2]uint64]bool
 	// Spy is called for each packet that is sent.
 	Spy func(Packet)
-	// Hold keeps the packets for which it returns true, until Release is called.
+	// Hold selects packets to hold back. A packet for which it returns true is not delivered until
+	// Release is called.
 	Hold func(Packet) bool
 	held []flight
 }
 
-// A flight is a packet in transit. A forwarded request names its original sender, so the packet's
-// sender is stored separately.
+// A flight is a packet in transit. It stores the node that sent the packet, because the From field
+// of a forwarded request names the request's originator.
 type flight struct {
 	at, number uint64
 	sender     uint64
@@ -53,7 +54,8 @@ func NewNetwork(rng *rand.Rand) *Network {
 	}
 }
 
-// Partition assigns members to sides. All others are on side 0.
+// Partition splits the network: each argument lists the members of one side. Members that are not
+// listed are on side 0.
 func (n *Network) Partition(sides ...[]uint64) {
 	n.side = map[uint64]int{}
 	for i, side := range sides {
@@ -82,7 +84,8 @@ func (n *Network) Release(now uint64) {
 	}
 }
 
-// Send sends a packet, and reports whether the sender could notice that it is lost.
+// Send sends a packet, and reports whether the packet was dropped immediately. Only such a loss is
+// visible to the sender.
 func (n *Network) Send(now, sender uint64, p Packet) (lost bool) {
 	if n.Spy != nil {
 		n.Spy(p)

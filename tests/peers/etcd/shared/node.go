@@ -13,8 +13,8 @@ type Node struct {
 	state   State
 	// The pending work of the storage threads, with asynchronous storage writes.
 	appends, applies []*Ready
-	// The step at which the node crashes while it handles the next Ready that crashIf accepts; zero
-	// for no crash.
+	// crashAt is the step of Ready handling at which the node crashes, or zero for no crash. If
+	// crashIf is set, the node crashes only in a Ready for which crashIf returns true.
 	crashAt int
 	crashIf func(*Ready) bool
 	lives   uint64
@@ -78,13 +78,15 @@ func (n *Node) termAt(r *Ready, index uint64) uint64 {
 	return 0
 }
 
-// compact makes a snapshot of the application and compacts the log before it.
+// compact takes a snapshot of the application's state, and compacts the log before the snapshot's
+// index.
 func (n *Node) compact(kept uint64) bool {
 	index := n.machine.Index
 	if s := n.Disk.Snapshot; s != nil && index <= s.Index || index == 0 {
 		return false
 	}
-	// With asynchronous storage writes, a snapshot must not contain entries that are not durable.
+	// Snapshot returns nil if the member reports an error. With asynchronous storage writes, the
+	// snapshot must not cover entries that are not durable yet.
 	snapshot := n.member.Snapshot(index, n.machine.Encode(), kept)
 	if snapshot == nil {
 		return false
@@ -93,7 +95,8 @@ func (n *Node) compact(kept uint64) bool {
 	return true
 }
 
-// mark stores the application's state separately from the log.
+// mark stores the applied index, the membership and the state machine on the node's disk,
+// separately from the log.
 func (n *Node) mark() {
 	if !n.config.Async && n.machine.Index > 0 {
 		n.Disk.Mark(n.machine.Index, n.member.ConfState(), n.machine)

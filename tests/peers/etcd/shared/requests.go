@@ -13,7 +13,7 @@ func (c *Cluster) Leader() *Node {
 	return leader
 }
 
-// Leads reports whether this node leads and all nodes on its side follow it.
+// Leads reports whether node id is the leader and all nodes on its side of the partition follow it.
 func (c *Cluster) Leads(id uint64) bool {
 	leader := c.Leader()
 	if leader == nil || leader.ID != id {
@@ -27,8 +27,9 @@ func (c *Cluster) Leads(id uint64) bool {
 	return true
 }
 
-// MakeLeader makes a node the leader, on a network that delivers some packets. If its log is
-// behind, another node leads first.
+// MakeLeader makes node id the leader. The network must deliver at least some packets. If there is
+// no leader and the log of node id is behind, another node is elected first and then transfers
+// leadership to node id.
 func (c *Cluster) MakeLeader(id uint64) {
 	c.Helper()
 	for range 150 {
@@ -43,10 +44,11 @@ func (c *Cluster) MakeLeader(id uint64) {
 		}
 		c.Within(6, func() bool { return c.Leads(id) })
 	}
-	c.Fatalf("node %d does not become the leader\n%s", id, c.describe())
+	c.Fatalf("node %d did not become the leader\n%s", id, c.describe())
 }
 
-// mostUpToDate returns a node with the most up-to-date log: this one, if possible.
+// mostUpToDate returns the node with the most up-to-date log. It returns the given node unless a
+// voter has a strictly newer log.
 func (c *Cluster) mostUpToDate(id uint64) *Node {
 	best := c.Node(id)
 	for _, n := range c.Nodes() {
@@ -68,8 +70,8 @@ func (c *Cluster) Propose(id uint64) (payload string, err error) {
 	return payload, c.Node(id).member.Propose([]byte(payload))
 }
 
-// ProposeMany proposes payloads at a node, with a phase between them, and returns the accepted
-// ones.
+// ProposeMany proposes payloads at a node, with one round of packet delivery between proposals, and
+// returns the accepted payloads.
 func (c *Cluster) ProposeMany(id uint64, count int) (taken []string) {
 	for range count {
 		if !c.Node(id).Up() {
@@ -83,7 +85,8 @@ func (c *Cluster) ProposeMany(id uint64, count int) (taken []string) {
 	return taken
 }
 
-// Replicate proposes payloads at a node, and repeats each until that node has applied it.
+// Replicate proposes the given number of payloads at one node. After each proposal, it waits until
+// that node has applied the payload. If the wait times out, it tries again with a new payload.
 func (c *Cluster) Replicate(id uint64, count int) {
 	c.Helper()
 	for range count {
@@ -118,7 +121,7 @@ func (c *Cluster) ReadUntilAnswered(id uint64) {
 	})
 }
 
-// Change repeats a membership change at a node until the group has the resulting membership.
+// Change proposes a membership change at node id, and retries until the group's membership is want.
 func (c *Cluster) Change(id uint64, change ConfChange, want ConfState) {
 	c.Helper()
 	c.retry(fmt.Sprintf("%s leads to %s", change, want), 40, 15, func() func() bool {
@@ -129,7 +132,8 @@ func (c *Cluster) Change(id uint64, change ConfChange, want ConfState) {
 	})
 }
 
-// hasMembership reports whether a leader and all members that it reaches have this membership.
+// hasMembership reports whether the leader, and all members that the leader can reach, have the
+// membership want.
 func (c *Cluster) hasMembership(want ConfState) bool {
 	leader := c.Leader()
 	if leader == nil || leader.member.ConfState().String() != want.String() {
@@ -152,5 +156,5 @@ func (c *Cluster) retry(what string, times, ticks int, try func() func() bool) {
 			return
 		}
 	}
-	c.Fatalf("after %d tries it still does not hold that %s\n%s", times, what, c.describe())
+	c.Fatalf("gave up after %d attempts waiting until %s\n%s", times, what, c.describe())
 }

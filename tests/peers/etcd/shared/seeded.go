@@ -6,8 +6,8 @@ import (
 )
 
 // seedElectionTimeouts makes the election timeouts of etcd's raft depend on the seed. That library
-// draws them from crypto/rand, whose reader a program can replace. This affects the whole program,
-// so tests cannot run in parallel.
+// draws its timeouts from crypto/rand, so this function replaces crypto/rand's reader. The
+// replacement affects the whole process, so tests cannot run in parallel.
 func seedElectionTimeouts(seed uint64) {
 	var key [32]byte
 	for i := range 8 {

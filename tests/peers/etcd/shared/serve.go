@@ -7,8 +7,9 @@ import (
 	"io"
 )
 
-// Serve runs nodes of etcd's raft on commands from stdin, as a child process of the tests. A
-// program can contain only one version of etcd's raft; this makes a second version available.
+// Serve runs nodes of etcd's raft in a child process of the tests, driven by commands from stdin. A
+// Go binary can contain only one version of etcd's raft, so testing a second version needs a
+// separate process.
 func Serve(up Upstream, stdin io.Reader, stdout io.Writer) error {
 	in, out := bufio.NewReaderSize(stdin, 1<<16), bufio.NewWriterSize(stdout, 1<<16)
 	s := server{upstream: up, members: map[uint64]Member{}, readies: map[uint64]map[uint64]*Ready{}}
@@ -43,7 +44,8 @@ type server struct {
 	readies map[uint64]map[uint64]*Ready
 }
 
-// answer runs one command. A member's error becomes a code and a reason.
+// answer runs one command and returns the encoded response. A member's error is encoded as a code
+// and a reason.
 func (s *server) answer(in *reader) []byte {
 	op, handle := in.u8(), in.u64()
 	switch op {

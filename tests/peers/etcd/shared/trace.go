@@ -15,7 +15,7 @@ func (t *trace) keep(line func() string) {
 	t.count++
 }
 
-// add stores a packet that a node receives. It is formatted only if the trace is printed.
+// add records a packet that a node receives. The packet is formatted only if the trace is printed.
 func (t *trace) add(now uint64, n *Node, p Packet, fields func([]byte) string) {
 	t.keep(func() string {
 		return fmt.Sprintf("%6d %d (%s) receives %s", now, n.ID, n.Kind.Name(), fields(p.Bytes))

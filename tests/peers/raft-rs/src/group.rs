@@ -8,11 +8,13 @@ use std::collections::{BTreeMap, VecDeque};
 pub struct Setup {
     pub pre_vote: bool,
     pub check_quorum: bool,
-    /// The greatest size of the entries in one append. Zero: one entry at a time.
+    /// The maximum size of the entries in one append message, in bytes. Zero means one entry per
+    /// message.
     pub message_bytes: u64,
 }
 
-/// The election timeout in ticks: the actual one is between this number and twice as much.
+/// The base election timeout in ticks. A node's randomised timeout is between one and two times
+/// this value.
 pub const ELECTION_TICKS: u32 = 10;
 
 /// One step of a membership change.
@@ -27,7 +29,8 @@ pub enum Part {
 #[derive(Clone, Debug)]
 pub struct Change {
     pub parts: Vec<Part>,
-    /// 0: joint only if necessary; 1: joint, left automatically; 2: joint, left by a second change.
+    /// How the change uses a joint membership. 0: only if necessary. 1: always, and left
+    /// automatically. 2: always, and left by a second change.
     pub transition: u8,
 }
 
@@ -72,7 +75,7 @@ pub trait Member {
     fn change(&mut self, change: &Change);
     fn transfer(&mut self, to: u64);
     fn step(&mut self, message: Self::Message);
-    /// Compacts the log up to the applied index, except for this many entries.
+    /// Compacts the log up to the applied index, but keeps the last `keep` applied entries.
     fn compact(&mut self, keep: u64);
     /// Handles one Ready. Returns whether there was one.
     fn work(&mut self, out: &mut VecDeque<(u64, Self::Message)>) -> bool;
@@ -92,8 +95,8 @@ pub enum Op {
     Compact(u64, u64),
     /// Starts a node that will become a member.
     Begin(u64),
-    /// Delivers the messages that are on their way, but not the responses to them: the libraries
-    /// send different numbers of messages.
+    /// Delivers the messages that are in flight, but not the responses that they cause. There is no
+    /// operation for a single message, because the libraries send different numbers of messages.
     Deliver,
     /// Delivers messages, and the responses to them, until none is left.
     Settle,
@@ -117,7 +120,7 @@ impl<M: Member> Group<M> {
         match op {
             Op::Campaign(id) => self.on(*id, M::campaign),
             Op::Timeout(id) => self.on(*id, |member| {
-                // Tick enough for any random timeout, but not for two timeouts.
+                // Tick often enough for one randomised election timeout to expire, but not two.
                 for _ in 1..2 * ELECTION_TICKS {
                     member.tick();
                 }
@@ -156,7 +159,10 @@ impl<M: Member> Group<M> {
     fn deliver(&mut self, count: usize) {
         for delivered in 0..count {
             let Some((to, message)) = self.in_flight.pop_front() else { return };
-            assert!(delivered < 100_000, "the group does not come to rest");
+            assert!(
+                delivered < 100_000,
+                "the group is still sending messages after 100,000 deliveries"
+            );
             self.on(to, |member| member.step(message));
         }
     }

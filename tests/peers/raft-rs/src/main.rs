@@ -1,7 +1,7 @@
-//! Runs the same schedules on a group of raft-rs and on one of raftcore, without faults, and
-//! compares after each step: leader, term, vote, log, commit index, applied index, members.
+//! Runs the same operations on a raft-rs group and on a raftcore group, without faults. After each
+//! step it compares their leader, term, vote, log, commit index, applied index and members.
 //!
-//! The script `run` describes the arguments.
+//! The script `tests/peers/raft-rs/run` describes the command-line arguments.
 
 mod group;
 mod ours;
@@ -18,7 +18,7 @@ use theirs::Theirs;
 
 /// The number of steps that are run for each seed. Some steps have several operations.
 const STEPS: usize = 60;
-/// The number of seeds in a run without arguments.
+/// The number of seeds to run if no command-line arguments are given.
 const SEEDS: u64 = 1000;
 
 #[derive(Default)]
@@ -100,9 +100,9 @@ fn play(seed: u64, shows: bool, count: &mut Count) -> bool {
         for op in schedule::next(&mut random, &setup, &looks) {
             act(&mut ours, &mut theirs, op);
         }
-        // raft-rs delays some actions until the next heartbeat, for example leaving a joint
-        // configuration. Without a leader no clock ticks, because each library has its own random
-        // timeouts.
+        // Tick both groups, because raft-rs delays some actions, such as leaving a joint
+        // configuration, until the next heartbeat. Do not tick without a leader, because the
+        // libraries' random election timeouts differ.
         if schedule::has_leader(&ours.looks()) {
             act(&mut ours, &mut theirs, Op::TickAll(2));
         }
@@ -133,13 +133,14 @@ fn show(whose: &str, looks: &BTreeMap<u64, Look>) {
     println!("    {whose} {}", looks.iter().map(one).collect::<Vec<_>>().join(", "));
 }
 
-/// The highest term and the end of the longest log.
+/// Returns the highest term and the highest last log index among the nodes.
 fn top(looks: &BTreeMap<u64, Look>) -> (u64, u64) {
     let term = looks.values().map(|look| look.term).max().unwrap_or(0);
     (term, looks.values().map(|look| look.last).max().unwrap_or(0))
 }
 
-/// The first difference. Where one library has compacted its log, the other may still have entries.
+/// Describes the first difference between the states of the two groups, if any. Entries that only
+/// one library has compacted do not count as a difference.
 fn difference(ours: &BTreeMap<u64, Look>, theirs: &BTreeMap<u64, Look>) -> Option<String> {
     for (id, mine) in ours {
         let Some(other) = theirs.get(id) else { return Some(format!("{id} is missing")) };
@@ -164,7 +165,7 @@ fn difference(ours: &BTreeMap<u64, Look>, theirs: &BTreeMap<u64, Look>) -> Optio
 mod tests {
     use super::*;
 
-    /// A group with a leader and some entries.
+    /// Runs a group of three that elects a leader and commits `payload`. Returns each node's state.
     fn looks(payload: &[u8]) -> BTreeMap<u64, Look> {
         let setup = group::Setup { pre_vote: true, check_quorum: true, message_bytes: 1 << 20 };
         let mut group = Group::<Ours>::new(&[1, 2, 3], &setup);
@@ -194,11 +195,11 @@ mod tests {
         }
         let mut fewer = same.clone();
         fewer.remove(&3);
-        assert!(difference(&same, &fewer).is_some(), "a node is missing");
+        assert!(difference(&same, &fewer).is_some(), "a missing node should count as a difference");
     }
 
     #[test]
-    fn comparison_detects_a_proposal_in_only_one_group() {
+    fn comparison_detects_a_proposal_made_to_only_one_of_the_two_libraries() {
         let setup = group::Setup { pre_vote: false, check_quorum: false, message_bytes: 0 };
         let mut ours = Group::<Ours>::new(&[1, 2, 3], &setup);
         let mut theirs = Group::<Theirs>::new(&[1, 2, 3], &setup);

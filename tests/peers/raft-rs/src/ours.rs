@@ -16,8 +16,8 @@ pub struct Ours {
 }
 
 impl Ours {
-    /// Makes a snapshot of the present state when one is to be sent, as the storage of raft-rs
-    /// does.
+    /// Takes a snapshot of the current state. This imitates the storage of raft-rs, which creates a
+    /// snapshot whenever one must be sent.
     fn refresh_snapshot(&mut self) {
         let (applied, conf_state) = (self.applied, self.conf_state.clone());
         // Ignore the error: there may be a snapshot at this index already.
@@ -101,7 +101,7 @@ impl Member for Ours {
                 self.conf_state = applied.conf_state;
             }
         }
-        self.node.advance(ready).expect("all of it is done");
+        self.node.advance(ready).expect("advance should succeed after the whole Ready was handled");
         self.refresh_snapshot();
         true
     }

@@ -1,5 +1,6 @@
-//! The schedule of a seed: the founders, the configuration and the operations. They are chosen
-//! based on the state of raftcore's group, so that most of them have an effect.
+//! Generates a seed's test schedule: the initial members, the configuration and the operations.
+//! Operations are chosen from the current state of the raftcore group, so that most of them have an
+//! effect.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +9,7 @@ use fastrand::Rng;
 use crate::group::{Change, Look, Op, Part, Setup};
 
 fn pick(random: &mut Rng, from: &[u64]) -> u64 {
-    *random.choice(from).expect("a list that is not empty")
+    *random.choice(from).expect("the list to pick from should not be empty")
 }
 
 pub fn setup(random: &mut Rng) -> (Vec<u64>, Setup) {
@@ -21,15 +22,16 @@ pub fn setup(random: &mut Rng) -> (Vec<u64>, Setup) {
     (founders, setup)
 }
 
-/// The nodes that the leader no longer counts as members. They are stopped, because it is a matter
-/// of chance whether they still receive the entry that removes them.
+/// Returns the nodes that are not in the leader's membership. A removed node may or may not receive
+/// the log entry that removes it. The test stops these nodes so that its result does not depend on
+/// that chance.
 pub fn removed(looks: &BTreeMap<u64, Look>) -> Vec<u64> {
     let newest = looks.values().filter(|look| look.leads).max_by_key(|look| look.term);
     let Some(leader) = newest else { return Vec::new() };
     looks.keys().copied().filter(|id| !is_member(*id, leader)).collect()
 }
 
-/// Whether the group has a leader that the others follow.
+/// Whether any node of the group is a leader.
 pub fn has_leader(looks: &BTreeMap<u64, Look>) -> bool {
     looks.values().any(|look| look.leads)
 }
@@ -40,9 +42,10 @@ pub fn next(random: &mut Rng, setup: &Setup, looks: &BTreeMap<u64, Look>) -> Vec
     else {
         let voters: Vec<u64> = looks.iter().filter(|l| is_voter(*l.0, l.1)).map(|l| *l.0).collect();
         let id = pick(random, &voters);
-        // Campaign as often as it takes to reach the highest term. A leader with a lower term would
-        // step down when it meets the node with that term, which can be before or after its first
-        // entry is committed.
+        // Another node may have a higher term than the candidate. So campaign repeatedly, until the
+        // candidate reaches the highest term in the group. A candidate that won in a lower term
+        // would step down as soon as it heard from that other node. Its first entry might or might
+        // not be committed by then, so the test's outcome would vary.
         let top = looks.values().map(|look| look.term).max().unwrap_or(0);
         let behind = (top - looks[&id].term).max(1);
         let mut ops = vec![Op::Campaign(id); behind as usize];
@@ -53,13 +56,15 @@ pub fn next(random: &mut Rng, setup: &Setup, looks: &BTreeMap<u64, Look>) -> Vec
     let voters: Vec<u64> = members.voters.clone();
     let all: Vec<u64> = looks.keys().copied().filter(|id| is_member(*id, look)).collect();
     if !voters.contains(leader) {
-        // This leader is only an outgoing voter of a joint membership, so it hands over.
+        // The leader is only an outgoing voter of a joint membership, so transfer leadership to an
+        // incoming voter.
         return vec![Op::Transfer(*leader, pick(random, &voters)), Op::Settle];
     }
     match random.u64(..12) {
         0 => vec![Op::Campaign(pick(random, &voters)), Op::Settle],
-        // Skip this if the others would ignore the candidate's higher term: it would campaign again
-        // after a random timeout, which differs between the libraries.
+        // Skip the timeout operation if `check_quorum` is on and `pre_vote` is off. In that setup
+        // the other nodes ignore the timed-out node's higher term, so the node campaigns again
+        // after a random delay. raftcore and raft-rs would choose different delays.
         1 if setup.pre_vote || !setup.check_quorum => {
             vec![Op::Timeout(pick(random, &all)), Op::Settle]
         }
@@ -84,7 +89,7 @@ fn is_member(id: u64, look: &Look) -> bool {
         .any(|ids| ids.contains(&id))
 }
 
-/// Some proposals at any of the members, with messages delivered in between.
+/// Generates a few proposals at random members, with message deliveries in between.
 fn proposals(random: &mut Rng, all: &[u64]) -> Vec<Op> {
     let mut ops = Vec::new();
     for _ in 0..=random.u64(..6) {
@@ -131,7 +136,8 @@ fn change(random: &mut Rng, leader: u64, look: &Look, looks: &BTreeMap<u64, Look
         let transition = random.u64(..3) as u8;
         ops.push(Op::Change(leader, Change { parts, transition }));
         if random.u64(..4) == 0 {
-            // A second change right after the first: both libraries refuse or replace it.
+            // Propose a second membership change right after the first. Both libraries either
+            // refuse it or replace it with an empty entry.
             let parts = vec![Part::Learner(next_id)];
             ops.push(Op::Change(leader, Change { parts, transition: 0 }));
         }

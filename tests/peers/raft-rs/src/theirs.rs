@@ -105,7 +105,7 @@ impl Member for Theirs {
 
     fn compact(&mut self, keep: u64) {
         let applied = self.node.raft.raft_log.applied();
-        // In raft-rs, the argument is the index of the first entry that is kept.
+        // In raft-rs, the argument of `compact` is the index of the first entry to keep.
         let _ = self.node.store().wl().compact(applied.saturating_sub(keep) + 1);
     }
 
@@ -120,8 +120,8 @@ impl Member for Theirs {
             self.conf_state = snapshot.get_metadata().get_conf_state().clone();
             self.node.store().wl().apply_snapshot(snapshot).expect("a newer one");
         }
-        // Store the entries before they are applied: a snapshot of the current state has the
-        // current commit index.
+        // Store the entries and the hard state before applying entries, because raft-rs's storage
+        // creates its snapshots at the stored commit index.
         self.node.store().wl().append(ready.entries()).expect("memory takes all");
         if let Some(state) = ready.hs() {
             self.node.store().wl().set_hardstate(state.clone());

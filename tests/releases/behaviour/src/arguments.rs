@@ -14,7 +14,8 @@ use crate::versions::Version;
 
 pub const IDS: [u64; 4] = [1, 2, 3, 4];
 
-/// The context that marks a membership change which every simulated application refuses to apply.
+/// A membership change with this context is vetoed: every simulated application refuses to apply
+/// it.
 pub const VETO: &[u8] = b"veto";
 
 /// Random valid options for a group.
@@ -100,12 +101,14 @@ pub fn change(random: &mut Rng) -> Entry {
     Entry { kind, data, ..Entry::default() }
 }
 
-/// Returns the message with one numeric field replaced, or truncated.
+/// Returns a corrupted copy of the encoded message: either the bytes are truncated, or one numeric
+/// field has a random value.
 pub fn damaged(random: &mut Rng, message: &Encoded, marks: &[u64]) -> Encoded {
     if random.one_in(10) {
         return Encoded(message.0.slice(..random.u64(..message.0.len() as u64) as usize));
     }
-    // In protobuf the last value of a field counts. The numbers are those of raft.proto.
+    // In protobuf the last value of a field wins, so appending a field replaces it. The field
+    // numbers are those of raft.proto.
     let (field, mut value) = match random.u64(..4) {
         0 => (1, random.u64(..25)),
         1 => (random.pick(&[2, 3, 10]), random.u64(..6)),
@@ -131,7 +134,8 @@ pub fn members(random: &mut Rng) -> ConfState {
     ConfState { voters, learners, voters_outgoing, learners_next, auto_leave: random.one_in(20) }
 }
 
-/// The boundary indexes of a storage, at which its results change.
+/// Returns the indexes near which random storage calls pick their arguments: the first, last and
+/// middle index of the log, the snapshot's index, and the commit index.
 pub fn marks(stored: &Stored) -> [u64; 5] {
     let Stored { first_index: first, last_index: last, .. } = *stored;
     [first, last, first.midpoint(last), stored.snapshot.index().0, stored.hard_state.commit.0]
@@ -178,7 +182,8 @@ pub fn storage_write(random: &mut Rng, stored: &Stored) -> StorageCall {
     }
 }
 
-/// Entries from `first` on, now and then with a gap or with a change that cannot be decoded.
+/// Random entries starting at index `first`, occasionally with an index gap or an undecodable
+/// membership change.
 fn entries(random: &mut Rng, term: u64, first: u64) -> Vec<Entry> {
     let mut entries = Vec::new();
     let mut index = first;

@@ -1,4 +1,5 @@
-//! The calls that every version receives, and their results. All values have this tree's types.
+//! The calls that the test makes on every version of the library, and their results. All values use
+//! the types of the current version.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +7,10 @@ use bytes::Bytes;
 use raftcore::wire::schema;
 use raftcore::{ConfState, Entry, HardState, Snapshot};
 
-/// The result of a call that needs a pending Ready or storage response when there is none.
+/// The result of a call that needs a pending Ready or storage response and finds none.
 pub const NOTHING_TO_DO: &str = "nothing to do";
 
-/// One node and its storage, of one version of the library.
+/// The system under test: one node and its storage, built from one version of the library.
 pub trait Subject {
     fn call(&mut self, call: &Call) -> Answer;
 }
@@ -40,7 +41,7 @@ pub enum NodeCall {
     Step(Encoded),
     Propose(Bytes),
     ProposeMany(Vec<Bytes>),
-    /// Proposes the change that is encoded in the entry.
+    /// Decodes the membership change in the entry, and proposes it.
     ProposeChange(Entry),
     /// Proposes a membership change from the entry's bytes, without decoding them.
     ProposeEncodedChange(Entry),
@@ -55,9 +56,10 @@ pub enum NodeCall {
         has_failed: bool,
     },
     Ready,
-    /// Persists the last Ready, or the oldest work of the append thread.
+    /// Persists the last Ready or, with asynchronous writes, the oldest write queued for the append
+    /// thread.
     Persist,
-    /// Advances the last Ready, also if that was done before.
+    /// Calls `advance` for the last Ready, even if that Ready was already advanced.
     Advance,
     /// Delivers the oldest response of the append thread to the node.
     Appended,
@@ -121,13 +123,14 @@ pub enum Setting {
     StepDownOnRemoval(bool),
     VotesWaitForSync(bool),
     CoalesceAppends(bool),
-    // 0.1.0 lacks this setting and the following ones.
+    // This setting and the following ones do not exist in release 0.1.0.
     MembershipIndex(u64),
     AnswerStaleRequests(bool),
     SnapshotTimeoutTicks(u32),
 }
 
-/// Everything that a program can see after a call.
+/// The result of a call on a node, and all other effects of that call that an application can
+/// observe.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct Answer {
     pub result: String,

@@ -1,4 +1,5 @@
-//! Makes the same seeded calls on each released core and on this tree's, and compares the results.
+//! Makes the same seeded random calls on each released core and on the current core, and compares
+//! the results.
 //!
 //! `plan` and `program` choose the calls, `versions` executes them, `pair` compares the results,
 //! and `known` lists the intended differences. The script `run` starts the test.
@@ -26,10 +27,11 @@ const COMPARISONS: [Comparison; 5] = [
     Comparison { old: Version::V0_1_2, new: Version::Today, storage: StorageKind::Memory },
     Comparison { old: Version::V0_1_2, new: Version::Today, storage: StorageKind::Durable },
 ];
-/// The default number of seeds. With at least this many, every known difference that is not rare
-/// must occur.
+/// The default number of seeds. With at least this many seeds, each known difference between the
+/// versions must occur, unless it is marked as rare.
 const SEEDS: u64 = 400;
-/// The number of calls that are printed before a difference. With `--seed`, all are printed.
+/// How many preceding calls are printed when the results of a call differ. With `--seed`, all calls
+/// are printed.
 const CALLS_SHOWN: usize = 12;
 
 fn main() -> ExitCode {
@@ -51,7 +53,7 @@ fn main() -> ExitCode {
     ExitCode::from(u8::from(failed > 0))
 }
 
-/// Plays the seeds, and prints one example of each kind of unknown difference.
+/// Runs the comparison for each seed, and prints one example of each kind of unexpected difference.
 fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
     let Comparison { old, new, storage } = comparison;
     println!("--- {} and {}, storage: {storage:?}", old.name(), new.name());
@@ -76,7 +78,8 @@ fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
         let times = counts.get(what).copied().unwrap_or(0);
         println!("{times:>9} {what}");
         if times == 0 && must_occur && count >= SEEDS {
-            // If a known difference no longer occurs, its fix was lost or its entry is obsolete.
+            // An intended difference between the two versions should occur for some seed. If not,
+            // either the fix that causes it was reverted, or its entry in `known` is obsolete.
             println!("FAILED: this did not occur: {what}");
             is_complete = false;
         }
@@ -87,7 +90,8 @@ fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
     failed == 0 && is_complete
 }
 
-/// The name of the call that showed the difference, such as `Storage(Append`.
+/// Returns a short name for the call whose results differed: the first two words of its `Debug`
+/// output, such as `Storage(Append`.
 fn name_of_last_call(difference: &Difference) -> String {
     let call = format!("{:?}", difference.calls[difference.calls.len() - 1]);
     call.split(['(', ')', ' ']).take(2).collect::<Vec<_>>().join("(")
@@ -95,7 +99,10 @@ fn name_of_last_call(difference: &Difference) -> String {
 
 fn print_difference(seed: u64, difference: &Difference, calls_shown: usize) {
     let Difference { node, calls, text, .. } = difference;
-    println!("seed {seed}, node {node}; all its calls: tests/releases/behaviour/run --seed {seed}");
+    println!(
+        "seed {seed}, node {node}; to print all calls, run tests/releases/behaviour/run --seed \
+         {seed}"
+    );
     for (number, call) in calls.iter().enumerate().skip(calls.len().saturating_sub(calls_shown)) {
         println!("{number:>6} {call:?}");
     }

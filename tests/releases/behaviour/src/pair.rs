@@ -1,4 +1,4 @@
-//! Makes each call on two versions, and compares their answers.
+//! Makes each call on two versions of the library, and compares the results.
 
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Write};
@@ -10,7 +10,7 @@ use crate::call::{Answer, Call, NodeCall, StorageCall, Subject};
 use crate::known::{self, Case, Past, Then};
 use crate::versions::{StorageKind, Version};
 
-/// The two versions and the storage of one comparison.
+/// The two library versions that are compared, and the kind of storage that both use.
 #[derive(Clone, Copy)]
 pub struct Comparison {
     pub old: Version,
@@ -18,46 +18,50 @@ pub struct Comparison {
     pub storage: StorageKind,
 }
 
-/// Why the run of a seed ends early.
+/// Why the comparison for one seed ends early.
 pub enum End {
-    /// A known difference has left the storages in different states.
+    /// The released and the current version differ in an intended way, and their storages have
+    /// diverged as a result.
     Known,
     Unknown(Difference),
 }
 
 pub struct Difference {
     pub node: u64,
-    /// Every call on the differing node since its storage was new. The last one shows the
-    /// difference.
+    /// All calls on the affected node since its storage was created. The last one is the call for
+    /// which the two versions returned different results.
     pub calls: Vec<Call>,
-    /// The names of the parts of the answers that differ.
+    /// The names of the `Answer` fields that differ between the two versions.
     pub parts: Vec<&'static str>,
     /// The differing parts of both versions' results, as text.
     pub text: String,
 }
 
-/// How often each known difference, and each event passed to `Pair::count`, has occurred.
+/// Occurrence counts, by name. They cover each known difference between the released and the
+/// current version, and each event passed to `Pair::count`.
 pub type Counts = BTreeMap<&'static str, u64>;
 
 pub const CALLS: &str = "calls";
 
-/// The nodes of one seed's run. Each exists twice: on the release and on this tree.
+/// The nodes that one seed uses. Each node exists twice: in the released version and in the current
+/// one.
 pub struct Pair<'a> {
     pub comparison: Comparison,
     pub counts: &'a mut Counts,
     pub founding: Founding,
-    /// Whether a node was bootstrapped in a way that does not fit `founding`.
+    /// Whether some node was bootstrapped in a way that contradicts `founding`. Either the node
+    /// used a different member list, or this seed was not meant to bootstrap at all.
     is_mixed: bool,
     nodes: BTreeMap<u64, Both>,
 }
 
-/// How the nodes of a seed get their first members.
+/// How the nodes of one test seed get their initial membership.
 #[derive(PartialEq)]
 pub enum Founding {
-    /// The seed tests a single storage, without a group.
+    /// No initial membership: this seed tests a single storage, without a group.
     None,
     Bootstrap(Vec<u64>),
-    /// The initial members have this member list in their storages.
+    /// Each initial member starts with this member list in its storage.
     Stored(Vec<u64>),
 }
 
@@ -83,8 +87,8 @@ impl<'a> Pair<'a> {
         *self.counts.entry(what).or_default() += 1;
     }
 
-    /// Makes the call on both versions. Returns the old version's result, so that the next calls do
-    /// not depend on this tree.
+    /// Makes the call on the released and the current version. Returns the released version's
+    /// result, so that the choice of later calls does not depend on the current code.
     pub fn call(&mut self, node: u64, call: Call) -> Result<Answer, End> {
         self.count(CALLS);
         let Comparison { old, new, storage } = self.comparison;

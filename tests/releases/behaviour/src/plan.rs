@@ -1,4 +1,5 @@
-//! The test plan of a seed: a group of four under faults, or arbitrary calls on one storage.
+//! Generates the test for one random seed. The test either runs a group of four nodes under faults,
+//! or makes arbitrary calls on one storage.
 
 use std::collections::VecDeque;
 
@@ -12,7 +13,8 @@ use crate::program::{Program, World};
 use crate::random::Choices;
 use crate::versions::Version;
 
-/// The situations that the seeds of a comparison must reach. A missing one means lost coverage.
+/// The situations that must each occur in at least one seed of a comparison. If one never occurs,
+/// the test has lost coverage.
 pub const REACHED: [&str; 7] = [
     "compactions",
     "membership changes",
@@ -26,8 +28,10 @@ pub const REACHED: [&str; 7] = [
 pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
     let mut random = Rng::with_seed(seed);
     let options = arguments::options(&mut random, pair.comparison.old);
-    // Releases before 0.1.2 cannot propose the bytes that this tree produces when it encodes a
-    // membership change itself. So for them, changes are always proposed already encoded.
+    // Both versions must write identical entries. But when the current core encodes a membership
+    // change, it may add the previous membership. The test can imitate that only for release 0.1.2.
+    // For older releases, the test encodes each change itself, so that the current core adds
+    // nothing.
     let encodes_changes = pair.comparison.old != Version::V0_1_2 || seed.is_multiple_of(5);
     let mut world = World { pair, random, options, encodes_changes, network: VecDeque::new() };
     if seed.is_multiple_of(3) {
@@ -67,15 +71,15 @@ fn play_storage(world: &mut World<'_>) -> Result<(), End> {
 struct Group<'a> {
     world: World<'a>,
     programs: Vec<Program>,
-    /// The node that receives no messages for a while.
+    /// The id of the node that is temporarily cut off and receives no messages, if any.
     cut_off: Option<u64>,
-    /// Whether messages are damaged and storages are misused, too.
+    /// Whether the injected faults include damaged messages and misuse of storages.
     is_hostile: bool,
 }
 
 impl<'a> Group<'a> {
-    /// Creates the group. With `is_mixed`, two initial members have a stored member list, and the
-    /// third is bootstrapped by mistake.
+    /// Creates the group. With `is_mixed`, the group is deliberately misconfigured: two initial
+    /// members start from a stored member list, while the third is bootstrapped.
     fn found(mut world: World<'a>, is_mixed: bool) -> Result<Self, End> {
         let founders = &IDS[..if is_mixed { 3 } else { world.random.pick(&[1, 2, 3, 3, 3]) }];
         let bootstraps = !is_mixed && world.random.one_in(2);
@@ -150,7 +154,8 @@ impl<'a> Group<'a> {
         Ok(())
     }
 
-    /// Runs some rounds in which every program handles its Readies and every message arrives.
+    /// Runs a few fault-free rounds, in which every node handles its Readies and every message
+    /// arrives.
     fn exchange(&mut self) -> Result<(), End> {
         for _ in 0..=self.world.random.u64(..5) {
             self.programs.iter_mut().try_for_each(|program| program.drain(&mut self.world))?;

@@ -1,8 +1,8 @@
 //! A simulated application around one node: it handles Readies, keeps a checkpoint, makes snapshots
 //! and restarts.
 //!
-//! The application handles each Ready in the documented order. `plan` decides when it acts, and
-//! adds calls out of order.
+//! The simulated application handles each Ready in the documented order. The module `plan` decides
+//! when the application takes a step, and adds out-of-order calls.
 
 use std::collections::VecDeque;
 
@@ -17,19 +17,19 @@ use crate::pair::{End, Pair};
 use crate::random::Choices;
 use crate::versions::Version;
 
-/// The state that all simulated applications in one seed's run share.
+/// The state that all simulated applications share while one seed is tested.
 pub struct World<'a> {
     pub pair: Pair<'a>,
     pub random: Rng,
     pub options: Vec<Setting>,
-    /// Whether membership changes are proposed already encoded, so that their entries do not record
-    /// the prior membership.
+    /// Whether the application proposes membership changes as bytes that it has encoded itself. The
+    /// log entry of such a change does not record the previous membership.
     pub encodes_changes: bool,
-    /// Messages on their way, with the id of the sender.
+    /// The messages in flight, each with the id of its sender.
     pub network: VecDeque<(u64, Encoded)>,
 }
 
-/// When a program stores its membership beside the log.
+/// When a simulated application writes its membership to the storage.
 #[derive(Clone, Copy, PartialEq)]
 enum StoresMembers {
     Never,
@@ -53,13 +53,14 @@ pub struct Program {
     pub stored: Stored,
     stores_members: StoresMembers,
     applies_by_entry: bool,
-    /// Whether the program lets the storage choose a snapshot's membership.
+    /// Whether the application passes no membership to `create_snapshot`, so that the storage
+    /// derives it.
     omits_members: bool,
     /// The last applied index, and the membership after it.
     applied: (u64, ConfState),
     /// The applied index that survives a restart.
     checkpoint: u64,
-    /// The log index that was stored with the membership most recently.
+    /// The log index that the application passed when it last stored its membership.
     members_index: Option<u64>,
     stage: Stage,
     unwritten: usize,
@@ -93,7 +94,8 @@ impl Program {
         self.status.as_ref().is_some_and(|status| status.leader == self.id)
     }
 
-    /// Makes a call, and queues the work that its result contains.
+    /// Makes a call on the node, and queues the follow-up work from the result, such as messages to
+    /// send.
     pub fn call(&mut self, world: &mut World<'_>, call: Call) -> Result<Answer, End> {
         let is_persist = matches!(call, Call::Node(NodeCall::Persist));
         let mut answer = world.pair.call(self.id, call)?;
@@ -198,7 +200,8 @@ impl Program {
         Ok(())
     }
 
-    /// Works until the node has no Ready. A storage that was misused can prevent that.
+    /// Handles Readies until none is left. The loop is bounded, because a node with a misused
+    /// storage may produce Readies endlessly.
     pub fn drain(&mut self, world: &mut World<'_>) -> Result<(), End> {
         for _ in 0..24 {
             match &self.status {

@@ -18,7 +18,7 @@ impl Choices for Rng {
     }
 
     fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
-        self.choice(choices).expect("a list that is not empty").clone()
+        self.choice(choices).expect("the list of choices must not be empty").clone()
     }
 
     fn near(&mut self, marks: &[u64]) -> u64 {

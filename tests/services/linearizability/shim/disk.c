@@ -1,7 +1,8 @@
 /* disk.c: an LD_PRELOAD library that makes a program's disk calls fail on demand.
  *
- * DISK_ORDERS names a control file. While it contains "full", no file below DISK_BELOW can be
- * written; while it contains "fsync", none can be synced. */
+ * The environment variable DISK_ORDERS names a control file. While that file contains "full",
+ * writes to files under the directory DISK_BELOW fail. While it contains "fsync", syncs of those
+ * files fail. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>

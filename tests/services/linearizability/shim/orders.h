@@ -2,7 +2,8 @@
 #ifndef ORDERS_H
 #define ORDERS_H
 
-/* Whether this fault is requested and applies to the file fd of the process pid. */
+/* Returns true if the test currently requests the disk fault named `order` for file descriptor `fd`
+ * of process `pid`. */
 int is_ordered(const char *order, int pid, int fd);
 
 #endif

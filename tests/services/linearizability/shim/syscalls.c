@@ -1,11 +1,12 @@
 /* syscalls.c: disk faults for a program that bypasses libc, as Go programs do.
  *
- * With DISK_SYSCALLS in its environment, the program starts under a seccomp filter: the kernel
- * notifies a supervisor process of each fsync and fdatasync, and the supervisor lets the call
- * continue, or fails it with EIO while that fault is requested. It does not simulate full disks,
- * because it would have to intercept each write to a socket too.
+ * If DISK_SYSCALLS is set, the program starts under a seccomp filter that passes each fsync and
+ * fdatasync to a supervisor process. The supervisor fails the call with EIO while the test requests
+ * that fault, and allows it at other times. Full disks are not simulated, because that would
+ * require intercepting socket writes too.
  *
- * DISK_SYNCED names a file that gets a line with the path of each file that is synced. */
+ * If the environment variable DISK_SYNCED names a file, the path of each synced file is appended to
+ * it. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <limits.h>
@@ -69,7 +70,7 @@ static void answer(int asks)
 		struct seccomp_notif_resp said = { 0 };
 		if (ioctl(asks, SECCOMP_IOCTL_NOTIF_RECV, &asked) != 0) {
 			if (errno == EINTR || errno == ENOENT)
-				continue; /* the calling thread has exited */
+				continue; /* interrupted, or the thread that made the system call has exited */
 			fail("seccomp's questions");
 		}
 		said.id = asked.id;
@@ -95,7 +96,9 @@ __attribute__((constructor)) static void start(void)
 		close(asks);
 		return;
 	}
-	signal(SIGTERM, SIG_IGN); /* the program may still sync then */
+	/* This child process answers the program's sync calls. The program still syncs while it shuts
+	 * down, so the child must survive the shutdown signals. */
+	signal(SIGTERM, SIG_IGN);
 	signal(SIGINT, SIG_IGN);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() == program)

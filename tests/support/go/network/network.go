@@ -14,18 +14,18 @@ import (
 type Direction int
 
 const (
-	There Direction = iota // from the sender of Raft messages
-	Back                   // to the sender of Raft messages
+	There Direction = iota // from the sender of Raft messages to their receiver
+	Back                   // the opposite direction on the same connection
 )
 
-// Link holds the faults on the connections from one member to another. Overlapping faults are
-// counted.
+// Link holds the faults on the connections from one member to another. Faults are counted, so that
+// several can overlap.
 type Link struct {
 	mu      sync.Mutex
 	cuts    int
 	blocked [2]int
 	delay   time.Duration
-	changed chan struct{} // closed whenever something changes
+	changed chan struct{} // closed whenever the link's state changes
 	open    map[*pair]bool
 }
 
@@ -46,8 +46,9 @@ func (p *pair) close() {
 
 // Network holds the links between all pairs of members.
 type Network struct {
-	// Identify reads the start of a connection and returns the member that has opened it. If that
-	// member receives messages on it, the connection belongs to the link in the other direction.
+	// Identify reads the start of a connection and returns the member that opened it (the caller).
+	// receives is true if the caller opened the connection to receive Raft messages rather than to
+	// send them. Such a connection belongs to the link from the other member to the caller.
 	Identify func(io.Reader) (caller uint64, receives bool, err error)
 
 	mu    sync.Mutex
@@ -83,14 +84,16 @@ func (l *Link) closeAll() {
 	}
 }
 
-// Cut closes all connections, and new ones too, until the returned function is called.
+// Cut closes the link's connections, and keeps closing new ones until the returned function is
+// called.
 func (l *Link) Cut() func() {
 	l.change(func() { l.cuts++; l.closeAll() })
 	return func() { l.change(func() { l.cuts-- }) }
 }
 
-// Block holds back the traffic in one direction until the returned function is called. The held
-// data then arrives late or, if lose is set, its connections are closed.
+// Block holds back the traffic in one direction until the returned function is called. That call
+// releases the held data, which arrives late. If lose is set, the call closes the link's
+// connections instead.
 func (l *Link) Block(d Direction, lose bool) func() {
 	l.change(func() { l.blocked[d]++ })
 	return func() {
@@ -131,7 +134,8 @@ type chunk struct {
 	due  time.Time
 }
 
-// carry copies bytes from one end to the other, with the link's delay.
+// carry copies bytes from one socket of a proxied connection to the other, applying the link's
+// delay.
 func (l *Link) carry(p *pair, d Direction, first []byte) {
 	defer p.close()
 	chunks := make(chan chunk, 64)
@@ -165,8 +169,8 @@ func (l *Link) carry(p *pair, d Direction, first []byte) {
 	}
 }
 
-// Proxy forwards connections to a member's own address until the listener that it returns is
-// closed. The other members must know the member by the listener's address.
+// Proxy returns a listener that forwards connections to a member's real address until it is closed.
+// The other members must use the listener's address to reach that member.
 func (n *Network) Proxy(member uint64, address string) (net.Listener, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

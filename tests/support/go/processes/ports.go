@@ -24,7 +24,8 @@ var (
 
 func loopback(port int) string { return fmt.Sprint("127.0.0.1:", port) }
 
-// reservePorts adds ports that no other test process uses, also while their members are down.
+// reservePorts reserves another block of ports. No other test process uses them, even while the
+// members that listen on them are down.
 func reservePorts() {
 	for _, place := range rand.Perm(portCount / reserved) {
 		first := firstPort + place*reserved
@@ -36,11 +37,11 @@ func reservePorts() {
 			return
 		}
 	}
-	panic("no port is free on the loopback")
+	panic("no free port on the loopback interface")
 }
 
-// FreeAddress returns a free address on the loopback, another one each time. It panics if none is
-// left.
+// FreeAddress returns a free loopback address, with a different port at each call. It panics if no
+// port is left.
 func FreeAddress() string {
 	portMutex.Lock()
 	defer portMutex.Unlock()
@@ -57,5 +58,5 @@ func FreeAddress() string {
 	}
 }
 
-// FreeURL returns a free address as a URL of HTTP.
+// FreeURL returns an HTTP URL with a free loopback address.
 func FreeURL() string { return "http://" + FreeAddress() }

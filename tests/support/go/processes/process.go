@@ -18,7 +18,8 @@ import (
 // a busy machine.
 const Patience = 3 * time.Minute
 
-// Await waits until a condition holds. It returns false after the timeout Patience.
+// Await waits until a condition holds. It returns false if the condition does not hold within
+// [Patience].
 func Await(isSo func() bool) bool {
 	for end := time.Now().Add(Patience); !isSo(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
@@ -31,7 +32,7 @@ func Await(isSo func() bool) bool {
 // Process is a member's process, which can be started again after it has ended. It is safe for
 // concurrent use.
 type Process struct {
-	Log string // the file to which its output is appended
+	Log string // the file to which the process's output is appended
 
 	mu      sync.Mutex
 	last    *run
@@ -39,15 +40,16 @@ type Process struct {
 	failure error
 }
 
-// run is one start of a process.
+// run is one execution of a Process, from its start to its exit.
 type run struct {
 	command  *exec.Cmd
 	ended    chan struct{}
 	isEnding bool // Kill or Stop was called
 }
 
-// starter runs functions on a thread that never ends. The kernel sends Pdeathsig when the thread
-// that started a process ends, not the program.
+// starter runs functions on an OS thread that never exits. Child processes are started there,
+// because the kernel sends Pdeathsig as soon as the parent thread exits, even if the parent process
+// lives on.
 var starter = func() chan func() {
 	calls := make(chan func())
 	go func() {
@@ -164,13 +166,13 @@ func (p *Process) end(signal syscall.Signal) *run {
 // MayEnd sets whether the process is allowed to exit by itself from now on.
 func (p *Process) MayEnd(may bool) { p.locked(func() { p.mayEnd = may }) }
 
-// Err reports each time that the process has ended unexpectedly.
+// Err returns an error that lists every unexpected exit of the process, or nil.
 func (p *Process) Err() (err error) {
 	p.locked(func() { err = p.failure })
 	return err
 }
 
-// Tail returns the name of the log and its last lines.
+// Tail returns the path of the process's log file and the file's last lines.
 func (p *Process) Tail() string {
 	text, _ := os.ReadFile(p.Log)
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")

@@ -18,13 +18,13 @@ type Input struct {
 
 // Output is the response that a client got.
 type Output struct {
-	Value string // what a read returned
+	Value string // the value that a read returned
 	Index uint64 // the log index of a write; 0 if the store does not report it
 	// A write without a response may take effect at any time after it was sent, or never.
 	IsUnknown bool
 }
 
-// A key is a register that is empty at first.
+// The model treats each key as a register that is initially empty.
 var model = porcupine.Model{
 	Partition: func(history []porcupine.Operation) [][]porcupine.Operation {
 		parts := map[string][]porcupine.Operation{}
@@ -59,7 +59,7 @@ var model = porcupine.Model{
 	},
 }
 
-// ErrViolation marks the errors about a history that is not linearizable.
+// ErrViolation is wrapped by every error that reports a non-linearizable history.
 var ErrViolation = errors.New("not linearizable")
 
 const (
@@ -74,10 +74,10 @@ func Check(history []porcupine.Operation, htmlPath string) error {
 	case porcupine.Ok:
 		return nil
 	case porcupine.Unknown:
-		return fmt.Errorf("not decided within %v whether it is linearizable", checkTimeout)
+		return fmt.Errorf("the linearizability check did not finish within %v", checkTimeout)
 	}
-	// The verbose check continues after a violation, and some keys can take minutes, so it has a
-	// short timeout.
+	// Run the verbose check, which the visualization needs, with a short timeout. It continues past
+	// the first violation, and can take minutes for some keys.
 	_, info := porcupine.CheckOperationsVerbose(model, history, visualizeTimeout)
 	if err := porcupine.VisualizePath(model, info, htmlPath); err != nil {
 		return fmt.Errorf("%w, and its visualization failed: %v", ErrViolation, err)

@@ -30,7 +30,7 @@ type register struct {
 
 func newRegister() *register { return &register{supported: 1, version: 1} }
 
-// withDigest is a register whose digest does not depend on its state.
+// withDigest is a register that returns a fixed state digest, whatever its state.
 type withDigest struct {
 	*register
 	digest string
@@ -38,7 +38,9 @@ type withDigest struct {
 
 func (w withDigest) StateDigest() ([]byte, error) { return []byte(w.digest), nil }
 
-func (r *register) Apply([]byte, host.At) ([]byte, error) { panic("a command outside a batch") }
+func (r *register) Apply([]byte, host.At) ([]byte, error) {
+	panic("Apply was called, but commands must be applied in batches")
+}
 
 func (r *register) ApplyMany(commands []host.Command, results []host.Result) error {
 	for i, command := range commands {
@@ -163,8 +165,8 @@ func fields(of any) (text string) {
 	return text
 }
 
-// call calls the blocking or the asynchronous form of a method, as the driver was told at its
-// start, and returns its results.
+// call calls a method by name and returns its results. The driver's command line selects the
+// blocking or the asynchronous form.
 func call(ctx context.Context, on any, name string, words []string) (results []any, err error) {
 	waits, method := os.Args[1] == "blocking", ""
 	for part := range strings.SplitSeq(name, "_") {
@@ -210,7 +212,8 @@ func (r replica) read(ctx context.Context, name string) (string, error) {
 type slot struct {
 	host *host.Host
 	id   uint64
-	// The group that the script's steps call, and all groups that were opened.
+	// The embedded replica is the current group: the script's steps act on it. replicas holds all
+	// groups that were opened.
 	replica
 	replicas map[uint64]replica
 	session  any
@@ -233,7 +236,8 @@ func (s *slot) open(path string, words []string) (err error) {
 	return err
 }
 
-// openMany opens the groups that words such as 2 and 3:1@ADDRESS,2@ADDRESS describe.
+// openMany opens several groups. Each word describes one group, such as 2 (only an id) or
+// 3:1@ADDRESS,2@ADDRESS (an id with members).
 func (s *slot) openMany(words []string) error {
 	var list []host.NewGroup
 	for _, word := range words {
@@ -259,7 +263,8 @@ func membersOf(word string) map[uint64]string {
 	return members
 }
 
-// must ends the driver after an error on one of its own files.
+// must returns value, or ends the driver if err is set. It is used for the driver's own file
+// operations.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
@@ -278,7 +283,7 @@ func backup(ctx context.Context, group *host.Group, path string) (string, error)
 	return fmt.Sprint(index), err
 }
 
-// withoutHost makes the API calls that act on a folder and need no running host.
+// withoutHost makes the API calls that act on a data folder and need no running host.
 func withoutHost(ctx context.Context, name string, words []string) (text string, err error) {
 	var list []host.Recovered
 	switch name {

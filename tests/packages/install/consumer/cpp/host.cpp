@@ -1,4 +1,4 @@
-// A user's C++ program with a host: a single-member group in a new folder.
+// A sample C++ application that uses the host: it runs a single-member group in a new data folder.
 #include <raftcore_host.hpp>
 
 #include <cstdlib>

@@ -5,7 +5,7 @@
 
 namespace {
 
-/// Takes the next Ready, if there is one, and returns whether "hello" was applied.
+/// Handles the next Ready, if there is one, and returns whether the entry "hello" was applied.
 bool turn(raftcore::node &node)
 {
     bool applied = false;

@@ -180,7 +180,7 @@ impl Output {
     }
 
     fn length(&mut self, length: usize) {
-        // The length of a frame has 32 bits.
+        // Lengths are encoded in 32 bits, like the length of a whole frame.
         self.0.extend((length as u32).to_le_bytes());
     }
 }

@@ -1,9 +1,10 @@
 //! Runs any number of raftcore nodes for a program in another language: it reads commands from
 //! stdin and writes one answer for each to stdout, in order.
 //!
-//! `tests/peers/etcd/README.md` describes the frames. The other program simulates the network, the
-//! clock, the disk and the state machine. This program only stores the part of its log that a node
-//! reads back ([`member`]), and applies membership changes.
+//! `tests/peers/etcd/README.md` describes the command and response frames. The test driver sends
+//! the commands, and simulates the network, the clock, the disk and the state machine. This program
+//! does only two things besides running the nodes: it stores the log entries that a node needs to
+//! read again (see [`member`]), and it applies membership changes.
 #![forbid(unsafe_code)]
 
 mod frame;
@@ -18,7 +19,7 @@ use bytes::Bytes;
 use crate::frame::{Failure, Input, Output};
 use crate::member::Member;
 
-/// The nodes by their handles, which the other program chooses.
+/// The nodes, keyed by handles that the test driver chooses.
 type Members = BTreeMap<u64, Member>;
 
 /// The opcodes of the commands that the test driver sends.
@@ -27,7 +28,7 @@ mod op {
     pub(crate) const DROP: u8 = 2;
     pub(crate) const REENCODE: u8 = 3;
     pub(crate) const RESET: u8 = 4;
-    /// Commands with this number or a higher one address a node: see `member`.
+    /// Commands with this opcode or a higher one address a single node: see the module `member`.
     pub(crate) const FIRST_FOR_A_MEMBER: u8 = 10;
 }
 
@@ -44,8 +45,8 @@ fn main() -> io::Result<()> {
     output.flush()
 }
 
-/// Reads the next command, or `None` at the end of the input. Responses are buffered only while the
-/// next command has already arrived.
+/// Reads the next command, or returns `None` at the end of the input. First flushes the buffered
+/// responses, unless the next command has already arrived.
 fn read_frame(
     input: &mut BufReader<impl Read>,
     output: &mut impl Write,
@@ -81,7 +82,8 @@ fn answer(members: &mut Members, input: Input) -> Vec<u8> {
     answer
 }
 
-/// Runs one command. The `bool`, on success and on failure, is whether the node has a Ready.
+/// Runs one command. Both the `Ok` and the `Err` value include a `bool` that is true if the node
+/// has a Ready.
 fn run(
     members: &mut Members,
     input: &mut Input,

@@ -41,14 +41,15 @@ mod flag {
     pub(crate) const NO_VALIDATION: u32 = 16;
     pub(crate) const STEP_DOWN_ON_REMOVAL: u32 = 32;
     pub(crate) const ASYNC_STORAGE_WRITES: u32 = 64;
-    /// Reads under a verified leader lease, an option that etcd's raft does not have.
+    /// Serve reads under a verified leader lease. etcd's raft does not have this option.
     pub(crate) const VERIFIED_LEASES: u32 = 128;
 }
 
-/// A memory storage that can start a node with a newer membership than that of its snapshot.
+/// A `MemoryStorage` whose initial membership can be overridden, so that a node can start with a
+/// membership that is newer than the snapshot's.
 struct Disk {
     memory: MemoryStorage,
-    /// The membership with which the node starts, if it is not that of the snapshot.
+    /// The membership with which the node starts, if it differs from the snapshot's membership.
     conf_state: Option<ConfState>,
 }
 
@@ -89,16 +90,17 @@ pub(crate) struct Member {
     /// The membership after the last applied entry.
     conf_state: ConfState,
     is_async: bool,
-    /// The Ready that was handed out and is not advanced yet.
+    /// The Ready that was sent to the test driver and has not been advanced yet.
     outstanding: Option<Ready>,
-    /// Pending work of the storage threads, which the other program simulates, by the number of its
-    /// Ready.
+    /// Pending work of the storage threads, keyed by Ready number. The test driver simulates these
+    /// threads.
     appends: BTreeMap<u64, StorageAppend>,
     applies: BTreeMap<u64, StorageApply>,
 }
 
 impl Member {
-    /// Makes a node from a configuration and its disk. With peers, it bootstraps a group.
+    /// Creates a node from the configuration and disk contents in `input`. If `input` also lists
+    /// peers, the node bootstraps a group with them.
     pub(crate) fn create(input: &mut Input) -> Result<Self, Failure> {
         let mut config = config(input)?;
         let has_conf_state = input.u8()? != 0;
@@ -178,7 +180,7 @@ impl Member {
         let kind = match input.u8()? {
             1 => EntryKind::ConfChange,
             2 => EntryKind::ConfChangeV2,
-            _ => return Err(Failure::Impossible("no such kind of entry")),
+            _ => return Err(Failure::Impossible("unknown entry kind")),
         };
         let change = conf_change(kind, input.bytes()?)?;
         self.node.propose_conf_change(&change)?;
@@ -257,7 +259,9 @@ impl Member {
         for entry in entries.iter().filter(|entry| entry.is_conf_change()) {
             let applied = self.node.apply_conf_change_entry(entry)?;
             if applied.skipped.is_some() {
-                return Err(Failure::Impossible("a membership change was skipped"));
+                return Err(Failure::Impossible(
+                    "the node skipped a committed membership change instead of applying it",
+                ));
             }
             self.conf_state = applied.conf_state;
         }
@@ -332,7 +336,7 @@ fn config(input: &mut Input) -> Result<Config, Failure> {
 }
 
 fn node_id(number: u64) -> Result<NodeId, Failure> {
-    NodeId::new(number).ok_or(Failure::Impossible("no member can have this id"))
+    NodeId::new(number).ok_or(Failure::Impossible("invalid member id"))
 }
 
 fn write_message(out: &mut Output, message: &Message) {
@@ -385,7 +389,8 @@ fn write_work(append: &StorageAppend, out: &mut Output) {
     out.list(to_peers, write_message);
 }
 
-/// Writes empty bytes for `None`: the encoding of a changed hard state is never empty.
+/// Writes a hard state, or empty bytes for `None`. This is unambiguous, because the encoding of a
+/// changed hard state is never empty.
 fn write_hard_state(state: Option<HardState>, out: &mut Output) {
     out.bytes(&state.map(|state| wire::encode_hard_state(&state)).unwrap_or_default());
 }

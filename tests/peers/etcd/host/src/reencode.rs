@@ -1,5 +1,5 @@
-//! Decodes bytes that another Raft library wrote, and encodes them again: the meaning must stay the
-//! same.
+//! Decodes bytes that another Raft library wrote, and encodes them again, so that the tests can
+//! check that the meaning is preserved.
 
 use raftcore::{AnyConfChange, Entry, EntryKind, wire};
 

@@ -1,4 +1,5 @@
-// A member of an etcd cluster, configured by the file that its argument names.
+// This command runs one member of an etcd cluster. Its argument is the path of the configuration
+// file.
 package main
 
 import (

@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// driver has the calls that RawNode and Node have in common.
+// driver is the interface of the methods that RawNode and Node have in common.
 type driver interface {
 	Tick()
 	Campaign() error
@@ -31,7 +31,8 @@ type driver interface {
 	stop()
 }
 
-// starter creates a member that bootstraps a group or, without peers, restarts or joins.
+// starter creates a member. With peers, the member bootstraps a group; without peers, it restarts
+// or joins an existing group.
 type starter func(c *raft.Config, peers []raft.Peer) driver
 
 type rawNode struct{ *raft.RawNode }
@@ -58,7 +59,8 @@ func (rn rawNode) showProgress() {
 	show("BasicStatus", status)
 	rn.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
 		if status.RaftState != raft.StateLeader {
-			// Differs: etcd's raft reports the progress as of the last change of term or role.
+			// Differs: on a non-leader, etcd's raft reports stale progress values, which date from
+			// the node's last change of term or role. So compare only State and IsLearner.
 			p = tracker.Progress{State: p.State, IsLearner: p.IsLearner}
 		}
 		show(fmt.Sprint("WithProgress ", id), kind, p)

@@ -20,14 +20,18 @@ type group struct {
 	start   starter
 	members []*member
 	network []message
-	// The number of reads, and the term of the last read while it is pending.
+	// reads counts the ReadIndex calls so far. readTerm is the term of the last call, or zero once
+	// that call is answered.
 	reads    int
 	readTerm uint64
-	// Whether membership changes remove voters and are joint. Otherwise the group has reads and
-	// leadership transfers.
+	// If true, membership changes may remove voters and use joint consensus. If false, changes only
+	// add voters, and the test also makes reads and leadership transfers.
 	//
-	// Differs: in raftcore, a change to a smaller quorum immediately answers the reads that the new
-	// quorum confirms, and a leader leaves a joint membership as soon as a transfer has failed.
+	// Differs from etcd's raft: raftcore acts sooner in two situations. First, removing a voter can
+	// shrink the quorum. raftcore then immediately answers the reads that the smaller quorum has
+	// confirmed. Second, a leadership transfer can fail during a joint membership. raftcore's
+	// leader then immediately ends the joint phase. To avoid both, one run never combines removals
+	// with reads or transfers.
 	shrinks bool
 }
 
@@ -75,8 +79,10 @@ func randomConfig(r *rand.Rand) raft.Config {
 	rarely := func() bool { return r.IntN(6) == 0 }
 	c := raft.Config{
 		ElectionTick: 10, HeartbeatTick: 1 + r.IntN(2), Logger: quiet,
-		// Differs: raftcore's entry size does not count zero fields. With these size limits, a
-		// batch has one entry or all entries in both libraries.
+		// Differs: unlike etcd's raft, raftcore does not count zero-valued fields in an
+		// entry's size. With a size limit, the two libraries could split entries into messages
+		// differently. So the test uses only the limits 0 (one entry per message) and unlimited
+		// (all entries in one message).
 		MaxSizePerMsg:             pick[uint64](r, 0, math.MaxUint64),
 		MaxInflightMsgs:           pick(r, 1, 3, 256),
 		MaxUncommittedEntriesSize: pick[uint64](r, 0, 0, 0, 30),
@@ -107,11 +113,14 @@ func (g *group) deliver() {
 	}
 	from, to := g.members[number(sent, "From")-1], g.members[number(sent, "To")-1]
 	isSnapshot, isLost := number(sent, "Type") == uint64(pb.MsgSnap), g.r.IntN(20) == 0
-	// Differs: raftcore skips a membership change that a snapshot has overtaken.
+	// Differs: unlike etcd's raft, raftcore skips a membership change if a newer snapshot arrives
+	// before the change is applied. To avoid that case, drop the snapshot while the receiver may
+	// have entries to apply.
 	if isSnapshot && (to.outstanding != nil || len(to.applies) > 0) {
 		isLost = true
 	}
-	// Differs: raftcore's leader does not resend a snapshot whose membership lacks the receiver.
+	// Differs: if a snapshot's membership omits the receiver, etcd's raft sends the snapshot again,
+	// but raftcore does not. So the test drops such snapshots.
 	if isSnapshot && !isIn(membersOf(snapshotOf(sent)), to.id) {
 		isLost = true
 	}
@@ -181,11 +190,13 @@ func (g *group) call(m *member) {
 	m.settle()
 }
 
-// tick lets time pass. Only a leader acts on it, because the election timeouts of etcd's raft
-// cannot be seeded.
+// tick advances a member's clock. Only a leader gets a real Tick. On other members, Tick could
+// start an election at a time that is not reproducible, because etcd's raft cannot be given a seed
+// for its election timeouts.
 func (m *member) tick() {
 	m.show("Tick")
-	// Differs: raftcore's leader steps down if its append thread hangs.
+	// Differs: unlike a leader in etcd's raft, raftcore's leader steps down if its append thread
+	// hangs. So complete the pending writes before each tick.
 	m.write()
 	if m.leads() {
 		m.Tick()
@@ -197,13 +208,16 @@ func (m *member) tick() {
 	}
 }
 
-// Differs: etcd's raft counts a membership change as pending although the limit on uncommitted
-// entries has dropped it.
+// Differs: a proposed membership change can be dropped for exceeding MaxUncommittedEntriesSize.
+// etcd's raft still treats the dropped change as pending, but raftcore does not. So the test
+// proposes membership changes only when that limit is off.
 func (g *group) mayChange() bool { return g.config.MaxUncommittedEntriesSize == 0 }
 
-// randomChange never touches member 1.
+// randomChange returns a random membership change. It never affects member 1, so one voter always
+// remains.
 //
-// Differs: etcd's raft appends a change that leaves no voter, and panics when it is applied.
+// Differs: unlike raftcore, etcd's raft accepts a membership change that removes all voters, and
+// panics when the change is applied.
 func (g *group) randomChange() pb.ConfChangeI {
 	kind := func() pb.ConfChangeType {
 		return pick(g.r, pb.ConfChangeAddNode, pb.ConfChangeAddNode, pb.ConfChangeAddLearnerNode,
@@ -244,8 +258,10 @@ func (g *group) transfer(m *member) {
 }
 
 func (g *group) read(m *member) {
-	// Differs: raftcore confirms reads as 3.7 does, where a response covers all earlier reads too,
-	// and a repeated request is a new one. So 3.6 gets one read at a time.
+	// Differs from etcd's raft 3.6: raftcore handles overlapping reads as 3.7 does. A heartbeat
+	// response also confirms all earlier reads, and a repeated request counts as a new read. So
+	// reads must not overlap in a comparison with 3.6. Wait until the previous read is answered, or
+	// its term has ended.
 	term := number(m.Status().HardState, "Term")
 	if !m.mayRead() || is36 && term <= g.readTerm {
 		return
@@ -257,13 +273,16 @@ func (g *group) read(m *member) {
 
 func (g *group) isLastRead(request []byte) bool { return string(request) == fmt.Sprint(g.reads) }
 
-// stepOwn steps a message that the application has built, and that came from no peer.
+// stepOwn calls Step with a message that the application built itself, rather than received from a
+// peer.
 func (g *group) stepOwn(m *member) {
 	from := pick(g.r, raft.None, m.id)
 	entries := []entry{
 		newEntry(0, 0, pb.EntryNormal, payload(g.r)), newEntry(0, 0, pb.EntryNormal, payload(g.r)),
 	}
-	// Differs: raftcore's follower forwards a membership change in a separate message.
+	// Differs: unlike etcd's raft, a raftcore follower forwards a membership change in a message of
+	// its own. So the test mixes normal entries and a membership change in one proposal only if the
+	// member is the leader.
 	if m.leads() && g.mayChange() && g.r.IntN(2) == 0 {
 		kind, data, err := pb.MarshalConfChange(g.randomChange())
 		check(err)
@@ -273,5 +292,5 @@ func (g *group) stepOwn(m *member) {
 		newMessage(pb.MsgProp, from, raft.None, 0, 0, entries...),
 		newMessage(pb.MsgHup, from, m.id, 0, 0),
 		newMessage(pb.MsgAppResp, groupSize+1, m.id, 1, 0))
-	m.show("Step of its own", own, m.Step(overTheWire(own)))
+	m.show("Step of a locally built message", own, m.Step(overTheWire(own)))
 }

@@ -18,14 +18,15 @@ type member struct {
 	storage *raft.MemoryStorage
 	applied uint64
 	members *pb.ConfState
-	// The Ready that is persisted, but is not yet applied or advanced, and whose messages are not
-	// sent.
+	// The Ready in progress: it is persisted, but its entries are not applied, its messages are not
+	// sent, and Advance has not been called.
 	outstanding *raft.Ready
 	// With asynchronous storage writes: the queues of the two storage threads.
 	appends, applies []message
 }
 
-// ownStorage hides the type of a MemoryStorage, so that the node calls its methods.
+// ownStorage wraps a MemoryStorage to hide its type, so that the node accesses it through the
+// Storage interface like a custom storage.
 type ownStorage struct{ raft.Storage }
 
 func (m *member) show(call string, results ...any) {
@@ -46,9 +47,12 @@ func (m *member) start(peers []raft.Peer) {
 	m.settle()
 }
 
-// settle runs after each call on the member.
+// settle takes the pending Readies of a member that uses the Node API. It runs after each call on
+// the member.
 //
-// Differs: raftcore's Node finalizes a Ready when it offers it, so receive it at once.
+// Differs: raftcore's Node fixes the contents of a Ready when it offers the Ready on the channel.
+// etcd's Node can add to a Ready until it is received. The test receives each Ready immediately, so
+// that both libraries produce the same Readies.
 func (m *member) settle() {
 	if _, isNode := m.driver.(node); isNode {
 		for m.ready() {
@@ -93,7 +97,7 @@ func (m *member) ready() bool {
 
 func (m *member) showReady(rd raft.Ready) {
 	messages := rd.Messages
-	// Differs: in raftcore, a snapshot sets MustSync.
+	// Differs: unlike etcd's raft, raftcore sets MustSync in a Ready that has a snapshot.
 	rd.Messages, rd.MustSync = nil, rd.MustSync || !raft.IsEmptySnap(rd.Snapshot)
 	m.show("Ready", rd, rd.SoftState != nil)
 	for _, sent := range messages {
@@ -103,7 +107,8 @@ func (m *member) showReady(rd raft.Ready) {
 
 // withoutCommitHints returns a copy of a message as etcd's raft would have made it.
 //
-// Differs: raftcore's vote requests and responses have the sender's commit index in their context.
+// Differs: unlike etcd's raft, raftcore puts the sender's commit index into the Context field of
+// vote requests and responses.
 func withoutCommitHints(m message) message {
 	m = overTheWire(m)
 	switch pb.MessageType(number(m, "Type")) {
@@ -120,8 +125,9 @@ func withoutCommitHints(m message) message {
 
 // shown returns the parts of a message that are compared between the two libraries.
 //
-// Differs: raftcore's heartbeat has the number of a read, as in 3.7, where 3.6 has the read's
-// context.
+// Differs: while a read is pending, raftcore and etcd's raft 3.7 put a sequence number in a
+// heartbeat's context. etcd's raft 3.6 puts the read request's context there. So a comparison with
+// 3.6 ignores the context of heartbeats and their responses.
 func shown(m message) message {
 	m = withoutCommitHints(m)
 	kind := pb.MessageType(number(m, "Type"))
@@ -145,7 +151,7 @@ func (m *member) store(snap snapshot, entries []entry, hard hardState) {
 func (m *member) apply(entries []entry) {
 	for _, e := range entries {
 		m.applied = number(e, "Index")
-		// Programs recognize a new leader's empty entry by its nil data.
+		// Programs recognise a new leader's empty entry by its nil data.
 		m.show("applies", m.applied, e.Data == nil)
 		var change pb.ConfChangeI
 		switch pb.EntryType(number(e, "Type")) {
@@ -166,7 +172,8 @@ func (m *member) apply(entries []entry) {
 	}
 }
 
-// finish applies and advances the outstanding Ready, or does one piece of work of the apply thread.
+// finish applies and advances the outstanding Ready. If there is none, it handles one message from
+// the apply thread's queue.
 func (m *member) finish() {
 	if rd := m.outstanding; rd != nil {
 		m.apply(rd.CommittedEntries)
@@ -191,7 +198,7 @@ func (m *member) drain() {
 	}
 }
 
-// write does all work of the append thread.
+// write handles all messages in the append thread's queue.
 func (m *member) write() {
 	for len(m.appends) > 0 {
 		m.writeOne()
@@ -216,15 +223,16 @@ func (m *member) respond(work message) {
 			continue
 		}
 		err := m.Step(pick(m.group.r, response, overTheWire(response)))
-		// Differs: etcd's raft returns ErrStepPeerNotFound for the storage responses of a member
-		// that was removed.
-		m.show("Step of a response", err == nil || err == raft.ErrStepPeerNotFound)
+		// Differs from etcd's raft: a removed member may still pass a storage response to Step.
+		// raftcore returns nil, but etcd's raft returns ErrStepPeerNotFound. Count both as success.
+		m.show("Step of a storage response", err == nil || err == raft.ErrStepPeerNotFound)
 		m.settle()
 	}
 }
 
 func (m *member) compact() {
-	// Differs: raftcore drops an append whose entries are compacted before its Ready is taken.
+	// Differs: unlike etcd's raft, raftcore drops a pending append message if its entries are
+	// compacted before the application takes the Ready. So take all Readies before compacting.
 	m.drain()
 	hard, _, _ := m.storage.InitialState()
 	if m.applied == 0 || m.applied > number(hard, "Commit") || len(m.appends) > 0 ||
@@ -245,25 +253,33 @@ func (m *member) isNewLeader() bool {
 	return status.RaftState == raft.StateLeader && term != number(status.HardState, "Term")
 }
 
-// Differs: in raftcore, reads that wait for a leader's first commit end with its term, and wait on
-// a single voter too.
+// mayRead reports whether both libraries would handle a read on this member identically. In both, a
+// new leader holds reads back until its first commit. Differs from etcd's raft: raftcore drops
+// those reads if the term ends first. raftcore also holds them back when the leader is the sole
+// voter. A group that removes voters can shrink to one voter. So the test never reads in such a
+// group, or on a new leader.
 func (m *member) mayRead() bool { return !m.group.shrinks && !m.isNewLeader() }
 
-// mayPropose prepares the member for a proposal, and reports whether both libraries would treat a
-// proposal alike now.
+// mayPropose reports whether raftcore and etcd's raft would handle a proposal on this member
+// identically. It may first handle the member's pending Readies, to avoid a known difference.
 func (m *member) mayPropose() bool {
-	// Differs: raftcore's Advance commits once, where upstream commits once for each proposal of
-	// the Ready. That shows only if the leader's own write completes the quorum.
+	// Differs from etcd's raft: one Ready can hold several proposals. raftcore's Advance then
+	// raises the commit index once, but etcd's raft raises it per proposal. This shows only if the
+	// leader's own write completes the quorum, as with a sole voter. A group that removes voters
+	// can reach that state. So handle the pending Readies first, to keep each proposal in a
+	// separate Ready.
 	if m.group.shrinks && !m.group.config.AsyncStorageWrites && m.leads() {
 		m.drain()
 	}
-	// Differs: raftcore's limit on uncommitted entries also counts the entries of earlier leaders.
+	// Differs: unlike etcd's raft, raftcore also counts the entries of earlier leaders towards
+	// MaxUncommittedEntriesSize. So if that limit is set, do not propose on a new leader.
 	return m.group.config.MaxUncommittedEntriesSize == 0 || !m.isNewLeader()
 }
 
 func (m *member) showStatus() {
 	status := m.Status()
-	status.Config.AutoLeave = false // Differs: upstream's Status always has false.
+	// Hide a known difference: etcd's raft always reports AutoLeave as false.
+	status.Config.AutoLeave = false
 	m.show("Status", status.BasicStatus, status.Config.String(), status.Progress == nil)
 	for _, id := range slices.Sorted(maps.Keys(status.Progress)) {
 		p := status.Progress[id]

@@ -1,7 +1,7 @@
 package trace
 
-// Tests that a node uses its stored membership unchanged, even if the log has membership changes
-// that the stored one lacks.
+// Tests that a node uses the membership in its storage as it is. This must hold even if the log
+// contains membership changes that the application never applied.
 
 import (
 	"math/rand/v2"
@@ -11,7 +11,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// vetoed returns the storage of a single voter whose application has vetoed the change at index 2.
+// vetoed returns the storage of a single voter. Its log has a committed membership change at index
+// 2, which the application refused to apply.
 func vetoed() *raft.MemoryStorage {
 	s := raft.NewMemoryStorage()
 	check(s.ApplySnapshot(newSnapshot(1, 1, &pb.ConfState{Voters: []uint64{1}}, nil)))

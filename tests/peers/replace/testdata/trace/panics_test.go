@@ -1,6 +1,6 @@
 package trace
 
-// The errors that stop a member with a panic.
+// Tests the errors that make a member panic.
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// supervisor is a logger that reports Panicf, and ends only the goroutine that called it.
+// supervisor is a logger whose Panicf signals the test and then ends only the calling goroutine.
 type supervisor struct {
 	raft.Logger
 	noticed chan struct{}
@@ -25,7 +25,8 @@ func (s supervisor) Panicf(string, ...any) {
 	runtime.Goexit()
 }
 
-// callsPanicf reports whether something makes a member call Panicf.
+// callsPanicf runs act with the configuration of an empty member, and reports whether the logger's
+// Panicf is called.
 func callsPanicf(act func(c *raft.Config)) bool {
 	s, c := supervisor{quiet, make(chan struct{})}, emptyMember()
 	c.Logger = s
@@ -55,7 +56,8 @@ func (unreadable) LastIndex() (uint64, error) { return 0, errors.New("the disk h
 
 func TestPanics(t *testing.T) {
 	trace(func(*rand.Rand) {
-		// This heartbeat commits index 9, so the member must once have acknowledged nine entries.
+		// This heartbeat has commit index 9, which implies that the member once acknowledged nine
+		// entries. The member's log is empty, as after a disk loss.
 		heartbeat := func() message { return newMessage(pb.MsgHeartbeat, 2, 1, 3, 9) }
 		show("a RawNode has lost its disk", callsPanicf(func(c *raft.Config) {
 			_ = must(raft.NewRawNode(c)).Step(heartbeat())

@@ -11,7 +11,8 @@ import (
 
 // storageCalls calls every method of a MemoryStorage.
 //
-// Differs: etcd's raft panics at an index beyond the log, so no call uses such an index.
+// Differs from etcd's raft: its MemoryStorage panics on an index beyond the end of the log.
+// raftcore's does not. So the calls below never ask for such an index.
 func storageCalls(r *rand.Rand) {
 	s := raft.NewMemoryStorage()
 	if r.IntN(2) == 0 {
@@ -63,7 +64,8 @@ func showStorage(s raft.Storage) {
 	show("storage", first, last, hard, conf, err, snap, encoded(snap, nil), entries, entriesErr)
 }
 
-// encoded returns the bytes of a snapshot's membership, which show the fields that are present.
+// encoded returns a snapshot's membership in protobuf encoding, which reveals which optional fields
+// are set.
 func encoded(snap snapshot, err error) []byte {
 	if err != nil {
 		return nil
@@ -71,7 +73,7 @@ func encoded(snap snapshot, err error) []byte {
 	return encode(membersOf(snap))
 }
 
-// members returns a membership whose ids are in any order.
+// members returns a random membership with unsorted ids.
 func members(r *rand.Rand) *pb.ConfState {
 	ids := []uint64{1, 2, 3, 4, 5}
 	r.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })

@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	seed  = flag.Uint64("seed", 1, "the seed of the calls")
+	seed  = flag.Uint64("seed", 1, "the seed from which the random calls are generated")
 	out   = bufio.NewWriter(os.Stdout)
 	quiet = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 )
@@ -34,7 +34,8 @@ func TestRawNode(t *testing.T) {
 	trace(func(r *rand.Rand) { groupCalls(r, startRawNode) })
 }
 
-// The node's goroutines run in virtual time, and have settled before the next call.
+// The node's goroutines run in virtual time. After each call, the test waits until they are all
+// blocked.
 func TestNode(t *testing.T) {
 	trace(func(r *rand.Rand) {
 		synctest.Test(t, func(*testing.T) { groupCalls(r, startNode) })
@@ -56,7 +57,7 @@ func show(call string, results ...any) {
 	out.WriteByte('\n')
 }
 
-// The errors that programs compare with ==.
+// The names of the sentinel errors, which applications compare with ==.
 var errorNames = map[error]string{
 	raft.ErrCompacted: "ErrCompacted", raft.ErrProposalDropped: "ErrProposalDropped",
 	raft.ErrSnapOutOfDate: "ErrSnapOutOfDate", raft.ErrStepLocalMsg: "ErrStepLocalMsg",
@@ -77,9 +78,10 @@ func text(value any) string {
 	return "-"
 }
 
-// fields prints every exported field that is not zero.
+// fields formats every exported field of a value, except fields with a zero value.
 //
-// Differs: a zero field may be nil in one library and a pointer to zero in the other.
+// Differs from etcd's raft: one library may leave a field nil where the other points to zero.
+// Omitting both forms makes the two outputs equal.
 func fields(v reflect.Value) string {
 	if v = reflect.Indirect(v); !v.IsValid() || v.IsZero() {
 		return ""
@@ -109,7 +111,8 @@ func fields(v reflect.Value) string {
 	return "{" + strings.Join(parts, " ") + "}"
 }
 
-// number returns a numeric field, which is a value in 3.6 and a pointer in 3.7.
+// number returns the numeric field that path names in value. Such a field is a plain number in
+// etcd's raft 3.6, and a pointer in 3.7.
 func number(value any, path ...string) uint64 {
 	v := reflect.Indirect(reflect.ValueOf(value))
 	for _, name := range path {

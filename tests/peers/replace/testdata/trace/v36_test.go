@@ -53,7 +53,7 @@ func membersOf(s snapshot) *pb.ConfState { return &s.Metadata.ConfState }
 
 func decode(data []byte, into interface{ Unmarshal([]byte) error }) { check(into.Unmarshal(data)) }
 
-// overTheWire returns a message as its receiver gets it.
+// overTheWire encodes and decodes a message, as sending it over a network would.
 func overTheWire(m message) (received message) {
 	decode(must(m.Marshal()), &received)
 	return received

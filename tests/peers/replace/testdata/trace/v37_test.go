@@ -59,7 +59,7 @@ func membersOf(s snapshot) *pb.ConfState { return s.GetMetadata().GetConfState()
 
 func decode(data []byte, into proto.Message) { check(proto.Unmarshal(data, into)) }
 
-// overTheWire returns a message as its receiver gets it.
+// overTheWire encodes and decodes a message, as sending it over a network would.
 func overTheWire(m message) message {
 	received := new(pb.Message)
 	decode(must(proto.Marshal(m)), received)

@@ -1,5 +1,5 @@
-//! The differing results of one call on a release and on this tree, with helpers to check whether a
-//! known difference explains them.
+//! A `Case` is one call that gave different results in a released version and in the current code.
+//! Its methods check whether a known, intended change explains the difference.
 
 use raftcore::{Body, Entry, Message, MessageKind};
 
@@ -7,19 +7,20 @@ use super::Past;
 use crate::call::{Answer, Call, NodeCall, Ready, Sent, Setting, Status, StorageCall, Stored};
 
 pub struct Case<'a> {
-    /// All calls on the node so far. `old` and `new` are the results of the last one.
+    /// All calls on the node so far. The fields `old` and `new` hold the results of the last call
+    /// in the released version and in the current version.
     pub calls: &'a [Call],
-    /// The storage before the last call.
+    /// The contents of the storage before the last call.
     pub stored: &'a Stored,
     pub past: &'a Past,
-    /// Whether some node was bootstrapped although its group was not, or with a different member
-    /// list.
+    /// Whether the group was initialised inconsistently: some node was bootstrapped although the
+    /// other nodes were not, or with a different member list.
     pub is_mixed: bool,
     pub old: Answer,
     pub new: Answer,
 }
 
-/// Makes the old value equal to the new one. Returns whether it differed.
+/// Overwrites `old` with `new`. Returns whether the two values differed.
 pub(super) fn adopt<T: Clone + PartialEq>(old: &mut T, new: &T) -> bool {
     std::mem::replace(old, new.clone()) != *new
 }
@@ -28,7 +29,7 @@ pub(super) fn is_kind(sent: &Sent, kind: MessageKind) -> bool {
     sent.message.decode().is_some_and(|message| message.body.kind() == kind)
 }
 
-/// The message that a call passes to the node.
+/// The decoded message of a `Step` call, or `None` for any other call.
 pub(super) fn stepped(call: &Call) -> Option<Message> {
     let Call::Node(NodeCall::Step(message)) = call else { return None };
     message.decode()
@@ -44,7 +45,8 @@ pub(super) fn receivers(answer: &Answer, name: &str) -> Vec<u64> {
     answer.events.iter().filter_map(|event| receiver(event, name)).collect()
 }
 
-/// The number after a name in a member's progress, such as `match=7`.
+/// Parses the number that follows `name` in the text of a member's progress, such as 7 in
+/// `match=7`.
 pub(super) fn number_in(progress: &str, name: &str) -> Option<u64> {
     progress.split(name).nth(1)?.split(' ').next()?.parse().ok()
 }
@@ -90,12 +92,13 @@ impl Case<'_> {
             Call::Storage(StorageCall::Append(entries)) => {
                 entries.last().is_some_and(|last| last.index.0 < first)
             }
-            // Persisting a Ready again after a compaction also appends compacted entries.
+            // A `Persist` call can also append entries that are already compacted. This happens if
+            // it stores the same Ready again after a compaction.
             call => matches!(call, Call::Node(NodeCall::Persist)),
         }
     }
 
-    /// Whether the call steps an append response from this member.
+    /// Whether the last call is a `Step` with an append response from `member`.
     pub(super) fn is_answer_of(&self, member: u64) -> bool {
         stepped(self.call()).is_some_and(|message| {
             message.from.get() == member && matches!(message.body, Body::AppendResponse(_))
@@ -109,13 +112,16 @@ impl Case<'_> {
         !lists.iter().any(|list| list.contains(&to)) || self.matched(to) >= Some(snapshot.index().0)
     }
 
-    /// The match index of a member, if the node that runs the release is the leader.
+    /// The match index of `member` as the released version's node sees it, or `None` if that node
+    /// is not the leader.
     fn matched(&self, member: u64) -> Option<u64> {
         number_in(self.old.status.as_ref()?.progress.get(&member)?, "match=")
     }
 
-    /// Accepts the members that this tree's `create_snapshot` has chosen, if the log has a
-    /// membership change.
+    /// Hides a known difference in the membership of a new snapshot. Returns whether there was a
+    /// difference to hide. The caller of `create_snapshot` may omit the membership. The current
+    /// version then derives one from the membership changes up to the snapshot's index. If there
+    /// are such changes, this function copies the derived membership into the release's result.
     pub(super) fn take_members_of_new_snapshot(&mut self) -> bool {
         let Call::Storage(StorageCall::CreateSnapshot { index, members: None }) = *self.call()
         else {
@@ -128,12 +134,16 @@ impl Case<'_> {
                 | adopt(&mut old.snapshot.conf_state, &new.snapshot.conf_state)
     }
 
-    /// Accepts this tree's whole result as correct, for calls after which the two versions diverge.
+    /// Accepts everything that the current version answered to this call, by copying it over the
+    /// release's answer. Call this only after recognising an intended difference. Returns whether
+    /// the answers differed.
     pub(super) fn take_new_answer(&mut self) -> bool {
         adopt(&mut self.old, &self.new)
     }
 
-    /// Removes the effects of a snapshot that only one version sends to a member.
+    /// Hides the fact that only one version sent a snapshot to member `to`. Sending a snapshot also
+    /// affects the events, the Ready and the member's progress. This function removes those traces
+    /// from both versions' answers, so that the rest can be compared.
     pub(super) fn forget_snapshot_for(&mut self, to: u64) {
         for answer in [&mut self.old, &mut self.new] {
             answer.events.retain(|event| {

@@ -1,5 +1,6 @@
-//! Known differences from the releases in storages, recoveries and restarts. Their cause is that a
-//! membership change entry can now record the membership before the change.
+//! In the current version, a membership change entry can record the membership before the change.
+//! The released versions never record it. This module lists the intended differences in behaviour
+//! that result, in storages, lost-quorum recoveries and restarts.
 
 use super::Then::{EndSeed, StopNode};
 use super::case::{Case, receiver, stepped};
@@ -7,29 +8,50 @@ use super::{Known, field, rare};
 use crate::call::{Call, LaterCall, NodeCall, Setting, StorageCall};
 
 pub const KNOWN: &[Known] = &[
-    rare("a snapshot takes its members from an entry", &[(snapshot_from_entry, EndSeed)]),
-    rare("a snapshot has the leader's members, not its node's", &[(snapshot_of_leader, EndSeed)]),
-    rare("a joiner's snapshot guesses no members", &[(snapshot_of_joiner, EndSeed)]),
-    rare("a recovery removes the members that entries name", &[(longer_recovery, StopNode)]),
-    rare("a joiner's recovery establishes its members", &[(recovery_of_joiner, StopNode)]),
     rare(
-        "a joiner reads its log up to the membership index",
+        "a snapshot's membership is derived from the one recorded in an entry",
+        &[(snapshot_from_entry, EndSeed)],
+    ),
+    rare(
+        "a snapshot gets the leader's recorded membership, not the local node's",
+        &[(snapshot_of_leader, EndSeed)],
+    ),
+    rare(
+        "a node that does not know its membership makes a snapshot with an empty one",
+        &[(snapshot_of_joiner, EndSeed)],
+    ),
+    rare(
+        "a lost-quorum recovery also removes members recorded in unapplied entries",
+        &[(longer_recovery, StopNode)],
+    ),
+    rare(
+        "a lost-quorum recovery on a node without a stored membership appends an entry",
+        &[(recovery_of_joiner, StopNode)],
+    ),
+    rare(
+        "a node without a stored membership replays changes up to membership_index",
         &[(falling_terms, StopNode), (members_up_to_index, StopNode)],
     ),
-    rare("a leader that has joined names a missing founder", &[(missing_founder, StopNode)]),
-    rare("a bootstrap keeps a later term", &[(later_term, StopNode)]),
+    rare(
+        "a leader warns if its log does not list the initial members",
+        &[(missing_founder, StopNode)],
+    ),
+    rare("bootstrapping keeps a term above 1 instead of resetting it", &[(later_term, StopNode)]),
 ];
 
-/// Whether a stored entry in this range has the prior-membership field in this tree's log.
+/// Whether any entry in `(after, last]` records the membership from before its change (the
+/// prior-membership field). Checks the log written by the current version, not the released one.
 fn has_field(case: &Case<'_>, after: u64, last: u64) -> bool {
     case.stored.entries.iter().filter(|it| after < it.index.0 && it.index.0 <= last).any(|it| {
         field::split(it).is_some() || case.past.own_entries.contains(&(it.term.0, it.index.0))
     })
 }
 
-/// `create_snapshot` without a membership starts from the last entry that records its prior
-/// membership. If the release's snapshot has the members of a node at that index, this tree's must
-/// have them too.
+/// Accepts a snapshot membership that the current version derives more accurately than the release.
+/// Some change entries record the previous membership. If `create_snapshot` is given no membership,
+/// the current version starts from the last such record. The release ignores these records. The
+/// difference is not accepted if the release's snapshot is known to be right. That is so if the
+/// node has applied exactly up to the snapshot, and has the same membership.
 fn snapshot_from_entry(case: &mut Case<'_>) -> bool {
     let Call::Storage(StorageCall::CreateSnapshot { index, .. }) = *case.call() else {
         return false;
@@ -41,16 +63,19 @@ fn snapshot_from_entry(case: &mut Case<'_>) -> bool {
     has_field(case, 0, index) && !was_right && case.take_members_of_new_snapshot()
 }
 
-/// `create_snapshot` uses the membership recorded in an entry even if the node has not adopted it,
-/// and has reported that the leader has other members. The release's snapshot had the node's
-/// members. Only a misuse causes this.
+/// Accepts a different snapshot membership on a node that disagrees with its leader about the
+/// members. Only a misuse of the API causes such a disagreement. The leader records its membership
+/// in some log entries. The current version's `create_snapshot` reads those entries, so the
+/// snapshot gets the leader's membership. The release ignores the records, so its snapshot gets the
+/// node's own membership.
 fn snapshot_of_leader(case: &mut Case<'_>) -> bool {
     case.past.has_other_members
         && has_field(case, 0, u64::MAX)
         && case.take_members_of_new_snapshot()
 }
 
-/// `create_snapshot` keeps an empty membership if the node did not know its members.
+/// If a node does not know its group's members, `create_snapshot` leaves the snapshot's membership
+/// empty.
 fn snapshot_of_joiner(case: &mut Case<'_>) -> bool {
     case.past.is_joiner
         && case.new.stored.as_ref().is_some_and(|new| new.snapshot.conf_state.voters.is_empty())
@@ -62,8 +87,10 @@ fn has_recovered_with_more_entries(case: &mut Case<'_>) -> bool {
         && case.statuses().is_some_and(|(old, new)| new.last_index > old.last_index)
 }
 
-/// A recovery from a lost quorum also removes the members that unapplied entries record as their
-/// prior membership.
+/// Accepts that the current version appends more entries than the release to recover from a lost
+/// quorum. A change entry can record the whole previous membership. If the node has not applied
+/// that entry, the record may name members that are new to it. The current version finds those
+/// members in the log, and appends entries to remove them too.
 fn longer_recovery(case: &mut Case<'_>) -> bool {
     let applied = case.old.status.as_ref().map_or(0, |status| status.applied);
     (has_field(case, applied, u64::MAX)
@@ -72,14 +99,16 @@ fn longer_recovery(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// When a node without a stored membership recovers from a lost quorum, it appends at least one
-/// entry, which records the prior membership.
+/// Accepts a longer log after a node without a stored membership recovers from a lost quorum. On
+/// such a node, the current version always appends an entry. That entry records the membership that
+/// the node had derived from its log. The release may append nothing.
 fn recovery_of_joiner(case: &mut Case<'_>) -> bool {
     case.past.is_joiner && has_recovered_with_more_entries(case) && case.take_new_answer()
 }
 
-/// A node without a stored membership reads more of its log at startup, and so rejects decreasing
-/// terms in that part.
+/// A node starts without a stored membership, and the terms in its log decrease. The current
+/// version reads more of the log at such a start, so it finds the decrease and refuses to start.
+/// Earlier releases could miss the decrease.
 fn falling_terms(case: &mut Case<'_>) -> bool {
     let terms = case.stored.entries.iter().map(|entry| entry.term.0);
     case.is_start()
@@ -89,8 +118,8 @@ fn falling_terms(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// A node without a stored membership takes its members from the changes up to `membership_index`.
-/// The releases skipped those changes.
+/// If a node has no stored membership, the current version builds one by replaying the membership
+/// changes up to `membership_index`. The released versions did not replay those changes.
 fn members_up_to_index(case: &mut Case<'_>) -> bool {
     let is_named = |it: &Setting| matches!(it, Setting::MembershipIndex(1..));
     case.is_start()
@@ -102,8 +131,10 @@ fn members_up_to_index(case: &mut Case<'_>) -> bool {
         && super::v0_1_2::take_members(case)
 }
 
-/// A leader warns when a member's rejections lead back to entry 1 of a log that does not name the
-/// initial members. The leader's next Ready has one more heartbeat.
+/// Hides a warning and a heartbeat that only the current version's leader produces. They occur when
+/// a rejection makes the leader send its log from entry 1. That log may omit an initial member, so
+/// the follower could derive an incomplete membership. The leader therefore names the missing
+/// member in a heartbeat, and emits a warning.
 fn missing_founder(case: &mut Case<'_>) -> bool {
     let Some(rejection) = stepped(case.call()) else { return false };
     let count = case.new.events.len();
@@ -115,8 +146,8 @@ fn missing_founder(case: &mut Case<'_>) -> bool {
     has_warned
 }
 
-/// A node that is bootstrapped after it has seen a later term keeps that term and its vote. The
-/// releases went back to term 1.
+/// If a node has seen a term above 1 before it is bootstrapped, the current version keeps that term
+/// and the node's vote. The released versions reset the term to 1.
 fn later_term(case: &mut Case<'_>) -> bool {
     let Some(before) = case.past.status.as_ref().map(|status| status.hard_state) else {
         return false;

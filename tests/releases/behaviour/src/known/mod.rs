@@ -1,8 +1,11 @@
-//! The intended differences from the releases. Any other difference fails the test.
+//! The intended differences in behaviour between earlier releases and the current code. Any other
+//! difference fails the test.
 //!
-//! Each release's file lists the differences with their reasons. A listed difference removes from
-//! the two results only the part that it explains, and the rest must still be equal. Each listed
-//! difference must also occur, so that the test notices a lost fix.
+//! Each release has a file that lists its intended differences and their reasons. The test makes
+//! every call on both the release and the current code. Each intended difference has a function
+//! that removes the expected mismatch from the two results. After that, the results must be equal.
+//! To detect a reverted fix, the test also fails if a difference never occurs, unless it is marked
+//! as rare.
 
 mod case;
 mod field;
@@ -21,31 +24,36 @@ use crate::call::Call;
 use crate::pair::Comparison;
 use crate::versions::{StorageKind, Version};
 
-/// One intended difference between a release and this tree.
+/// One intended difference in behaviour between a release and the current code.
 pub struct Known {
     pub name: &'static str,
-    /// How the difference shows in the results. Empty if the release receives a different call
-    /// instead: see `substitute`.
+    /// The ways in which this difference appears in call results. The list is empty if `substitute`
+    /// cancels the difference out. That function gives the release an altered call, chosen to
+    /// produce the current core's result.
     pub effects: &'static [Effect],
-    /// Whether the difference is so rare that a run need not reach it.
+    /// Whether this difference is so rare that the test passes even if no seed triggers it.
     pub is_rare: bool,
 }
 
-/// A function that removes a difference from the two results and returns whether it was there, and
-/// how the comparison continues afterwards.
+/// A handler for one known difference between the old and the new version. The function looks for
+/// the difference in the two versions' results, removes it, and returns whether it was found. If
+/// so, `Then` specifies how the comparison continues.
 pub type Effect = (fn(&mut Case<'_>) -> bool, Then);
 
-/// How the comparison continues after a known difference.
+/// How the test continues after it finds a known difference between the old and the new version.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Then {
-    /// Only the results differ, and not the nodes' states, so the run continues.
+    /// The call returned different results, but the old and the new node are still in the same
+    /// state. The comparison continues.
     Continue,
-    /// The two nodes are in different states now. Both restart from their storages.
+    /// The old and the new version of the node are in different states. Both are restarted from
+    /// their storages.
     StopNode,
-    /// Like `StopNode`, for a node that has joined. Both storages also get the list of initial
-    /// members, so that the node does not differ again after each restart.
+    /// Stops both versions of a joining node, and writes the initial members to their storages
+    /// before the restart. Without a stored list, each version derives the membership from the log
+    /// in its own way. They would then disagree after every restart.
     GiveFounders,
-    /// The two storages differ, so the run of this seed ends.
+    /// The storages of the old and the new version differ, so the comparison for this seed ends.
     EndSeed,
 }
 

@@ -1,4 +1,5 @@
-//! The facts about earlier calls on a node that are needed to recognise known differences.
+//! Records facts about the earlier calls on a node. They are needed to recognise the known
+//! differences in behaviour between a released version and the current one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,26 +10,32 @@ use crate::call::{Answer, Call, LaterCall, NodeCall, Status, Stored};
 
 #[derive(Default)]
 pub struct Past {
-    /// The contents of the release's storage before the current call.
+    /// The contents of the released version's storage before the current call.
     pub stored: Stored,
-    /// The status of the release's node before the current call.
+    /// The status of the released version's node before the current call.
     pub status: Option<Status>,
-    /// The uncommitted bytes of this tree's node before the current call.
+    /// The total size in bytes of the uncommitted entries on the current version's node, before the
+    /// current call.
     pub uncommitted_bytes: u64,
-    /// Whether this tree's node has reported that the leader's membership differs from its own.
+    /// Whether the new version's node has reported that the leader's membership differs from its
+    /// own.
     pub has_other_members: bool,
-    /// Whether the node started without a stored membership, and was since neither bootstrapped nor
-    /// restored from a snapshot.
+    /// Whether the node started without a stored membership, and has not been bootstrapped or
+    /// restored from a snapshot since then.
     pub is_joiner: bool,
-    /// The term and the index of each entry that a recovery from a lost quorum appended, and of
-    /// entry 1 of a bootstrap that leaves out a stored member.
+    /// The term and index of each entry that has different bytes in the two versions. Only the new
+    /// version adds the previous membership to these entries. It does so in the entries of a
+    /// lost-quorum recovery. It also does so in entry 1, if the node already had a member that the
+    /// `bootstrap` call omits.
     pub own_entries: BTreeSet<(u64, u64)>,
-    /// How often each member has rejected an append at its match index since it last accepted one.
+    /// By member id: the number of append rejections whose rejected index equals the member's match
+    /// index. The count is reset when the member accepts an append.
     pub rejections_of_match: BTreeMap<u64, u32>,
 }
 
 impl Past {
-    /// Records the effect of the current call on the release's node.
+    /// Updates this record of past calls with `call`, and with the result that the released version
+    /// gave for it.
     pub fn note(&mut self, call: &Call, answer: &Answer) {
         let is_ok = answer.result.starts_with("Ok");
         match (call, &self.status, &answer.status) {
@@ -68,8 +75,10 @@ impl Past {
         self.rejections_of_match.retain(|id, _| is_led(id));
     }
 
-    /// Whether the message is from a member that this leader probes, and rejects an append at that
-    /// member's match index.
+    /// Whether a follower's `message` rejects the very index that this follower has already
+    /// acknowledged. For example, the leader has match index 7 for the follower, and the rejection
+    /// names index 7. This counts only in the current term, while the leader is probing that
+    /// follower.
     pub fn is_rejection_of_match(&self, message: &Message) -> bool {
         let (Some(status), Body::AppendResponse(answer)) = (&self.status, &message.body) else {
             return false;

@@ -1,4 +1,4 @@
-//! Where today's core and storages differ from 0.1.1 on purpose.
+//! The intended differences between the current core and storages and those of release 0.1.1.
 
 use super::Then::{Continue, EndSeed, StopNode};
 use super::case::{Case, adopt, receiver, receivers};
@@ -6,30 +6,47 @@ use super::{Known, known, rare};
 use crate::call::{Call, NodeCall, Setting, Status, StorageCall};
 
 pub const IN_CORE: &[Known] = &[
-    known("an unusable snapshot is reported", &[(snapshot_missing, Continue)]),
+    known(
+        "a leader reports a snapshot that its receiver cannot use",
+        &[(snapshot_missing, Continue)],
+    ),
     known("an ignored snapshot is not repeated", &[(ignored_snapshot, StopNode)]),
     known(
-        "a node says what it assumed about its membership",
+        "a node warns when it has to infer its membership",
         &[
             (warning_at_start, Continue),
             (warning_of_snapshot, Continue),
             (valid_membership, StopNode),
         ],
     ),
-    rare("a snapshot stands in for a compacted membership index", &[(compacted_index, StopNode)]),
+    rare(
+        "a node starts even if the entry at membership_index is compacted",
+        &[(compacted_index, StopNode)],
+    ),
 ];
 
 pub const IN_MEMORY: &[Known] = &[
-    known("compacted entries replace nothing", &[(compacted_append, EndSeed)]),
-    known("a snapshot leaves out a vetoed change", &[(exact_membership, EndSeed)]),
-    rare("a snapshot trusts a wrong membership index", &[(wrong_index, EndSeed)]),
-    rare("an older snapshot rolls no membership back", &[(replaced_membership, EndSeed)]),
+    known(
+        "appending already compacted entries leaves the log unchanged",
+        &[(compacted_append, EndSeed)],
+    ),
+    known(
+        "a snapshot's membership omits a change that the application refused",
+        &[(exact_membership, EndSeed)],
+    ),
+    rare("create_snapshot trusts a membership_index that is too high", &[(wrong_index, EndSeed)]),
+    rare(
+        "an older snapshot does not roll back the stored membership",
+        &[(replaced_membership, EndSeed)],
+    ),
 ];
 
-pub const IN_LOG: &[Known] = &[known("the log refuses a huge index", &[(huge_index, EndSeed)])];
+pub const IN_LOG: &[Known] =
+    &[known("the durable log refuses an index above i64::MAX", &[(huge_index, EndSeed)])];
 
-/// The log does not record that the application refused a membership change, so a node warns when
-/// it takes changes from the log at startup.
+/// A node warns at startup if it derives its membership from the membership changes in its log.
+/// That membership may be wrong, because the log does not show whether the application refused one
+/// of those changes.
 pub(super) fn warning_at_start(case: &mut Case<'_>) -> bool {
     let is_warning = |event: &String| {
         event.starts_with("MembershipFromLog") || event.starts_with("MembershipAssumed")
@@ -41,8 +58,10 @@ pub(super) fn warning_at_start(case: &mut Case<'_>) -> bool {
     case.new.events.len() < count
 }
 
-/// A node also warns at the tick after a snapshot has taken changes from the log, or has taken a
-/// stored membership that may contain a later change.
+/// Hides a warning that only the current version emits. If `create_snapshot` is given no
+/// membership, the storage must work one out. It may replay a change from the log that the
+/// application vetoed. Or it may use a membership that is newer than the snapshot. The node warns
+/// of either risk at its next tick.
 pub(super) fn warning_of_snapshot(case: &mut Case<'_>) -> bool {
     let count = case.new.events.len();
     if matches!(case.call(), Call::Node(NodeCall::Tick)) {
@@ -51,15 +70,18 @@ pub(super) fn warning_of_snapshot(case: &mut Case<'_>) -> bool {
     case.new.events.len() < count
 }
 
-/// A node starts, with a warning, from the membership of a later committed entry, and from one that
-/// lacks a change which every node skipped. 0.1.1 refused both.
+/// Accepts that the current version starts a node with a warning, where 0.1.1 refused to start. At
+/// startup, a node checks its stored membership against the changes in its log. 0.1.1 mistook two
+/// valid memberships for outdated ones. One already includes a committed change beyond the applied
+/// index. The other lacks an invalid change, which every node skipped.
 fn valid_membership(case: &mut Case<'_>) -> bool {
     case.old.result.contains("MembershipOutdated")
         && case.new.events.iter().any(|event| event.starts_with("MembershipAssumed"))
         && case.take_new_answer()
 }
 
-/// The `membership_index` of this call, if the call starts a node.
+/// If the call in `case` starts a node, returns the `membership_index` setting that the call
+/// passes.
 fn named_index(case: &Case<'_>) -> Option<u64> {
     case.start().1.iter().filter(|_| case.is_start()).find_map(|setting| match setting {
         Setting::MembershipIndex(index) => Some(*index),
@@ -67,25 +89,32 @@ fn named_index(case: &Case<'_>) -> Option<u64> {
     })
 }
 
-/// A node starts although its `membership_index` is compacted, if the storage shows that the stored
-/// membership also holds after an entry in the log. 0.1.1 refused.
+/// Release 0.1.1 refused to start if the entry at `membership_index` was compacted. The current
+/// version first looks for an index, still in the log, at which the stored membership is also
+/// valid. If it finds one, the node starts.
 fn compacted_index(case: &mut Case<'_>) -> bool {
     named_index(case).is_some_and(|index| index < case.stored.first_index - 1)
         && case.old.result.contains("MembershipIndex")
         && case.take_new_answer()
 }
 
-/// A node whose `membership_index` is after the snapshot starts with the membership that the
-/// program stored, although that snapshot has replaced it. 0.1.1 started with the snapshot's.
+/// Accepts that the current version recovers a membership that a snapshot overwrote. For example,
+/// the application stores the membership of index 9, and then creates a snapshot at 5. The snapshot
+/// overwrites the stored membership, but the current version keeps a copy. The application restarts
+/// with `membership_index` 9, which says that the stored membership is valid at 9. The current
+/// version then uses the copy, whereas 0.1.1 used the membership of index 5.
 fn replaced_membership(case: &mut Case<'_>) -> bool {
     named_index(case).is_some_and(|index| index > case.stored.snapshot.index().0)
         && case.new.stored.as_ref().is_some_and(|new| new.members != case.stored.members)
         && case.take_new_answer()
 }
 
-/// `create_snapshot` without a membership takes no change from the log that the stored membership
-/// covers, as a node has confirmed. 0.1.1 put a vetoed change into the snapshot. If its snapshot
-/// had the running node's members, no change was vetoed, and today's must have them too.
+/// Accepts that the current version leaves a vetoed change out of a snapshot's membership. If
+/// `create_snapshot` is given no membership, the storage replays the changes in the log. The log
+/// does not show vetoes, so 0.1.1 replayed vetoed changes too. In the current version, the node
+/// tells the storage how far the stored membership is valid. The storage does not replay changes up
+/// to there. The difference is accepted only if 0.1.1's snapshot disagrees with its own running
+/// node.
 fn exact_membership(case: &mut Case<'_>) -> bool {
     let has_started = case.calls.iter().any(|call| matches!(call, Call::Start { .. }));
     let old = case.old.status.as_ref().zip(case.old.stored.as_ref());
@@ -94,9 +123,11 @@ fn exact_membership(case: &mut Case<'_>) -> bool {
     has_started && !was_right && case.take_members_of_new_snapshot()
 }
 
-/// `create_snapshot` trusts the stored membership even if the program gave a `membership_index`
-/// that is too high, and the node has applied the changes up to it again without their entries.
-/// 0.1.1 took those changes from the log.
+/// Accepts that the two versions create different snapshots when `membership_index` is too high.
+/// For example, the application claims that its stored membership is valid at index 9. It then
+/// applies the change at index 8 anyway, without telling the node that index. The current version
+/// trusts the claim, and copies the stored membership into the snapshot. Release 0.1.1 first
+/// replayed change 8 from the log.
 fn wrong_index(case: &mut Case<'_>) -> bool {
     let named = case.start().1.iter().find_map(|setting| match setting {
         Setting::MembershipIndex(index) => Some(1..=*index),
@@ -112,7 +143,8 @@ fn wrong_index(case: &mut Case<'_>) -> bool {
         && case.take_members_of_new_snapshot()
 }
 
-/// 0.1.1 wrote an index above `i64::MAX`, and the folder then did not open any more.
+/// The current durable log refuses an index above `i64::MAX`. Release 0.1.1 wrote such an index,
+/// and then could not reopen the data folder.
 fn huge_index(case: &mut Case<'_>) -> bool {
     let is_huge = |index: u64| index > i64::MAX as u64;
     let has_huge_index = match case.call() {
@@ -128,7 +160,8 @@ fn huge_index(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// 0.1.1 erased the live log when all appended entries were compacted.
+/// Appending only entries that are already compacted leaves the log unchanged. 0.1.1 erased the
+/// remaining log in that case.
 fn compacted_append(case: &mut Case<'_>) -> bool {
     let is_compacted = case.calls_append_below(case.stored.first_index);
     let (Some(old), Some(new)) = (&mut case.old.stored, &case.new.stored) else { return false };
@@ -138,8 +171,10 @@ fn compacted_append(case: &mut Case<'_>) -> bool {
         && adopt(&mut old.entries, &new.entries) | adopt(&mut old.last_index, &new.last_index)
 }
 
-/// The program is asked for a newer snapshot if the stored one lacks the receiver in its
-/// membership, or is no newer than the receiver's log. 0.1.1 sent it silently.
+/// A stored snapshot is useless to a receiver that is not in the snapshot's membership, or that
+/// already has the snapshot's entries. In the current version, the leader then requests a newer
+/// snapshot from the application. In 0.1.1, the leader sent the stored snapshot and requested no
+/// newer one.
 fn snapshot_missing(case: &mut Case<'_>) -> bool {
     let mut members = receivers(&case.old, "SnapshotSent");
     members.retain(|&to| case.is_snapshot_unusable_for(to));
@@ -150,9 +185,10 @@ fn snapshot_missing(case: &mut Case<'_>) -> bool {
     case.new.events.len() < count
 }
 
-/// A member that has ignored a snapshot does not get it again soon. 0.1.1 resent it after each
-/// response of the member, so the loop over Readies never ended. The response also ends the wait
-/// for the snapshot's delivery report, so that a newer snapshot is sent at once.
+/// A follower's response shows that the follower has ignored a snapshot. 0.1.1 resent the snapshot
+/// after each such response, so the application's Ready loop never ended. The current version does
+/// not resend that snapshot at once. It also stops waiting for the snapshot's delivery report, so
+/// it can send a newer snapshot without delay.
 fn ignored_snapshot(case: &mut Case<'_>) -> bool {
     let Some((old, new)) = case.statuses() else { return false };
     let waits = |status: &Status, to: u64| {

@@ -1,6 +1,8 @@
-//! Where today's core and storages differ on purpose from 0.1.2, and so from every release.
+//! The intended differences in behaviour between release 0.1.2 and the current version, in the core
+//! and in the storage implementations. These differences also apply to all earlier releases.
 //!
-//! The text of `Refusal::BadMembership` has changed too. No texts of errors are compared.
+//! The text of `Refusal::BadMembership` also differs from 0.1.2, but the test does not compare
+//! error texts.
 
 use raftcore::{
     Body, ConfChangeV2, ConfState, Entry, Index, Membership, NodeId, Position, Term, wire,
@@ -13,7 +15,7 @@ use crate::call::{Answer, Call, Encoded, NodeCall, Setting, StorageCall};
 
 pub const IN_ALL: &[Known] = &[
     known(
-        "a joiner does not guess its members",
+        "a joining node keeps an empty membership until it knows the initial members",
         &[
             (unknown_members, GiveFounders),
             (vote_for_leader, GiveFounders),
@@ -22,50 +24,74 @@ pub const IN_ALL: &[Known] = &[
             (no_verdict, Continue),
         ],
     ),
-    known("a bootstrap names the stored members", &[(field_of_bootstrap, Continue)]),
+    known(
+        "a bootstrap records the previously stored members in entry 1",
+        &[(field_of_bootstrap, Continue)],
+    ),
     rare(
-        "the field of a bootstrap or a recovery takes room",
+        "the membership recorded in bootstrap and recovery entries counts towards size limits",
         &[(shorter_read, Continue), (shorter_batch, StopNode), (more_bytes, StopNode)],
     ),
-    known("a bootstrapped node refuses another founding", &[(mixed_founding, StopNode)]),
+    known(
+        "a bootstrapped node refuses a leader whose group was initialised differently",
+        &[(mixed_founding, StopNode)],
+    ),
     rare(STALE_REJECTION, &[]),
 ];
 
-/// The known differences in the recovery from a lost quorum, which 0.1.0 does not have.
-pub const OF_RECOVERY: &[Known] =
-    &[known("a recovery names the prior membership", &[(field_of_recovery, Continue)])];
+/// The intended differences between the current core and earlier releases in lost-quorum recovery.
+/// Release 0.1.0 is excluded, because it has no such recovery.
+pub const OF_RECOVERY: &[Known] = &[known(
+    "the entries of a lost-quorum recovery record the previous membership",
+    &[(field_of_recovery, Continue)],
+)];
 
-/// The known differences in proposed membership changes. Only 0.1.2 can be given the
-/// prior-membership field: see `with_prior_membership`. When compared with earlier releases, this
-/// tree's core gets each change in encoded form, and must keep its bytes.
+/// The intended differences from release 0.1.2 in proposed membership changes. When the current
+/// core encodes a change, it can add the previous membership to the entry. The logs of both
+/// versions must stay equal, so `with_prior_membership` makes 0.1.2 propose the same bytes. This
+/// list does not apply to 0.1.0 and 0.1.1. For those, the test encodes each change itself, and the
+/// current core then adds nothing.
 pub const OF_PROPOSALS: &[Known] = &[
     known(PRIOR_MEMBERSHIP, &[]),
-    known("a forwarded change asks for the prior membership", &[(request, Continue)]),
-    known("a joiner takes its members from an entry", &[(members_from_entry, GiveFounders)]),
-    known("a node reports that the leader has other members", &[(other_members, Continue)]),
+    known(
+        "a follower that forwards a membership change asks the leader to record the membership",
+        &[(request, Continue)],
+    ),
+    known(
+        "a joining node adopts the membership recorded in a change entry",
+        &[(members_from_entry, GiveFounders)],
+    ),
+    known(
+        "a node reports that the leader's membership differs from its own",
+        &[(other_members, Continue)],
+    ),
 ];
 
-const PRIOR_MEMBERSHIP: &str = "a proposed change names the prior membership";
+const PRIOR_MEMBERSHIP: &str = "a proposed membership change records the membership before it";
 const STALE_REJECTION: &str = "repeated rejections of an acknowledged entry are ignored";
 
-/// Returns the call that makes a release do what this tree's core has done, and the name of that
-/// known difference. The results are compared in full, and both nodes continue.
+/// Returns an altered `call` that makes the release behave like the current core. Also returns the
+/// name of the known difference that this avoids. `today` is the current core's answer to the
+/// original call. The test then needs to edit no answer and restart no node, so the comparison
+/// stays complete.
 pub fn substitute(call: &Call, past: &Past, today: &Answer) -> Option<(Call, &'static str)> {
     let with_field = with_prior_membership(call, past, today).map(|it| (it, PRIOR_MEMBERSHIP));
     with_field.or_else(|| Some((stale_rejection(call, past)?, STALE_REJECTION)))
 }
 
-/// `step_down_on_removal` is now on by default, because a removed leader blocked its group. This
-/// turns it on for a release too, unless the seed's random options override it.
+/// Turns `step_down_on_removal` on for an old release, to match the current version's default. The
+/// options that are drawn at random for a seed can still override it. The current default is on
+/// because a removed leader that does not step down blocks its group.
 pub(super) fn step_down_by_default(call: &mut Call) {
     if let Call::Start { options, .. } = call {
         options.insert(0, Setting::StepDownOnRemoval(true));
     }
 }
 
-/// A leader may record its membership in the entry of a change, for members that join. If this
-/// tree's leader has done so, the release proposes the resulting bytes. So the logs and all sizes
-/// stay equal, and the other nodes receive the recorded membership.
+/// Keeps the logs of the current and the released version equal. The current version's leader may
+/// add the previous membership to a membership change entry, so that joining nodes can learn it. If
+/// it did so for `call`, this function returns a call that makes the released version propose the
+/// same extended entry. The followers of both versions then receive the same bytes.
 fn with_prior_membership(call: &Call, past: &Past, today: &Answer) -> Option<Call> {
     let Call::Node(NodeCall::ProposeChange(change)) = call else { return None };
     let (before, after) = past.status.as_ref().zip(today.status.as_ref())?;
@@ -76,8 +102,10 @@ fn with_prior_membership(call: &Call, past: &Past, today: &Answer) -> Option<Cal
     has_field.then(|| Call::Node(NodeCall::ProposeEncodedChange(Entry { data, ..change.clone() })))
 }
 
-/// A follower adds an empty prior-membership field to a change that it forwards. Both versions of
-/// the leader receive the release's message, which lacks the field.
+/// Hides an empty protobuf field that the current version adds to a forwarded membership change.
+/// With that field, a follower asks the leader to fill in the previous membership. The release
+/// sends no such field. The test delivers only the release's messages, so no leader ever sees the
+/// field.
 fn request(case: &mut Case<'_>) -> bool {
     let was_proposed = |entry: &Entry| {
         case.calls.iter().any(
@@ -97,7 +125,7 @@ fn request(case: &mut Case<'_>) -> bool {
     case.new.sent != before
 }
 
-/// Edits the entries of a proposal, or those of an append.
+/// Calls `edit` on each entry of an encoded proposal (if `is_proposal`) or append message (if not).
 fn edit_message(encoded: &mut Encoded, is_proposal: bool, edit: &mut impl FnMut(&mut Entry)) {
     let Some(mut message) = encoded.decode() else { return };
     let entries = match &mut message.body {
@@ -113,19 +141,21 @@ fn edit_message(encoded: &mut Encoded, is_proposal: bool, edit: &mut impl FnMut(
     }
 }
 
-/// Entry 1 of a bootstrap records the prior membership if the storage has members that the
-/// bootstrap's list lacks.
+/// Hides the previous membership that only the current version adds to the data of entry 1. It does
+/// so if the storage already lists a member that the `bootstrap` call omits.
 fn field_of_bootstrap(case: &mut Case<'_>) -> bool {
     remove_own_fields(case, true)
 }
 
-/// The entries that a recovery from a lost quorum appends record the prior membership.
+/// In the current version, the entries that a lost-quorum recovery appends also record the previous
+/// membership.
 fn field_of_recovery(case: &mut Case<'_>) -> bool {
     remove_own_fields(case, false)
 }
 
-/// No call makes a release record the prior membership in the entries of a bootstrap or a recovery,
-/// so that field is removed from the results.
+/// The current version records the prior membership in bootstrap and recovery entries. The released
+/// version cannot be made to write that field in those entries. So this function removes the field
+/// from the results of both versions, to make them comparable.
 fn remove_own_fields(case: &mut Case<'_>, of_bootstrap: bool) -> bool {
     let is_bootstrapped =
         case.calls.iter().any(|call| matches!(call, Call::Node(NodeCall::Bootstrap(_))));
@@ -158,15 +188,19 @@ fn is_own(past: &Past, entry: &Entry) -> bool {
     past.own_entries.contains(&(entry.term.0, entry.index.0))
 }
 
-/// Whether this tree's list of entries is shorter, and an entry with the membership field explains
-/// that.
+/// Whether a size limit explains why the current version returned fewer entries (`new`) than the
+/// release (`old`). Some entries are larger in the current version, because they also record the
+/// previous membership. So `new` must be a prefix of `old`, and such an entry must have caused the
+/// cut. This function looks for one in `new` and directly after it.
 fn is_cut(past: &Past, old: &[Entry], new: &[Entry]) -> bool {
     (1..old.len()).contains(&new.len())
         && old.starts_with(new)
         && old[..=new.len()].iter().any(|entry| is_own(past, entry))
 }
 
-/// With the prior-membership field, fewer entries fit into the size limit of a storage read.
+/// A storage read with a size limit may return fewer entries in the current version than in a
+/// released version. The reason is that the entries written by a bootstrap or a lost-quorum
+/// recovery can be larger: they also record the previous membership.
 fn shorter_read(case: &mut Case<'_>) -> bool {
     let Call::Storage(StorageCall::Entries { max_bytes, .. }) = *case.call() else { return false };
     max_bytes < u64::MAX
@@ -174,7 +208,8 @@ fn shorter_read(case: &mut Case<'_>) -> bool {
         && adopt(&mut case.old.read, &case.new.read)
 }
 
-/// With the prior-membership field, fewer entries fit into a Ready or an append.
+/// In the current version, a membership change entry can also record the membership before the
+/// change. Such entries are larger, so fewer of them fit into a Ready or an append message.
 fn shorter_batch(case: &mut Case<'_>) -> bool {
     let has_limit = case.start().1.iter().any(|setting| {
         use Setting::{MaxCommittedBytesPerReady, MaxMessageBytes};
@@ -191,16 +226,19 @@ fn shorter_batch(case: &mut Case<'_>) -> bool {
     let mut pairs = batches(&case.old).into_iter().zip(batches(&case.new));
     let is_shorter =
         pairs.find(|(old, new)| old != new).is_some_and(|it| is_cut(case.past, &it.0, &it.1));
-    // The release's longer batch of entries may reach a damaged entry.
+    // The release's entries are smaller, so it reads more of them from storage for one Ready. It
+    // may therefore fail on a damaged entry that the current version has not reached yet.
     let ends_before_damage = case.old.result.contains("Inconsistent")
         && case.new.ready.iter().flat_map(|it| &it.committed).any(|it| is_own(case.past, it));
     has_limit && (is_shorter || ends_before_damage) && case.take_new_answer()
 }
 
-/// A new leader that inherits entries with the prior-membership field counts more uncommitted
-/// bytes.
+/// A membership change entry can also record the membership before the change, which makes the
+/// entry larger. A new leader with such entries in its log therefore counts more uncommitted bytes
+/// than the old release does.
 fn more_bytes(case: &mut Case<'_>) -> bool {
-    // An upper bound for the size of the membership field in the generated groups.
+    // Each of these entries is at most 40 bytes larger than in the release, given this test's group
+    // sizes.
     let most = 40 * case.past.own_entries.len() as u64;
     let Some((old, new)) = case.statuses() else { return false };
     (old.uncommitted_bytes..=old.uncommitted_bytes + most).contains(&new.uncommitted_bytes)
@@ -211,7 +249,7 @@ fn change_in(entry: &Entry) -> Option<ConfChangeV2> {
     wire::decode_conf_change(entry).ok()?.map(ConfChangeV2::from)
 }
 
-/// Whether the stored log begins with a bootstrap that names all founders.
+/// Whether the stored log begins with bootstrap entries that list all initial members.
 fn is_bootstrapped(case: &Case<'_>) -> bool {
     case.stored.entries.first().is_some_and(|first| {
         first.index == Index(1)
@@ -220,18 +258,22 @@ fn is_bootstrapped(case: &Case<'_>) -> bool {
     })
 }
 
-/// Whether the node has no stored membership, and its log does not begin with a bootstrap.
+/// Whether the node has no stored membership, and its log does not begin with the bootstrap entries
+/// that add the founders (initial members).
 fn lacks_founders(case: &Case<'_>) -> bool {
     case.past.is_joiner && !is_bootstrapped(case)
 }
 
-/// Whether this tree's node has an empty membership because it does not know the initial members.
+/// Whether the current version's node has an empty membership because it does not know the initial
+/// members.
 fn lacks_members(case: &Case<'_>) -> bool {
     lacks_founders(case)
         && case.new.status.as_ref().is_some_and(|new| new.members == ConfState::default())
 }
 
-/// Accepts this tree's membership, with the events and the result that contain it.
+/// If the two versions report different memberships, overwrites the old release's membership with
+/// the current version's. Also removes the resulting differences in the events and the call result.
+/// Returns whether the memberships differed.
 pub(super) fn take_members(case: &mut Case<'_>) -> bool {
     let Some((old, new)) = case.statuses() else { return false };
     let has_differed = adopt(&mut old.members, &new.members);
@@ -248,15 +290,18 @@ pub(super) fn take_members(case: &mut Case<'_>) -> bool {
     has_differed
 }
 
-/// A node without a stored membership keeps an empty one while its log does not name the initial
-/// members. The releases mistook the members that were added later for the whole group, and could
-/// commit alone.
+/// Accepts a difference between releases for a node that has no stored membership, and whose log
+/// does not list the initial members. In the current version, the node's membership stays empty. In
+/// earlier releases, the node mistook the members added later for the whole group, and could commit
+/// on its own.
 fn unknown_members(case: &mut Case<'_>) -> bool {
     lacks_members(case) && take_members(case)
 }
 
-/// A node that does not know the initial members records the leader as its vote, so that it knows
-/// after a restart whether the log names that leader.
+/// Hides a vote that only the current version stores. A joining node must not campaign if its log
+/// omits an initial member. The node can detect that: it follows a leader that no log entry adds to
+/// the group. It stores the leader's id as its vote, so that it can repeat the check after a
+/// restart.
 fn vote_for_leader(case: &mut Case<'_>) -> bool {
     if !lacks_founders(case) {
         return false;
@@ -284,8 +329,9 @@ fn no_campaign(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// A node that does not know the initial members logs how to fix that. This message also replaces
-/// the one that says why it cannot campaign.
+/// In the current version, a node that does not know the initial members logs the event
+/// `MembershipUnknown`, which explains the remedy. The earlier release does not log that event, and
+/// may log `CannotCampaign` instead.
 fn cure(case: &mut Case<'_>) -> bool {
     let count = case.new.events.len();
     if lacks_founders(case) {
@@ -298,7 +344,9 @@ fn cure(case: &mut Case<'_>) -> bool {
     has_logged
 }
 
-/// A node that does not know its members cannot detect an invalid change, so it reports none.
+/// Hides an error that only the release reports for an invalid membership change. In the current
+/// version, a joining node may not know the members yet. It then cannot validate the change, and
+/// reports nothing.
 fn no_verdict(case: &mut Case<'_>) -> bool {
     let is_silent = lacks_members(case)
         && case.old.result.starts_with("Ok((false, Some(Inapplicable(")
@@ -309,15 +357,18 @@ fn no_verdict(case: &mut Case<'_>) -> bool {
     is_silent && adopt(&mut case.old.result, &case.new.result)
 }
 
-/// The memberships before and after the change, for an entry that records its prior membership.
+/// Returns the membership before and the membership after the change in `entry`. Returns `None` if
+/// the entry has no prior-membership field.
 fn around(entry: &Entry) -> Option<(Membership, ConfState)> {
     let prior = Membership::from_conf_state(&field::split(entry)?.1).ok()?;
     let after = prior.apply(&change_in(entry)?).unwrap_or_else(|_| prior.clone());
     Some((prior, after.to_conf_state()))
 }
 
-/// A node applies a change to the prior membership that the entry records, if the node has no
-/// stored membership, or is not a member of the recorded one.
+/// Accepts that a joining node in the current version learns the members from a log entry. A change
+/// entry can record the group's previous membership. The node may have no stored membership, or the
+/// record may date from before the node joined. In both cases, the current version takes the record
+/// and applies the change to it. The release ignores the record.
 fn members_from_entry(case: &mut Case<'_>) -> bool {
     let Some(new) = &case.new.status else { return false };
     let own = NodeId::new(case.start().0);
@@ -337,8 +388,9 @@ fn members_from_entry(case: &mut Case<'_>) -> bool {
     is_explained && take_members(case)
 }
 
-/// A node reports a mismatch if its membership after a change differs from the one that follows
-/// from the entry's prior-membership field.
+/// The new version emits `MembershipDiffers` if a node's membership after a change differs from the
+/// leader's. The node can tell when the change's entry records the leader's previous membership: it
+/// applies the change to that membership and compares the results.
 fn other_members(case: &mut Case<'_>) -> bool {
     let Call::Node(NodeCall::ApplyChangeEntry(entry)) = case.call() else { return false };
     let differs = around(entry).is_some_and(|(_, after)| Some(after) != case.new.members);
@@ -347,11 +399,12 @@ fn other_members(case: &mut Case<'_>) -> bool {
     case.new.events.len() < count
 }
 
-/// A bootstrapped node refuses a leader whose group was not bootstrapped, or with another member
-/// list. The releases mistook that leader's first entries for their own, and skipped committed
-/// writes.
+/// In the current version, a bootstrapped node refuses a leader whose group was bootstrapped with
+/// another member list, or was never bootstrapped. In the released versions, the node mistook that
+/// leader's first entries for its own bootstrap entries, and so missed committed writes.
 fn mixed_founding(case: &mut Case<'_>) -> bool {
-    // A misused storage can give the leader of a bootstrapped group a normal entry of term 1.
+    // In a bootstrapped group, all entries of term 1 are membership changes, so a normal entry of
+    // term 1 is foreign to the group. A leader can send such an entry if its storage was misused.
     let is_foreign = |entry: &Entry| entry.term == Term(1) && !entry.is_conf_change();
     let has_foreign_entry = stepped(case.call()).is_some_and(|message| {
         matches!(message.body, Body::Append(append) if append.entries.iter().any(is_foreign))
@@ -362,9 +415,11 @@ fn mixed_founding(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// A leader ignores the fifth and all later rejections of a member's match index. A release probed
-/// again at once, and endlessly if the member had lost its log. A release only reacts to a
-/// rejection of `next - 1`, so it receives another index here, which it ignores.
+/// Makes the release ignore a rejection that the current version ignores. A follower that has lost
+/// its log keeps rejecting an index that it once acknowledged. The current leader ignores the fifth
+/// and later rejections, but the release probes again each time. However, the release does ignore a
+/// rejection of any index other than `next - 1`. So the returned call carries the same rejection
+/// with a deliberately wrong index.
 fn stale_rejection(call: &Call, past: &Past) -> Option<Call> {
     let mut message = stepped(call).filter(|message| past.is_rejection_of_match(message))?;
     let earlier = past.rejections_of_match.get(&message.from.get())?;

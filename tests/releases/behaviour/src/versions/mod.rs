@@ -1,4 +1,5 @@
-//! The versions of the library. Each compiles the files of `shared` against its own crates.
+//! The compared versions of the library. Each version's module compiles the files in `shared`
+//! against that version's crates.
 #![allow(clippy::duplicate_mod, reason = "the same source is compiled for each version")]
 
 mod today;

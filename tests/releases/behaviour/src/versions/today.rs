@@ -1,4 +1,4 @@
-//! The crates of this tree.
+//! The current (unreleased) version of the crates.
 
 #[path = "shared/durable.rs"]
 mod durable;

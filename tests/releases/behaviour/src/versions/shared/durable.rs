@@ -1,4 +1,5 @@
-//! The durable log as a storage to compare. It lies on the log's own simulated disk.
+//! Adapts the durable log as a storage for the version comparison. The log runs on its crate's
+//! simulated disk, `SimDisk`.
 
 use std::sync::Arc;
 
@@ -15,7 +16,8 @@ pub fn durable() -> Box<dyn Subject> {
     Box::new(Member::<GroupStorage>::new())
 }
 
-/// Files are small and little stays in memory, so that entries are also read from the disk.
+/// Opens the log with small files and a small memory limit, so that some entries must be read from
+/// disk.
 fn open(disk: &SimDisk) -> Folder {
     let mut options = Options::default();
     options.segment_bytes = 64 << 10;
@@ -34,14 +36,16 @@ impl Store for GroupStorage {
 
     fn create(members: ConfState) -> (SimDisk, Self) {
         let disk = SimDisk::new(0);
-        let group = open(&disk).create_group(GROUP, members).expect("the group is new");
+        let group = open(&disk)
+            .create_group(GROUP, members)
+            .expect("creating a group on an empty disk must succeed");
         (disk, group)
     }
 
     fn reopen(self, disk: &SimDisk) -> Self {
-        self.folder().sync().expect("the disk has no faults");
+        self.folder().sync().expect("a sync must succeed on a disk without faults");
         drop(self);
-        open(disk).group(GROUP).expect("the group is there")
+        open(disk).group(GROUP).expect("the group must still exist after reopening the log")
     }
 
     fn write_ready(&mut self, ready: &Ready) -> String {

@@ -1,4 +1,4 @@
-//! Proposes a membership change that is already encoded, which release 0.1.2 made possible.
+//! Proposes an already encoded membership change. The API for that exists since release 0.1.2.
 
 use super::library::{ConfChangeOutcome, Entry, Error, Node, Storage};
 

@@ -1,4 +1,4 @@
-//! The options and calls of the core that came after 0.1.0.
+//! The options and calls of the core that were added after release 0.1.0.
 
 use super::library::{Config, Error, Index, Node, Storage};
 use super::values::node_id;

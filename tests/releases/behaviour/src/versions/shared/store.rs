@@ -1,5 +1,5 @@
-//! The write methods that the memory and the on-disk storage share, and their implementation for
-//! `MemoryStorage`.
+//! A trait for the write methods that the in-memory and the on-disk storage share, and its
+//! implementation for `MemoryStorage`.
 
 use std::sync::Arc;
 

@@ -15,7 +15,8 @@ use super::values::{self, common, node_id, own, text};
 use crate::call::{Answer, Call, NOTHING_TO_DO, NodeCall, Setting, Subject};
 
 pub struct Member<S: Store> {
-    /// The disk and the storage. While a node runs, its clone of the storage is the up-to-date one.
+    /// The disk and the storage. A running node works on its own clone of the storage, so the
+    /// storage in this field may then be out of date.
     storage: Option<(S::Disk, S)>,
     running: Option<Running<S>>,
 }
@@ -96,7 +97,7 @@ impl<S: Store> Running<S> {
         let node = &mut self.node;
         let change_in = |entry| {
             let change = wire::decode_conf_change(&own::entry(entry));
-            change.ok().flatten().expect("the entry has a change")
+            change.ok().flatten().expect("the entry must contain a membership change")
         };
         match call {
             NodeCall::Bootstrap(ids) => {

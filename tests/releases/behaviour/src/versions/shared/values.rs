@@ -1,4 +1,5 @@
-//! Converts values between a release's types and this tree's types, in which results are compared.
+//! Converts values between a release's types and the current version's types. Results are compared
+//! in the current types.
 
 use std::fmt::Debug;
 
@@ -10,7 +11,8 @@ use super::library::{
 };
 use crate::call::{self, Encoded, Sent, Setting};
 
-/// Defines the conversions of plain values in one direction.
+/// Defines functions that convert plain values from the types of crate `$from` to those of crate
+/// `$to`.
 macro_rules! conversions {
     ($name:ident: $from:ident => $to:ident) => {
         pub mod $name {
@@ -55,7 +57,7 @@ conversions!(own: today => library);
 conversions!(common: library => today);
 
 pub fn node_id(id: u64) -> NodeId {
-    NodeId::new(id).expect("the calls name no node 0")
+    NodeId::new(id).expect("the test never uses node id 0")
 }
 
 /// The `Debug` output without its quoted strings, whose wording may change between versions.
