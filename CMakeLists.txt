@@ -1,13 +1,17 @@
-# The C library for CMake, built by cargo. In your project, after add_subdirectory or
-# FetchContent_MakeAvailable:
+# Builds the C library with cargo, for CMake projects. To link it, call add_subdirectory or
+# FetchContent_MakeAvailable in your project, and then:
 #
 #   target_link_libraries(main PRIVATE raftcore::raftcore)      # or raftcore::raftcore-static
 #
-# Standalone: cmake -B build && cmake --build build && cmake --install build
+# To build and install the library on its own:
+#
+#   cmake -B build && cmake --build build && cmake --install build
+#
+# Settings:
 #
 #   CARGO_TARGET_DIR       in the environment: where cargo compiles, instead of the build folder
 #   RAFTCORE_RUST_TARGET   the target for cross-compiling, from `rustc --print target-list`
-#   RAFTCORE_INSTALL       whether `cmake --install` installs raftcore; off in a subproject
+#   RAFTCORE_INSTALL       whether `cmake --install` installs raftcore; a subproject defaults to off
 cmake_minimum_required(VERSION 3.16)
 foreach(_name version repository)
     file(STRINGS Cargo.toml _${_name} REGEX "^${_name} = " LIMIT_COUNT 1)
@@ -46,7 +50,8 @@ if(WIN32 AND NOT _target)
 endif()
 set(_environment "")
 if(_host MATCHES musl)
-    # With a static C runtime, cargo would not build the shared library.
+    # Link the C runtime dynamically on musl. With a static C runtime, cargo would not build the
+    # shared library.
     set(_environment "${CMAKE_COMMAND}" -E env
         "RUSTFLAGS=$ENV{RUSTFLAGS} -Ctarget-feature=-crt-static")
 endif()
@@ -68,7 +73,8 @@ set(_stage "${PROJECT_BINARY_DIR}/installed")
 set(_sources "")
 set(_files "")
 
-# Stages a file that cargo built at `path` below the prefix. An optional command replaces the copy.
+# Copies `source`, a file that cargo built, to `path` in the staging folder for installation. Any
+# further arguments are a command to run instead of the copy command.
 macro(raftcore_file source path)
     set(_command ${ARGN})
     set(_strip "")

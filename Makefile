@@ -25,9 +25,10 @@ help-all:
 	@printf '\nOther targets:\n'
 	@$(call list,###)
 
-# Each step builds only what it runs. The times are those of a first build on two cores.
+# Each step of `make demo` builds only the programs that it runs. The durations that the steps print
+# are for a first build on two cores.
 STEP := @printf '\n== %s\n'
-# The first step has built the library.
+# Runs make without rebuilding the C library, which the first step of `make demo` has already built.
 AFTER_LIB := $(MAKE) --silent --no-print-directory --old-file=lib
 
 demo: ## groups in C, Go and Python live through kills and more; KEEP=1 leaves one up

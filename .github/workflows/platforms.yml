@@ -1,5 +1,5 @@
-# The tests of tools/platforms/run on real machines, and what those machines build: the C library and
-# the Python wheel are artifacts of each run.
+# Runs the tests of tools/platforms/run on real machines. Each workflow run also publishes the C
+# library and the Python wheel that these machines build, as artifacts.
 name: Platforms
 
 on:
