@@ -223,6 +223,9 @@ func TestFaultyStorageDoesNotCrashTheNode(t *testing.T) {
 			if rd := m.Ready(); len(rd.CommittedEntries) > 0 && name != "too many" {
 				t.Errorf("%s", DescribeReady(rd, nil))
 			}
+			if m.Err() == nil && name != "too many" {
+				t.Error("Err does not report the storage's failure")
+			}
 			m.Tick()
 			_ = m.Status().String()
 			m.Close()

@@ -102,6 +102,18 @@ fn commit_index_in_a_vote_message_is_adopted_if_the_entry_matches() {
 }
 
 #[test]
+fn commit_index_is_ignored_if_its_entry_has_a_term_above_the_vote_message() {
+    let mut node = Member::with_log(1, &[1, 2, 3], &[1, 1, 2, 2], 1);
+    node.drain();
+    // Entry 3 matches the node's log, but a sender in term 1 cannot have an entry of term 2.
+    node.step(vote_response(1, (2, 3))).unwrap();
+    assert_eq!(node.commit(), 1);
+    // The same sender can have entry 2, which has term 1.
+    node.step(vote_response(1, (1, 2))).unwrap();
+    assert_eq!(node.commit(), 2);
+}
+
+#[test]
 fn candidate_that_learns_of_a_committed_conf_change_steps_down() {
     let mut node = member(1, &voters(&[1, 2, 3]), &one("v4"), 3, 1);
     node.drain();
