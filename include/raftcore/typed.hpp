@@ -213,7 +213,8 @@ private:
         return [weak = machine_, call = std::move(function)]() mutable -> result<read_value<F>> {
             const std::shared_ptr<const Machine> machine = weak.lock();
             if (!machine)
-                return error(RAFTCORE_ERR_MISUSE, "the group was closed: use its new handle");
+                return error(RAFTCORE_ERR_MISUSE, "this handle's group was closed: open the group "
+                                                  "again, and use the new handle");
             if constexpr (std::is_void_v<read_value<F>>)
                 return call(*machine), result<>();
             else

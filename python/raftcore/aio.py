@@ -653,7 +653,7 @@ class Node:
         if asyncio.get_running_loop() is not self._loop:
             raise UsageError("this node runs in another event loop")
         if asyncio.current_task() is self._runner:
-            raise ReentryError("apply and restore cannot wait for the node: it waits for them")
+            raise ReentryError("apply and restore cannot wait for the node: that would deadlock")
         return raw
 
     def _open_to_propose(self) -> RawNode:

@@ -275,7 +275,7 @@ class Node:
         if self._process != os.getpid():
             raise ForkedError(_FORKED)
         if threading.current_thread() is self._thread:
-            raise ReentryError("apply and restore cannot wait for the node: it waits for them")
+            raise ReentryError("apply and restore cannot wait for the node: that would deadlock")
 
     def _call_soon(self, call: Callable[[], object]) -> None:
         # If the node has stopped, its loop is closed and there is nothing to do.

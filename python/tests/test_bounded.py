@@ -142,7 +142,7 @@ async def test_apply_cannot_wait_for_a_call_on_its_own_node():
             await node.read_index()
         return entry.data
 
-    with pytest.raises(raft.StoppedError, match="it waits for them"):
+    with pytest.raises(raft.StoppedError, match="cannot wait for the node: that would deadlock"):
         async with single(apply) as node:
             await node.wait_for_leader()
             assert await node.propose(b"ends") == b"ends"

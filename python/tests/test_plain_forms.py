@@ -118,5 +118,5 @@ def test_an_integer_of_64_bits_is_standard_messagepack():
 @pytest.mark.skipif(sys.platform != "linux" or sys.maxsize < 2**32, reason="may allocate 4 GiB")
 def test_a_length_of_4_gib_is_refused():
     # The memory of this buffer is never touched, so it is never really allocated.
-    with pytest.raises(ValueError, match="4 GiB"):
+    with pytest.raises(ValueError, match=r"the limit is 2\*\*32 - 1"):
         _encode([bytes(2**32)])

@@ -66,7 +66,7 @@ pub(crate) fn check_members(
         let about = |cause| format!("the address {text:?} of host {host}: {cause}");
         let address = parsed.map_err(about)?;
         if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
-            return Err(about(format!("host {other} has it too")));
+            return Err(about(format!("host {other} has the same address")));
         }
         seen.push((host, address));
     }

@@ -399,7 +399,7 @@ unsafe fn open(
         ("memory_bytes", &mut folder_options.memory_bytes, options.memory_bytes, u64::MAX),
     ] {
         if wanted > max {
-            let text = format!("options->{name} is {wanted}, and {max} is the limit");
+            let text = format!("options->{name} is {wanted}, but the limit is {max}");
             return Err(Failure::new(RAFTCORE_ERR_TOO_LARGE, text));
         }
         if wanted != 0 {

@@ -128,7 +128,7 @@ impl RecoveryPlan {
                 let cause = if records.is_restoring {
                     "its restore was interrupted. Restore the backup again"
                 } else {
-                    "this folder is not a member of it yet"
+                    "this host has not joined the group yet"
                 };
                 plan.remarks.push(format!("Group {group} is left out here: {cause}."));
                 plan.steps.push(RecoveryStep::left_out(group));

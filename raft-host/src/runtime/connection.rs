@@ -49,7 +49,7 @@ impl Origin {
         }
         match (broken, self) {
             (Broken::UnexpectedTls, _) => {
-                warning(format!("it uses TLS, and this host does not: {BOTH_OR_NEITHER}"))
+                warning(format!("the peer uses TLS, and this host does not: {BOTH_OR_NEITHER}"))
             }
             (Broken::Tls(error), Self::Dialed { .. }) => warning(format!(
                 "TLS has failed ({error}): check the address, and {BOTH_OR_NEITHER}"

@@ -91,7 +91,8 @@ fn address_defects(options: &Options) -> Vec<String> {
         match parsed {
             Ok(address) => {
                 if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
-                    let cause = format!("host {other} has it too: give each host its own address");
+                    let cause =
+                        format!("host {other} has the same address: give each host its own");
                     defects.push(in_members(host, text, &cause));
                 }
                 seen.push((host, address));

@@ -31,7 +31,7 @@ fn assert_explains(error: &Error, words: &[&str]) {
 #[test]
 fn an_invalid_address_in_members_is_explained_and_no_folder_is_created() {
     let cluster = Cluster::new(&[1]);
-    let duplicate = (cluster.addresses[&1].as_str(), "host 1 has it too");
+    let duplicate = (cluster.addresses[&1].as_str(), "host 1 has the same address");
     for (address, cause) in WRONG.into_iter().chain([duplicate]) {
         let mut options = cluster.options(1);
         options.members.insert(2, address.to_owned());

@@ -214,7 +214,7 @@ fn an_invalid_member_list_is_refused_before_the_backup_is_read() {
         (1, &[], "at least one"),
         (0, &[(0, "a:1")], "above zero"),
         (1, &[(1, "a:1"), (1, "b:1")], "named twice"),
-        (1, &[(1, "a:1"), (2, "a:1")], "host 1 has it too"),
+        (1, &[(1, "a:1"), (2, "a:1")], "host 1 has the same address"),
         (1, &[(1, "a:1"), (2, "b")], "no port"),
     ] {
         let members = members.iter().copied();

@@ -151,7 +151,7 @@ fn wait_for_the_refusal_in(group: &Group, cause: &str, call: fn(&Group) -> Optio
     });
 }
 
-const REFUSED_BY_2: &str = "host 2: it has refused this host's certificate";
+const REFUSED_BY_2: &str = "host 2: the peer has refused this host's certificate";
 
 #[test]
 fn failed_calls_explain_that_one_host_refused_the_certificate_of_another() {
@@ -174,7 +174,7 @@ fn failed_calls_explain_that_one_host_refused_the_certificate_of_another() {
 fn a_certificate_refusal_by_a_peer_causes_only_one_warning() {
     let mut cluster = Cluster::new(&[1, 2]);
     start_so_that_host_2_refuses_host_1(&mut cluster);
-    let refused = format!("host 2 at {}: it has refused this host's", cluster.addresses[&2]);
+    let refused = format!("host 2 at {}: the peer has refused this host's", cluster.addresses[&2]);
     wait_for("host 1's warning", || warnings(&cluster, 1, &refused) > 0);
     wait_for("host 2's warning", || warnings(&cluster, 2, "the same authority") > 0);
     cluster.group(1).with_timeout(Duration::from_secs(3)).propose("a").unwrap_err();
@@ -187,7 +187,9 @@ fn a_host_without_tls_warns_that_its_peer_uses_tls() {
     let authority = Authority::new(&cluster.folder);
     start(&mut cluster, &authority, 1, "127.0.0.1");
     start_with(&mut cluster, 2, None);
-    wait_for("the warning", || warnings(&cluster, 2, "it uses TLS, and this host does not") > 0);
+    wait_for("the warning", || {
+        warnings(&cluster, 2, "the peer uses TLS, and this host does not") > 0
+    });
 }
 
 #[test]

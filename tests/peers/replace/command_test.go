@@ -236,7 +236,7 @@ func TestUnsupportedSetupsFailWithoutChangingFiles(t *testing.T) {
 	other.expectRefusal("uses go.etcd.io/etcd/raft/v3 v3.5.21, but raftcore replaces only",
 		replacer)
 	other.write("go.mod", goMod("example.com/other", "1.26", upstream+" v3.6.0-alpha.0"))
-	other.expectRefusal("v3.6.0-alpha.0, whose API differs", replacer)
+	other.expectRefusal("v3.6.0-alpha.0, an alpha version whose API differs", replacer)
 }
 
 func TestTheCommandNeedsABuiltOrInstalledLibrary(t *testing.T) {

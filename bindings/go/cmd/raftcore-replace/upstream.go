@@ -82,8 +82,8 @@ func findUpstream(p *project) (upstream, error) {
 		return upstream{}, unsupported(upstreamPath, up.version)
 	}
 	if strings.HasPrefix(up.version, "v"+up.series+".0-alpha") {
-		return upstream{}, fmt.Errorf("this program uses %s %s, whose API differs from that of "+
-			"the release: upgrade to v%s.0", upstreamPath, up.version, up.series)
+		return upstream{}, fmt.Errorf("this program uses %s %s, an alpha version whose API "+
+			"differs from the final release: upgrade to v%s.0", upstreamPath, up.version, up.series)
 	}
 	if m.Replace != nil && m.Replace.Version == "" {
 		if !exists(m.Replace.Dir) {

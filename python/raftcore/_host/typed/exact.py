@@ -334,7 +334,7 @@ class _Reader:
         value = self.item(item)
         self._visits_left -= self._size - start
         if self._visits_left < 0:
-            raise TypeError("the keys of sets and dicts repeat too many parts: use smaller keys")
+            raise TypeError("hashing set and dict keys visits too many objects: use smaller keys")
         return value
 
     def _node(self, number: int, kind: str, *items: Any) -> Any:

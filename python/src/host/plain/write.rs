@@ -214,7 +214,7 @@ fn written<T>(result: Result<T, ValueWriteError>) -> PyResult<()> {
 fn length(len: usize) -> PyResult<u32> {
     len.try_into().map_err(|_| {
         PyValueError::new_err(format!(
-            "a part of the value has length {len}, but the limit is 4 GiB minus one: split \
+            "a part of the value has {len} bytes or items, but the limit is 2**32 - 1: split \
              that part, or write the state with save_to"
         ))
     })

@@ -59,8 +59,8 @@ impl fmt::Display for Objection {
             ),
             Self::OtherFounders { reporter, founders } if founders.is_empty() => write!(
                 f,
-                "host {reporter} waits to be added, and does not found the group: give all \
-                 founders the same `members`"
+                "host {reporter} waits to be added to the group instead of creating it: give all \
+                 founders (initial members) the same `members`"
             ),
             Self::OtherFounders { reporter, founders } => write!(
                 f,

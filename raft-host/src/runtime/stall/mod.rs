@@ -71,7 +71,7 @@ impl Stall {
             return "this host works again".to_owned();
         }
         let cause = if link.pool.is_engine_parked() {
-            "no thread is free for it, or none can be started"
+            "no thread is free to run its event loop, or none can be started"
         } else {
             "its disk hangs, or the machine is overloaded"
         };

@@ -82,7 +82,7 @@ pub(in crate::runtime) fn refusal(error: &Error) -> Option<String> {
         }
         _ => return None,
     };
-    Some(format!("it has refused this host's certificate: {cause}"))
+    Some(format!("the peer has refused this host's certificate: {cause}"))
 }
 
 /// Formats a time as `2031-05-17 09:30 UTC`.
