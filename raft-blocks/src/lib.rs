@@ -53,10 +53,10 @@ struct Block<T> {
     len: AtomicU32,
     capacity: u32,
     /// If `Some`, a `Shared<T>` handle may append to the block's free slots, but only if `T` is
-    /// exactly this type. `None` forbids such appends, and is always the value while the block has
-    /// a `Writer`. The type must match because `Shared` is covariant, so a handle's `T` may be a
-    /// supertype of the values' type. Without the check, that handle could append a supertype
-    /// value, which another handle would then drop as the subtype.
+    /// exactly this type. `None` forbids such appends. The field is always `None` while the block
+    /// has a `Writer`. The type check is needed because `Shared` is covariant: a handle's `T` may
+    /// be a supertype of the values' type, even if both types are `'static`. Such a handle could
+    /// append a supertype value, which another handle would later drop as the subtype.
     grows_by: Option<fn() -> TypeId>,
     slots: [MaybeUninit<T>; 0],
 }

@@ -63,11 +63,10 @@ pub struct Config {
     /// Tells a restarting node which membership changes the stored membership already covers. Set
     /// it to the log index of the last change that the application has applied or rejected. Store
     /// this index together with the membership. At startup, the node replays the later changes from
-    /// the log, up to `applied`. With `None`, the node works out the index itself. If the stored
-    /// membership came from a snapshot, the node uses that snapshot's index. Failing that, the node
-    /// compares the stored membership with the changes in the log. The membership must be the
-    /// result of all changes up to `applied`, or up to a later committed entry. The node refuses to
-    /// start if this comparison fails. Default `None`.
+    /// the log, up to `applied`. With `None`, the node uses the snapshot's index if the stored
+    /// membership came from a snapshot. Otherwise the stored membership must be the result of all
+    /// changes in the log up to `applied`, or up to a later committed entry. If it is not, the node
+    /// refuses to start. Default `None`.
     pub membership_index: Option<Index>,
     /// Whether the node sends its storage work as messages to the application's append thread and
     /// apply thread. If off, the application does that work for each Ready and then calls
@@ -104,11 +103,11 @@ pub struct Config {
     /// Whether a follower forwards proposals to the leader. Default on.
     pub forward_proposals: bool,
     /// Whether a leader validates a proposed membership change. When on, the leader replaces a
-    /// badly timed change with an empty entry. This happens in three cases. First, an earlier
-    /// change may still be pending. Second, the configuration is joint, and the change is not a
-    /// request to exit it. Third, the change is such a request, but the configuration is not joint.
-    /// The leader rejects any other change that cannot be applied to the current configuration.
-    /// Turn this option off only if the application makes these checks itself. Default on.
+    /// badly timed change with an empty entry. Any change is badly timed while an earlier one may
+    /// still be pending. In a joint configuration, every change is badly timed except a request to
+    /// exit it. Outside a joint configuration, that request is badly timed. The leader rejects any
+    /// other change that cannot be applied to the current configuration. Turn this option off only
+    /// if the application makes these checks itself. Default on.
     pub validate_conf_changes: bool,
     /// Whether a leader that is removed or demoted steps down when it applies the change. Keep the
     /// node running until the other members have elected a leader: they may need its vote. When
@@ -123,10 +122,9 @@ pub struct Config {
     /// Whether messages are batched per Ready. When on, a leader builds its messages at the time
     /// the application takes the Ready. Each member gets one append, which covers all proposals,
     /// acknowledgements and commits since the last Ready. Each member also gets at most one
-    /// heartbeat, which all new reads share. A follower does not respond to an append that only
-    /// advances the commit index over entries that the follower has already acknowledged. When off,
-    /// as in etcd's raft, every proposal, commit, read and heartbeat causes a separate message.
-    /// Default on.
+    /// heartbeat, which all new reads share. A follower sends no response if an append only commits
+    /// entries that it has already acknowledged. When off, as in etcd's raft, every proposal,
+    /// commit, read and heartbeat causes a separate message. Default on.
     pub coalesce_appends: bool,
     /// Whether a request with a stale term always gets a response with the current term (paper,
     /// figure 2: "Reply false if term < currentTerm"). When off, as in etcd's raft, a stale

@@ -1,8 +1,8 @@
 //! The opaque context that is attached to a read or a heartbeat and echoed in the response.
 //!
-//! A context is nearly always one or two integers, and a follower's read passes it through four
-//! messages and four queues. Short contexts are stored inline because a heap allocation would cost
-//! more than the rest of that work.
+//! A context is nearly always one or two integers. For a read on a follower, it travels through
+//! four messages and four queues. A heap allocation would cost more than all of that, so short
+//! contexts are stored inline.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;

@@ -32,8 +32,8 @@ pub(crate) struct Core<S> {
     pub(crate) founding: Founding,
     /// The highest index that this node has acknowledged to the leader of the current term.
     pub(crate) acknowledged: Index,
-    /// `membership` already contains all membership changes up to this index, because it came from
-    /// a restored snapshot or from the storage.
+    /// `membership` already contains all membership changes up to this index, because the
+    /// membership was loaded from a restored snapshot or from the storage.
     pub(crate) restored: Index,
     /// Ticks since the last message from the leader. On a leader: ticks since the last quorum
     /// check.

@@ -190,11 +190,11 @@ impl<S: Storage> Raft<S> {
         Ok(())
     }
 
-    /// Adopts the commit index from a vote message if this node's log has the same entry at that
-    /// index, and therefore the same prefix (paper, section 5.3, Log Matching). This step keeps
-    /// elections from stalling after a membership change. Members may disagree on whether the
-    /// change is committed, and then count votes with different configurations. Without this step,
-    /// every candidate might fail to reach a quorum.
+    /// Adopts the commit index from a vote message, if this node and the sender have the same entry
+    /// at that index. Their logs then match up to that entry (paper, section 5.3, Log Matching).
+    /// This step keeps elections from stalling after a membership change. Members may disagree on
+    /// whether the change is committed, and then count votes with different configurations. Without
+    /// this step, every candidate might fail to reach a quorum.
     ///
     /// A leader ignores the commit index in a vote message, because it commits only by counting
     /// acknowledgements. On a candidate, the new commit index may cover a membership change that is

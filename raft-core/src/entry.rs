@@ -235,8 +235,8 @@ impl Entries {
         }
     }
 
-    /// Copies this list to a new memory block if its current block holds more entries before the
-    /// list than in the list. Otherwise a short list would keep a large block allocated.
+    /// Copies the entries to a new memory block if the list's offset in its shared block exceeds
+    /// its length. This stops a short list from keeping a large block allocated.
     #[inline]
     pub(crate) fn shrink(&mut self) {
         if self.0.start() > self.len() {

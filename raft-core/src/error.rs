@@ -585,7 +585,8 @@ impl PartialEq for StorageError {
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Fault {
-    /// The storage returned inconsistent data, or failed during a step that could not be undone.
+    /// The storage returned inconsistent data, or failed during an operation that the node could
+    /// not undo.
     #[error("storage: {0}")]
     Storage(StorageError),
     /// An internal invariant of the core is violated.

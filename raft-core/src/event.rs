@@ -150,10 +150,10 @@ pub enum Event {
         membership: String,
     },
     /// The node had to guess which of the log's membership changes its stored membership already
-    /// includes. Without `Config::membership_index`, a starting node may have to compare that
-    /// membership with the log. The comparison can be inconclusive. An invalid change leaves no
-    /// trace in the membership. Neither does a change that a later committed change undid. The node
-    /// has started with the stored membership anyway.
+    /// includes. This can happen at startup if `Config::membership_index` is not set. Comparing the
+    /// membership with the log may not settle the question, because an invalid change leaves no
+    /// trace, nor does one that a later committed change undid. The node has started with the
+    /// stored membership anyway.
     #[non_exhaustive]
     MembershipAssumed {
         /// The log index up to which the node assumes that the stored membership is current.
@@ -209,11 +209,11 @@ pub enum Event {
 
 impl Event {
     /// For bindings: returns a warning event if the membership of a new snapshot at `index` may be
-    /// wrong. Use it when the application passed no membership for the snapshot. The storage then
-    /// derives `made` by replaying the log's changes on its own membership, `stored`. If the two
-    /// differ, the replay may have included a change that the application vetoed. That causes a
-    /// warning. `later_change` is the index of a change after the snapshot that `stored` may
-    /// already include. Such a change also causes a warning.
+    /// wrong. Use it when the application passed no membership, so that the storage derived one
+    /// (`made`) by replaying the log's changes on its stored membership (`stored`). Warns if `made`
+    /// differs from `stored`, because the application may have vetoed a replayed change. Also warns
+    /// if `later_change` is set: it is the index of a change that follows the snapshot, but that
+    /// `stored` may already include.
     #[doc(hidden)]
     #[must_use]
     pub fn of_snapshot_members(

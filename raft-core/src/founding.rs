@@ -9,7 +9,7 @@
 //! * A node that has no membership yet (`membership::Joiner`) votes and replicates, but does not
 //!   campaign.
 //!
-//! A leader cannot always help in this way. It stores no prior membership in a change that was
+//! The first rule has a gap: the leader does not add the prior membership to a change that was
 //! proposed as an already encoded entry. A joining node must then build its membership from the
 //! changes alone, and may miss founders. The node has two ways to notice that. It may see that no
 //! log entry adds its leader, so the leader is a missing founder. Or the leader may name a missing
@@ -87,8 +87,8 @@ impl Founding {
         log: &mut Log<S>,
     ) -> Self {
         let is_compacted = log.base() > Index::ZERO;
-        // Bootstrap entries have the term `BOOTSTRAP_TERM`. `check_founding` compares them with a
-        // leader's log, but only while this log ends in that term. A later term means that this
+        // `check_founding` compares this node's bootstrap entries with a leader's log only while
+        // this node's last entry has their term, `BOOTSTRAP_TERM`. A later term means that this
         // node has already accepted or written newer entries.
         let is_first_term = log.last().term == BOOTSTRAP_TERM;
         let is_bootstrapped = (is_first_term || stored.is_empty()) && is_bootstrap(log);
@@ -130,10 +130,9 @@ impl Founding {
         self.bootstrap == Bootstrap::Contradicted
     }
 
-    /// Checks whether a heartbeat names a missing founder. A joining node builds its membership
-    /// from the log's changes. If no entry adds some founder, the leader may put that founder's id
-    /// in the heartbeat's context. The id tells the joining node that its membership would be
-    /// incomplete.
+    /// On a joining node, checks whether the heartbeat's context holds the id of an initial member
+    /// that no log entry adds. The leader sends such an id to warn that a membership built from the
+    /// log alone would be incomplete.
     #[inline]
     pub(crate) fn on_heartbeat(&mut self, context: &[u8], term: Term) {
         if let Some(joiner) = &mut self.joiner
@@ -171,17 +170,17 @@ impl Founding {
         entry: Option<&Entry>,
     ) -> (Membership, Option<ChangeError>) {
         let Some(joiner) = &mut self.joiner else {
-            // The entry may carry the membership from before the change (`prior`). If this node is
-            // not in `prior`, the change predates this node's joining. The node may have been
-            // started with a member list that is newer than the change. So apply the change to
-            // `prior`, not to the node's current membership (`now`).
+            // The entry may carry the membership from before the change (`prior`). If `prior` does
+            // not list this node, the node had not joined yet. Its current membership (`now`) may
+            // then come from a startup list that is newer than the change. So such a node applies
+            // the change to `prior`.
             let prior = entry.and_then(prior_membership::read);
             self.has_seen_prior |= prior.is_some();
             let prior = prior.filter(|prior| !prior.contains(own));
             return prior.as_ref().unwrap_or(now).apply_or_skip(change);
         };
-        // Prefer this node's own copy of the entry to the application's. The leader may have stored
-        // the prior membership in an extra field of the entry. That field is lost if the
+        // Prefer this node's own copy of the entry to the application's. An extra field of the
+        // entry may hold the membership that preceded the change. That field is lost if the
         // application decodes the change and encodes it again.
         let handed_out = joiner.take_entry(change, entry.map(|entry| entry.index));
         let prior = match handed_out.as_ref().or(entry) {
@@ -211,11 +210,11 @@ fn is_bootstrap<S: Storage>(log: &mut Log<S>) -> bool {
         && log.slice(Index(1), Index(2), 0).is_ok_and(|first| first.iter().any(begins_bootstrap))
 }
 
-/// At startup, finds out whether the log omits a founder. The node must know before it applies a
-/// change, or it could adopt an incomplete membership. The clue is the stored vote. Suppose that
-/// the node voted for node 2 in term 5, and its log reaches term 5. Had node 2 joined later, an
-/// entry would add it. So if no entry adds it, node 2 counts as an omitted founder. If the log
-/// cannot be read now, the check happens later, while entries are applied.
+/// At startup, checks whether the group has an initial member that no log entry adds. This must be
+/// known before any change is applied, or the node could adopt an incomplete membership. The check
+/// uses the stored vote. Suppose that this node voted for node 2 in term 5, and its log reaches
+/// term 5. If no entry adds node 2, then node 2 did not join later, so it counts as such an initial
+/// member. If the log cannot be read now, the check happens later, while entries are applied.
 fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &mut Log<S>) {
     if let Some(candidate) = hard_state.vote {
         joiner.on_leader(candidate, hard_state.term);
@@ -226,10 +225,10 @@ fn read_evidence<S: Storage>(joiner: &mut Joiner, hard_state: &HardState, log: &
 }
 
 impl<S: Storage> Core<S> {
-    /// Tells member `to`, in a heartbeat, about a founder that no log entry adds. Called before the
-    /// leader sends its log from entry 1. A joining node assumes that the log lists every member if
-    /// an entry adds its leader. But a leader that joined later has such an entry even when the
-    /// founders have none. The heartbeat corrects that assumption.
+    /// Sends `to` a heartbeat that names an initial member that no log entry adds. Called before
+    /// the leader sends its log from entry 1. Without this heartbeat, a joining node that finds an
+    /// entry adding its leader would assume that the log lists every member. That can be wrong if
+    /// the leader itself joined later.
     #[cold]
     pub(crate) fn name_missing_founder(&mut self, to: NodeId) {
         let Some(founder) = self.founder_missing_in_log(to) else { return };
@@ -240,14 +239,14 @@ impl<S: Storage> Core<S> {
         self.emit(|| Event::LogLacksFounders { to });
     }
 
-    /// Returns a founder to name to the joining node `joiner`: a current member that no log entry
-    /// adds. Returns `None` if no entry adds this leader, because `joiner` can then notice the gap
-    /// itself. Also returns `None` if no entry adds `joiner`, because that node may itself be a
-    /// founder.
+    /// Returns a current member that no log entry adds, and that must therefore be an initial
+    /// member. The leader reports it to the joining node `joiner`. Returns `None` if no entry adds
+    /// this leader, because `joiner` can then see for itself that the log omits members. Also
+    /// returns `None` if no entry adds `joiner`, which may itself be an initial member.
     fn founder_missing_in_log(&mut self, joiner: NodeId) -> Option<NodeId> {
-        // Avoid searching the log for a missing founder where that is pointless. A bootstrap entry
-        // or a recorded prior membership already tells a joining node all members. In a compacted
-        // log, the entry that adds a member may simply be gone.
+        // Skip the search if the joining node can learn all members anyway: from bootstrap entries,
+        // or from a change entry that records the whole preceding membership. Also skip it in a
+        // compacted log, where the entry that adds a member may simply be gone.
         let Founding { is_in_log, has_seen_prior, .. } = self.founding;
         if is_in_log
             || has_seen_prior
@@ -311,8 +310,8 @@ impl<S: Storage> Core<S> {
 
 impl<S: Storage> Raft<S> {
     /// Called when a joining node hands committed entries to the application. The node keeps a copy
-    /// of each membership change, to use when the application applies it. The entries also show
-    /// which nodes the log adds. So the node decides again whether the log lists all members.
+    /// of each membership change, to use when the application applies it. The node also notes which
+    /// members the entries add, and rechecks whether the membership built from its log is complete.
     #[cold]
     pub(crate) fn on_handed_out_to_joiner(&mut self, committed: &Entries) {
         let founding = &mut self.core.founding;
@@ -340,12 +339,12 @@ impl<S: Storage> Raft<S> {
         }
         let is_changed = joiner.has_members() == core.membership.is_empty();
         let membership = is_changed.then(|| joiner.membership());
-        // Use the vote to remember across a restart whether the log lists the founders. The vote
-        // names a missing founder if one is known. Otherwise it names the leader, provided that a
-        // log entry adds the leader. After a restart, the node looks for an entry that adds the
-        // named node. If there is none, the log omits a founder. The vote is the only field that
-        // can hold the id in every storage. Setting it cannot affect an election, because the term
-        // already has a leader.
+        // Remember across a restart whether the log lists the initial members. To do so, store a
+        // node id as this term's vote, the only field that can hold an id in every storage. The id
+        // is that of an initial member that no log entry adds, if one is known. Otherwise it is the
+        // leader's, provided that an entry adds the leader. After a restart, a stored id that no
+        // entry adds shows that the log omits a member. Setting the vote cannot affect an election,
+        // because the term already has a leader.
         if let Some(vote) = leader.and_then(|leader| joiner.vote_to_store(leader))
             && core.vote().is_none()
         {

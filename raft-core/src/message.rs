@@ -227,8 +227,8 @@ pub struct Heartbeat {
     /// The index up to which the receiver may commit: the leader's commit index, capped at the
     /// receiver's match index.
     pub commit: Index,
-    /// Opaque bytes that the receiver echoes. The leader puts the sequence number of its latest
-    /// queued read here.
+    /// Opaque bytes that the receiver echoes. The leader uses them to send the sequence number of
+    /// its latest queued read request.
     pub context: Context,
 }
 

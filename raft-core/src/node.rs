@@ -601,10 +601,10 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// Takes the node's spare buffers away, so that the caller can lend them to another node. A
-    /// node builds each Ready in such buffers, which it allocates itself or gets through `lend`.
-    /// They are returned in the form of an empty Ready. Returns `None` if there are none to spare,
-    /// for example because the outstanding Ready is using them.
+    /// Takes the buffers that the node keeps for its next Ready, so that the caller can `lend` them
+    /// to another node. The buffers are returned as an empty Ready, whether the node allocated them
+    /// or got them through `lend`. Returns `None` if there are none to spare, for example because
+    /// the outstanding Ready is using them.
     pub fn give_back(&mut self) -> Option<Ready> {
         let buffers = self.spare.take()?;
         self.raft.core.messages.shrink_to_fit();

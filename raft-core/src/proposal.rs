@@ -92,7 +92,8 @@ fn with_prior_membership<S: Storage>(
 ) -> Bytes {
     let Some(change) = prior_membership::without_request(&change) else { return change };
     // With `validate_conf_changes` off, an earlier membership change may still be pending. The
-    // membership before this change is then not known yet, so do not record it in the entry.
+    // leader then does not know which membership this change will apply to, so it records none in
+    // the entry.
     if pending > core.log.applied() {
         return change;
     }
@@ -239,9 +240,9 @@ impl Leader {
         if let Some(to) = self.transferee {
             return Err(DropReason::Transferring { to });
         }
-        // There are two exceptions to the limit. A proposal of any size is allowed if nothing is
-        // uncommitted. Entries without a payload are always allowed, such as a new leader's first
-        // entry or the change that leaves a joint configuration.
+        // There are two exceptions to the `max_uncommitted_bytes` limit. A proposal of any size is
+        // allowed if nothing is uncommitted. Entries without a payload are always allowed, such as
+        // a new leader's first entry or the change that leaves a joint configuration.
         let (waiting, limit) = (self.uncommitted_bytes, core.settings.max_uncommitted_bytes);
         let sum = waiting.saturating_add(bytes);
         if sum > limit && waiting > 0 && bytes > 0 {

@@ -41,8 +41,8 @@ struct WaitingRead {
 /// into their responses.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct ReadEcho {
-    /// How far into the leader's read queue this member's heartbeat responses reach. Each response
-    /// repeats the queue position that its heartbeat carried. Never beyond the end of the queue.
+    /// The position, in the leader's read queue, of the newest read that this member has confirmed
+    /// by responding to a heartbeat. Never beyond the end of the queue.
     position: u64,
     /// The latest leader tick count that the member has echoed. Zero if lease reads are off.
     tick: u64,
@@ -186,7 +186,7 @@ impl<S: Storage> Raft<S> {
 }
 
 impl<S: Storage> Core<S> {
-    /// Puts the read index for a read that this node requested into the next Ready.
+    /// Handles the result of a read request that this node made: queues it for the next Ready.
     pub(crate) fn on_read_response(&mut self, index: Index, context: Context) {
         self.read_states.push(ReadState { index, context });
         self.pending.add(Pending::READS);

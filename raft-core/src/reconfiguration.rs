@@ -72,9 +72,8 @@ impl<S: Storage> Raft<S> {
     /// the prior membership that the leader recorded in `entry`.
     fn compare_with_leader(&mut self, entry: &Entry, change: &ConfChangeV2, own: &Membership) {
         // Compare this node's membership with the leader's only for a recent entry that is still in
-        // memory. An older entry may date from before this node started. The node may have started
-        // with a membership that includes later changes. The two would then differ although nothing
-        // is wrong.
+        // memory. An older entry may date from before this node started. If the node's starting
+        // membership already included later changes, the comparison would report a false mismatch.
         let prior = prior_membership::read(entry).filter(|_| self.core.log.is_recent(entry.index));
         let leaders = prior.map(|prior| prior.apply_or_skip(change).0);
         if let Some(leaders) = leaders.filter(|leaders| leaders != own) {
@@ -95,9 +94,9 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Drops the leader's progress for each member that `change` removes. If a later step of
-    /// `change` adds the member again, the member starts with fresh progress. A removed member that
-    /// is still an outgoing voter in `next` keeps its progress.
+    /// Drops the leader's progress for each member that `change` removes. If the same `change` then
+    /// adds the member back, the member starts with fresh progress. A removed member that is still
+    /// an outgoing voter in `next` keeps its progress.
     fn drop_progress_of_removed(&mut self, change: &ConfChangeV2, next: &Membership) {
         let Role::Leader(leader) = &mut self.role else { return };
         for step in change.changes.iter().filter(|step| step.kind == ConfChangeKind::Remove) {

@@ -141,7 +141,7 @@ impl<S: Storage> Raft<S> {
     }
 }
 
-/// Checks that a leader of the current term can have sent this append.
+/// Refuses an append that no correct leader of the current term could have sent.
 fn check_append<S: Storage>(core: &Core<S>, append: &Append) -> Result<(), Refusal> {
     let prev = append.prev;
     check_limit(prev.index)?;
@@ -187,7 +187,7 @@ impl Leader {
         }
     }
 
-    /// Sends heartbeats: now, or when the next Ready is taken.
+    /// Sends heartbeats now or, with `coalesce_appends`, when the next Ready is taken.
     pub(crate) fn send_heartbeats<S: Storage>(&mut self, core: &mut Core<S>) {
         if core.settings.coalesce_appends {
             core.pending.add(Pending::HEARTBEAT);
@@ -237,8 +237,8 @@ impl Leader {
             return Ok(());
         }
         progress.on_accepted(index);
-        // A response that does not raise the match index can still end a probe, for example after
-        // the member was reported unreachable.
+        // A response that does not raise the match index can still move the member out of the probe
+        // state, for example after the member was reported unreachable.
         let ends_probe =
             matches!(progress.state(), State::Probe) && progress.match_index() == index;
         if !progress.on_acknowledged(index) && !ends_probe {

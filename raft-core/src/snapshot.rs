@@ -168,7 +168,8 @@ impl<S: Storage> Raft<S> {
     }
 }
 
-/// Checks that a leader of this term can have sent this snapshot, and returns its membership.
+/// Returns the snapshot's membership. Refuses a snapshot that no correct leader of `term` could
+/// have sent.
 fn check_snapshot(term: Term, snapshot: &Snapshot) -> Result<Membership, Refusal> {
     if snapshot.is_empty() {
         return Err(Refusal::EmptySnapshot);

@@ -1,7 +1,7 @@
 //! The handling of a received message (paper, figure 2, "Rules for Servers").
 //!
-//! 1. The node checks the message's sender and receiver, and that a term is present exactly if the
-//!    message's kind needs one.
+//! 1. The node checks the message's sender and receiver, and that the message has a term if and
+//!    only if its kind needs one.
 //! 2. The node compares the message's term with its own. A higher term makes the node a follower,
 //!    and a message with a lower term is ignored.
 //! 3. The handler for the message's kind validates the content and acts on it.

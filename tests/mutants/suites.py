@@ -46,7 +46,7 @@ def table(path: str) -> Iterator[tuple[int, tuple[str, ...]]]:
 def replace_once(path: Path, find: str, plant: str) -> Changes:
     text = (ROOT / path).read_text() if (ROOT / path).exists() else ""
     if text.count(find) != 1:
-        raise DoesNotApply(f"found {text.count(find)} times in {path}: {find}")
+        raise DoesNotApply(f"expected once in {path}, found {text.count(find)} times: {find}")
     return {path: text.replace(find, plant)}
 
 
@@ -94,7 +94,7 @@ def core_mistakes() -> Iterator[Mistake]:
     paths = sorted(Path(__file__).parent.glob("*.mutant"))
     missing = set(range(1, CORE_MISTAKES + 1)) - {int(path.name[:2]) for path in paths}
     if missing:
-        raise SystemExit(f"there is no .mutant file for these mistakes: {sorted(missing)}")
+        raise SystemExit(f"there is no .mutant file for these injectable bugs: {sorted(missing)}")
     return map(parse_mutant, paths)
 
 

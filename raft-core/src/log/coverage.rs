@@ -44,23 +44,26 @@ pub fn members_known_from(
 }
 
 impl Coverage {
-    /// See [`Storage::on_start`](crate::Storage::on_start).
+    /// Records that, at startup, the stored membership is valid at `membership_index`. See
+    /// [`Storage::on_start`](crate::Storage::on_start).
     pub const fn on_start(&mut self, membership_index: Index) {
         self.stored = Some((membership_index, membership_index));
     }
 
-    /// See [`Storage::on_membership`](crate::Storage::on_membership).
+    /// Records the node's new membership, which an entry in the index range `cause` produced. The
+    /// range is empty if the node starts with the stored membership. See
+    /// [`Storage::on_membership`](crate::Storage::on_membership).
     pub fn on_membership(&mut self, membership: &Membership, cause: RangeInclusive<Index>) {
         self.node = Some((digest(membership), *cause.end()));
         self.known_from = members_known_from(self.known_from, membership, &cause);
         self.end_before(*cause.start());
     }
 
-    /// Records that the application has stored `conf_state`, and works out where in the log it is
-    /// valid. The range is known only if `conf_state` equals the node's current membership. It runs
-    /// from the index at which the node adopted that membership to the commit index. The end is
-    /// provisional, because a committed change may not be applied yet. When the node applies such a
-    /// change, the range is cut off before it.
+    /// Records that the application has stored `conf_state`, and computes the range of log indexes
+    /// in which that membership is valid. The range is known only if `conf_state` equals the node's
+    /// current membership. The range then runs from the index at which the node adopted that
+    /// membership to the commit index. The end is provisional, because a committed change may not
+    /// be applied yet. When the node applies such a change, the range is cut off before it.
     pub fn on_set(&mut self, conf_state: &ConfState, hard_state: HardState, last: Index) {
         let committed = if hard_state.is_empty() { last } else { hard_state.commit.min(last) };
         let set = Membership::from_conf_state(conf_state).ok().map(|it| digest(&it));
@@ -82,8 +85,8 @@ impl Coverage {
         self.stored = None;
     }
 
-    /// Whether the node does not know the complete membership at `index`, because it knows it only
-    /// from a later index onwards.
+    /// Whether `index` precedes the first log index at which the node knows the complete
+    /// membership.
     pub(super) fn is_unknown_at(&self, index: Index) -> bool {
         index < self.known_from
     }
@@ -94,10 +97,10 @@ impl Coverage {
         self.stored.map(|(since, _)| since)
     }
 
-    /// Returns the index after which the log's membership changes must be replayed onto the stored
-    /// membership, to derive the membership for a snapshot at `index`. The result is at most
-    /// `index`. Returns `None` if the stored membership may include a change from after `index`, or
-    /// if the range of indexes for which it is valid is unknown.
+    /// The membership for a snapshot at `index` is derived by replaying the log's changes onto the
+    /// stored membership. Returns the index after which that replay starts, at most `index`.
+    /// Returns `None` if the stored membership may include a change from after `index`, or if the
+    /// range of indexes for which it is valid is unknown.
     #[must_use]
     pub fn for_snapshot(&self, index: Index) -> Option<Index> {
         self.stored.filter(|(since, _)| *since <= index).map(|(_, until)| until.min(index))

@@ -53,10 +53,9 @@ struct Rare {
     /// membership.
     conf_state: Option<Box<ConfState>>,
     coverage: Coverage,
-    /// A backup of the membership from `set_conf_state`, for a restart. `create_snapshot` makes the
-    /// backup when it replaces that membership with an older one. The `Index` locates the last
-    /// change that the backup may include. A snapshot at or beyond that index makes the backup
-    /// unnecessary.
+    /// The membership from `set_conf_state`, kept for a restart after `create_snapshot` has
+    /// replaced it with a snapshot's older membership. The `Index` is that of the last change that
+    /// the kept membership may include. A snapshot at or beyond that index clears this field.
     replaced: Option<Box<(Index, ConfState)>>,
     /// A warning about a snapshot's membership, kept until the node fetches it with `take_warning`.
     unreported: Option<Box<Event>>,
@@ -146,10 +145,9 @@ impl MemoryStorage {
     ///
     /// This call also lets the storage recognise vetoed membership changes, provided that
     /// `conf_state` is the node's current membership. The node tells the storage about each change
-    /// that it applies. Consider a change that is already committed at the time of this call. It
-    /// counts as vetoed unless the node has applied it or later does so.
-    /// [`create_snapshot`](Self::create_snapshot) leaves vetoed changes out of the snapshot's
-    /// membership.
+    /// that it applies. A change counts as vetoed if it was committed before this call, but the
+    /// node never applies it. [`create_snapshot`](Self::create_snapshot) leaves vetoed changes out
+    /// of the snapshot's membership.
     pub fn set_conf_state(&mut self, conf_state: ConfState) {
         self.rare.coverage.on_set(&conf_state, self.hard_state, self.entries.end().prev());
         self.rare.replaced = None;
@@ -286,8 +284,8 @@ impl MemoryStorage {
     fn conf_state_at(&self, stored: &ConfState, index: Index) -> Result<ConfState, StorageError> {
         let covered = self.rare.coverage.for_snapshot(index).unwrap_or_default();
         let from = self.rare.snapshot.index().max(self.base.index).max(covered).next();
-        // There are two reasons not to replay. There may be no entries to replay. Or this may be a
-        // joining node that stores no voters and did not yet know all members at `index`. Its log
+        // Return the stored membership if there are no entries to replay. Do the same on a joining
+        // node that stores no voters and did not yet know all members at `index`. That node's log
         // may omit the initial members, so a replay would give an incomplete membership.
         if index < from || (stored.voters.is_empty() && self.rare.coverage.is_unknown_at(index)) {
             return Ok(stored.clone());

@@ -491,10 +491,9 @@ impl<S: Storage> Log<S> {
             return;
         }
         self.durable = at.index;
-        // Avoid writing durable entries a second time. `persisting` is the last index that was
-        // handed out for writing, and a truncation lowers it. The same entries may then have
-        // arrived again while their write was still running. That write has now finished, so it
-        // covers them.
+        // Raise `persisting`, the last index handed out for writing, so that durable entries are
+        // not written again. It can be below `at.index` if the entries were truncated and then
+        // received again while their first write was still running.
         self.persisting = self.persisting.max(at.index);
         self.recent.limit_batches(MAX_BATCHES, at.index);
     }

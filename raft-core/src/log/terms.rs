@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn reading_a_stored_log_rebuilds_the_term_runs() {
+    fn reading_a_stored_log_rebuilds_the_map_from_index_to_term() {
         let mut storage = MemoryStorage::new();
         let entries: Entries = (1u64..)
             .zip(TERMS)

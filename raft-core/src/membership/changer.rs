@@ -56,9 +56,9 @@ impl Membership {
         }
     }
 
-    /// Returns the configuration after these steps, without joint consensus. The steps may change
-    /// any number of learners but at most one voter, so that every old majority overlaps every new
-    /// one (thesis, section 4.1).
+    /// Returns the configuration after the single-member steps in `changes`, without joint
+    /// consensus. The steps may change any number of learners but at most one voter, so that every
+    /// old majority overlaps every new one (thesis, section 4.1).
     ///
     /// A group's first configuration is also built with this function, by adding one voter at a
     /// time to an empty configuration.
@@ -124,7 +124,7 @@ impl Membership {
         Ok(next)
     }
 
-    /// Applies the steps in order to the incoming configuration.
+    /// Applies the single-member steps of a change, in order, to the incoming configuration.
     fn with_steps(mut self, changes: &[ConfChangeSingle]) -> Result<Self, ChangeError> {
         // Node id zero marks a step that the application vetoed (see `ConfChangeSingle::node`).
         for change in changes.iter().filter(|change| change.node != 0) {
@@ -150,9 +150,9 @@ impl Lists {
         insert(&mut self.voters, id);
     }
 
-    /// A node cannot be both voter and learner, so an outgoing voter waits in `learners_next` until
-    /// the joint configuration is left. Any other node becomes a learner at once, so that it
-    /// catches up sooner.
+    /// Makes node `id` a learner. A node cannot be both voter and learner, so an outgoing voter
+    /// waits in `learners_next` until the joint configuration is left. Any other node becomes a
+    /// learner at once, so that it catches up sooner.
     fn add_learner(&mut self, id: NodeId) {
         self.remove(id);
         if has(&self.outgoing, id) {

@@ -46,10 +46,11 @@ pub(crate) struct Joiner {
     /// The ids of all nodes that the changes passed to `apply` tried to add. Changes that failed as
     /// invalid count too.
     added: BTreeSet<NodeId>,
-    /// Whether the log's first voter seems to be a newcomer. That would suggest that the log omits
-    /// the initial members. This node counts as a newcomer, because it started without a
-    /// membership. So does a node that an earlier change already tried to add, for example as a
-    /// learner. Such an attempt can fail here, because the replay starts with no voters.
+    /// Whether the first voter that the log adds seems to have joined an existing group, which
+    /// suggests that the log omits the initial members. True if that voter is this node, which
+    /// started without a membership. Also true if an earlier change tried to add that voter, for
+    /// example as a learner. The earlier change can have failed, because the replay starts with no
+    /// voters.
     begins_with_joiner: bool,
     /// The first node that the log's changes made a voter. If the log lists the initial members,
     /// this is one of them. Otherwise it is a node that joined later.
@@ -60,14 +61,14 @@ pub(crate) struct Joiner {
     /// the last entry read.
     listed: BTreeSet<NodeId>,
     read_term: Term,
-    /// A node that may be an initial member missing from the log, with the term in which it was
-    /// seen. No entry read so far adds this node. Normally it is the first such leader that was
-    /// followed or voted for. A leader can replace it by naming a missing initial member (see
-    /// `on_missing_founder`).
+    /// A node that no log entry read so far adds, with the term in which it was seen. It may be an
+    /// initial member that the log omits. Normally it is the first such node that this node
+    /// followed or voted for. `on_missing_founder` overwrites it when a leader reports an omitted
+    /// initial member.
     unlisted_leader: Option<(NodeId, Term)>,
     /// Whether a log entry adds some leader or candidate that this node has heard from. That is
-    /// taken as a sign that the log lists all members. This node also counts, once it has led or
-    /// voted for itself.
+    /// taken as a sign that the log lists all members. Also set once this node has been the leader
+    /// or has voted for itself.
     has_listed_leader: bool,
 }
 
@@ -118,29 +119,28 @@ impl Joiner {
     /// Whether the node has derived a membership from its log, but cannot yet be sure that this
     /// membership is complete. Such a node does not campaign.
     pub(crate) fn is_unsure(&self) -> bool {
-        // The node normally waits until it hears from a leader or candidate that a log entry adds.
-        // If the initial members have left, all remaining nodes could be waiting, and none would
-        // campaign. So stop waiting once the log's first voter is no longer a voter. That suggests
-        // that the initial members have left.
+        // Before it campaigns, the node normally waits to hear from a leader or candidate that was
+        // added by a log entry. But after the initial members have left, all remaining nodes could
+        // wait for each other forever. So stop waiting once the first voter added by the log is no
+        // longer a voter, which suggests that the initial members have left.
         let has_first_voter = self.first_voter.is_some_and(|id| self.replayed.is_voter(id));
         self.has_members()
             && (self.unlisted_leader.is_some() || (has_first_voter && !self.has_listed_leader))
     }
 
-    /// Returns a node id to store as the vote, so that a restart keeps what this node has learned.
-    /// After a restart, the node looks for a log entry that adds the stored id. Finding none means
-    /// that the log omits an initial member. So the result is such an omitted member, if one is
-    /// known. Otherwise it is `leader`, provided that an entry adds `leader` and the membership
-    /// seems complete.
+    /// Returns a node id to store as the vote, so that the node still knows after a restart whether
+    /// the log omits an initial member. The id is that of an omitted member, if one is known.
+    /// Otherwise it is `leader`, provided that a log entry adds `leader` and the membership seems
+    /// complete. After a restart, the node checks whether any entry adds the stored id.
     pub(crate) fn vote_to_store(&self, leader: NodeId) -> Option<NodeId> {
         let is_listed = self.has_members() && self.listed.contains(&leader);
         self.missing_founder().or(is_listed.then_some(leader))
     }
 
-    /// Returns a founder (an initial member) that no log entry adds, if one is known. The only
-    /// suspect is `unlisted_leader`. Suppose that it led term 5. Had it joined later, an entry
-    /// before term 5 would have added it. So it must be a founder once this node has read up to
-    /// term 5 without finding that entry.
+    /// Returns a founder (an initial member) that no log entry adds, if one is known. Only the node
+    /// in `unlisted_leader` is considered. A leader of term 5, say, is either an initial member or
+    /// was added by an entry before term 5. So it counts as an initial member once this node has
+    /// read its log up to term 5 without finding such an entry.
     fn missing_founder(&self) -> Option<NodeId> {
         let (leader, term) = self.unlisted_leader?;
         (term <= self.read_term && !self.is_compacted).then_some(leader)
@@ -156,19 +156,18 @@ impl Joiner {
     }
 
     /// Records the leader's report that no log entry adds the initial member `founder`. A
-    /// membership built from the log alone would therefore be incomplete. The report replaces any
-    /// earlier suspect in `unlisted_leader`. That suspect was less certain, because an unread entry
-    /// might still add it.
+    /// membership built from the log alone would therefore be incomplete. `founder` replaces any
+    /// node already in `unlisted_leader`, because an unread entry might still add that other node.
     pub(crate) fn on_missing_founder(&mut self, founder: NodeId, term: Term) {
         if founder != self.own && !self.listed.contains(&founder) {
             self.unlisted_leader = Some((founder, term));
         }
     }
 
-    /// Records a vote request from `candidate`. If the log omitted the initial members, a candidate
-    /// would often be one of those. So an entry that adds the candidate is taken as a sign that the
-    /// log is complete. The lack of such an entry proves nothing. The candidate may have joined
-    /// after this node's last entry.
+    /// Records a vote request from `candidate`. If a log entry adds the candidate, that is taken as
+    /// a sign that the log lists all members. In a log that omits the initial members, candidates
+    /// would often have no such entry. A missing entry proves nothing, though: the candidate may
+    /// have joined after this node's last entry.
     pub(crate) fn on_candidate(&mut self, candidate: NodeId) {
         self.has_listed_leader |= self.listed.contains(&candidate);
     }

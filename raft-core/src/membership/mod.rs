@@ -38,7 +38,7 @@ pub enum ConfChangeKind {
     AddLearner = 3,
 }
 
-/// One step of a membership change.
+/// One step of a membership change: an operation on a single member.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct ConfChangeSingle {
     /// The operation to perform.
@@ -53,8 +53,8 @@ pub struct ConfChangeSingle {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug)]
 #[repr(i32)]
 pub enum Transition {
-    /// A single step is applied directly. Several steps use a joint configuration that is left
-    /// automatically.
+    /// A change with one operation is applied directly. A change with several operations uses a
+    /// joint configuration that is left automatically.
     #[default]
     Auto = 0,
     /// Always uses a joint configuration, which is left automatically.
@@ -84,7 +84,7 @@ pub struct ConfChangeV2 {
     /// Whether the change uses a joint configuration, and whether the group leaves that
     /// configuration automatically.
     pub transition: Transition,
-    /// The steps, applied in order.
+    /// The operations on single members, applied in order.
     pub changes: Vec<ConfChangeSingle>,
     /// Data for the application's own use, such as a member's address.
     pub context: Bytes,

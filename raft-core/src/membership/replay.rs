@@ -44,8 +44,8 @@ impl Membership {
     pub(crate) fn reflects(&self, changes: &[ConfChangeV2]) -> bool {
         let Some((last, before)) = changes.split_last() else { return true };
         // The result of `changes` is joint exactly if the last one enters a joint configuration.
-        // Earlier changes do not matter. A joint configuration allows only the change that exits
-        // it, so any earlier one has ended.
+        // A joint configuration entered earlier must have ended, because no other change is allowed
+        // until the group exits it.
         let entered = last.enters_joint();
         if self.is_joint() != entered.is_some() || self.auto_leave() != entered.unwrap_or(false) {
             return false;
@@ -60,8 +60,8 @@ impl Membership {
         let outgoing = |id| match before.get(&id) {
             Some(kind) => has(self.voters_outgoing(), id) == (*kind == ConfChangeKind::AddVoter),
             // The last change entered the joint configuration, and no earlier change touched this
-            // node. If the last one did not touch it either, its role never changed. It must then
-            // vote in both halves of the configuration, or in neither.
+            // node. Unless the last change touched the node, its role never changed, so the node
+            // must vote in both halves of the configuration, or in neither.
             None => {
                 steps.contains_key(&id) || has(self.voters(), id) == has(self.voters_outgoing(), id)
             }
@@ -77,9 +77,9 @@ impl Membership {
     ///
     /// The only way to tell which changes were skipped is to replay them. But the configuration
     /// that they started from is not stored, so this function tries three guesses. One guess is
-    /// `self`. The other two work backwards from `self`. For example, a node that `changes` first
-    /// add as a voter was presumably no voter before. The result is true if the replay turns any
-    /// guess into `self`.
+    /// `self`. The other two work backwards from `self`. For example, if the first operation on a
+    /// node adds it as a voter, it was presumably not a voter before. The result is true if the
+    /// replay turns any guess into `self`.
     pub(crate) fn reflects_with_skips(&self, changes: &[ConfChangeV2]) -> bool {
         let first_steps: BTreeMap<_, _> = steps(changes).rev().collect();
         let is_added = |id: &NodeId| first_steps.get(id) == Some(&ConfChangeKind::AddVoter);
@@ -104,9 +104,10 @@ impl Membership {
         let is_regular = pairs.all(|(a, b)| a.enters_joint().is_some() == b.is_leave_joint());
         let mut splits = (0..changes.len()).filter_map(|at| changes.split_at_checked(at));
         if is_regular && self.reflects(changes) {
-            // Nodes skip invalid changes, so a configuration can fit `changes` and still be
-            // outdated. Here, no change enters or exits a joint configuration at the wrong time.
-            // That leaves one kind of invalid change to check for: a removal of the last voter.
+            // Nodes skip invalid changes, so this configuration can look like the result of
+            // `changes` and still predate some of them. In this branch, no change enters or exits a
+            // joint configuration at the wrong time. That leaves one kind of invalid change to
+            // check for: a removal of the last voter.
             return splits
                 .any(|(head, tail)| self.reflects(head) && self.keeps_last_voter_in(tail));
         }
@@ -131,8 +132,8 @@ impl Membership {
 
     /// Whether this configuration could have been stored after the change `previous`, and be
     /// missing the changes in `tail`. Returns false if applying `tail` would not alter it. The
-    /// explanation may need one kind of irregularity. Either the application vetoed `previous`, or
-    /// `tail` contains invalid changes. An explanation that needs both is not accepted.
+    /// check may assume that the application vetoed `previous`, or that `tail` contains invalid
+    /// changes, but not both.
     fn may_be_between(&self, previous: Option<&ConfChangeV2>, tail: &[ConfChangeV2]) -> bool {
         let needs_veto = previous
             .is_some_and(|it| !self.reflects(slice::from_ref(it)) && self.apply(it).is_ok());

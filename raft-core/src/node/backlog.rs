@@ -1,5 +1,5 @@
 //! Methods that inspect and control the backlog: the committed entries that no Ready has returned
-//! yet. The host uses them to limit the total memory of its nodes.
+//! yet. The raftcore-host crate uses these methods to limit the total memory of its nodes.
 
 use std::ops::Range;
 

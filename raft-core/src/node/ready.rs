@@ -123,9 +123,9 @@ impl<S: Storage> Node<S> {
         }
     }
 
-    /// Handles a failed check that the application has persisted the entry at `expected`. `answer`
-    /// is the storage's result for that entry's term: an error or a different term. Returns `Ok`
-    /// only if the entry has already been compacted.
+    /// Called when the entry at `expected`, which the application should have persisted, was not
+    /// found in the storage. `answer` is the storage's result for that entry's term: an error or a
+    /// different term. Returns `Ok` only if the entry has already been compacted.
     #[cold]
     fn check_missing(
         &self,

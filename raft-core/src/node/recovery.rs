@@ -74,11 +74,11 @@ impl<S: Storage> Node<S> {
             let change = ConfChangeV2::from(change);
             let at = Position { term, index: core.log.last_index().next() };
             let next = prior.apply_or_skip(&change).0;
-            // Choose the prior membership to record in this entry. A joining node applies the
-            // change to that membership, instead of to its own. The last entry must leave this node
-            // as the only member. So it records `prior` if that gives this result, and otherwise
-            // just this node. Earlier entries record `prior` only if it is certain. It is uncertain
-            // if the log ends in unapplied changes (`tail`), which the application may still veto.
+            // A change entry can record the membership that precedes it. A joining node then
+            // applies the change to the recorded membership instead of its own. The last entry
+            // records `prior` if applying the change to `prior` leaves this node as the only
+            // member. Otherwise it records just this node. Earlier entries record `prior` only if
+            // the log has no unapplied changes (`tail`), which the application could still veto.
             let field = if at.index < last {
                 tail.is_empty().then_some(&prior)
             } else {

@@ -60,10 +60,10 @@ pub(super) fn membership_at_applied<S: Storage>(
     let changes = Changes::read(log, base, applied)?;
     if stored.reflects(&changes.changes) {
         let (index, stored_index) = (applied, applied);
-        // The stored membership fits the applied changes, but it could still predate them. Nodes
-        // skip a removal of the last voter, which `reflects` does not allow for. So replay the
-        // changes, and see whether such a skip leads to a different membership. If it does, start
-        // anyway, but warn.
+        // The stored membership looks like the result of the applied changes, but could still
+        // predate them: `reflects` ignores that nodes skip a change that removes the last voter.
+        // Replay the changes to find out. If a skipped removal leads to a different membership,
+        // start anyway, but warn.
         let is_unsure = stored.keeps_last_voter_in(&changes.changes);
         let warning = is_unsure.then_some(Event::MembershipAssumed { index });
         return Ok(Start { membership: stored, index, stored_index, warning });
@@ -119,10 +119,10 @@ impl Changes {
     ) -> Start {
         let (mut membership, mut indexes) = (stored, Vec::new());
         for (entry, change) in self.entries.iter().zip(&self.changes) {
-            // Skip a change that the application must have vetoed. The application has already
-            // handled the entries up to `stored_index`. They are replayed only because it stored an
-            // empty membership. But this entry carries a whole membership, so applying it would
-            // have given the node members to store.
+            // Skip a change that the application must have vetoed. Entries up to `stored_index` are
+            // replayed only if the application stored an empty membership after handling them. This
+            // entry records a whole membership, so if it had been applied, the stored membership
+            // would not be empty.
             if entry.index <= stored_index && prior_membership::read(entry).is_some() {
                 continue;
             }
@@ -141,8 +141,8 @@ impl Changes {
     /// Works out which log index `membership` dates from. Looks for the longest prefix of
     /// `self.changes` that could have produced it, and returns the log index of that prefix's last
     /// change. The first `least` changes are already applied, so the prefix must include them.
-    /// Returns `None` if no prefix fits. A fit can also be a coincidence: `membership` could
-    /// equally be older, and lack some of those changes. The result is then `None` too.
+    /// Returns `None` if there is no such prefix. Also returns `None` if the match may be a
+    /// coincidence, because `membership` could predate some changes of the prefix.
     fn last_with_result(&self, membership: &Membership, least: usize) -> Option<Index> {
         let mut heads = (least..=self.changes.len()).rev().filter_map(|n| self.changes.get(..n));
         let head =

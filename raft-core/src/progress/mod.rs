@@ -65,14 +65,14 @@ const IGNORED_SNAPSHOT_ELECTIONS: u8 = 50;
 /// the leader assumes that the member has lost its log.
 const LATE_REJECTIONS: u8 = 4;
 
-/// Tracks whether a member ignored a snapshot that seemed useless to it. For example, a member
-/// ignores a snapshot if it is not in the snapshot's membership. The leader sends such a snapshot
-/// anyway, because its application may substitute a newer one while sending. Only the member's
-/// response shows whether the snapshot helped.
+/// Tracks the outcome of sending a snapshot that the leader expects the member to ignore, for
+/// example because the snapshot's membership does not list that member. The leader sends such a
+/// snapshot anyway, because its application may substitute a newer one while sending. Only the
+/// member's response shows whether the snapshot helped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum LastSnapshot {
-    /// There is nothing to watch for. The last snapshot seemed fine, or it no longer matters
-    /// whether the member ignored it.
+    /// No snapshot is being tracked. Either the last snapshot seemed usable to the leader, or it no
+    /// longer matters whether the member ignored it.
     Forgotten,
     /// The member has not responded since the snapshot was sent.
     Unanswered,
@@ -113,9 +113,9 @@ pub struct Progress {
     pub(crate) echo: ReadEcho,
     /// The number of snapshots that timed out since the member last responded.
     lost_snapshots: u8,
-    /// How often the member has denied having the entry at `match_index`, which it acknowledged
-    /// earlier. Repeated denials mean that the member has lost its log. Only rejected probes count,
-    /// and an accepted append resets the count.
+    /// How often the member has rejected an append that follows `match_index`, although it
+    /// acknowledged that index earlier. Repeated rejections mean that the member has lost its log.
+    /// Only rejected probes count, and an accepted append resets the count.
     rejections_of_match: u8,
     /// Ticks since the pending snapshot was sent, or was last reported as in progress.
     snapshot_elapsed: u32,
@@ -266,9 +266,9 @@ impl Progress {
     }
 
     /// Records that the member acknowledged `index`, and resets the snapshot timeout to its initial
-    /// length. The leader may have sent a snapshot that it doubted the member could use (see
-    /// `note_unusable_snapshot`). If `index` shows no progress, the member has ignored that
-    /// snapshot. This check needs the old match index, so call this function before updating it.
+    /// length. After `note_unusable_snapshot`, an `index` that shows no progress means that the
+    /// member has ignored the snapshot it was sent. This check needs the old match index, so call
+    /// this function before updating it.
     pub(crate) fn on_accepted(&mut self, index: Index) {
         (self.lost_snapshots, self.rejections_of_match) = (0, 0);
         if index > self.match_index {

@@ -63,7 +63,7 @@ fn become_probe_resets_next_to_after_the_match_index() {
 }
 
 #[test]
-fn probe_after_a_snapshot_starts_after_its_index() {
+fn probe_after_a_snapshot_starts_after_the_snapshot_index() {
     let mut member = in_snapshot(3, 10);
     check(&member, "StateSnapshot match=3 next=11 paused pendingSnap=10 inactive");
     member.become_probe();
@@ -201,7 +201,7 @@ fn match_index_never_decreases_and_next_stays_above_it() {
 }
 
 #[test]
-fn only_a_current_rejection_resets_the_next_index_while_replicating() {
+fn rejection_in_the_replicate_state_resets_the_next_index_unless_it_is_stale() {
     for (rejected, holds, next) in [(4, false, 10), (5, false, 10), (6, true, 6), (9, true, 6)] {
         let mut member = replicating(5, 4);
         member.on_sent_commit(Index(9));
@@ -214,7 +214,7 @@ fn only_a_current_rejection_resets_the_next_index_while_replicating() {
 #[test]
 fn probe_rejection_lowers_the_next_index_by_its_hint_unless_it_is_stale() {
     // Each case starts from next = 10 and match = 0. Columns: the rejected index, the hint, whether
-    // the rejection is current, and the new next index.
+    // the rejection takes effect (a stale one does not), and the new next index.
     for (rejected, hint, holds, next) in [
         (5, 5, false, 10),
         (10, 3, false, 10),

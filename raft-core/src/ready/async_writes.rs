@@ -92,8 +92,8 @@ pub(crate) enum LocalKind {
 }
 
 impl LocalResponse {
-    /// Converts to etcd's single struct for all message kinds, in which the storage threads have
-    /// reserved node ids.
+    /// Converts to `schema::Message`, the flat struct that etcd uses for all message kinds. In that
+    /// struct, the append and apply threads have reserved node ids.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         let node = self.node.get();
@@ -130,7 +130,7 @@ impl LocalResponse {
 }
 
 impl Reply {
-    /// Converts to etcd's single struct for all message kinds.
+    /// Converts to `schema::Message`, the flat struct that etcd uses for all message kinds.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         match self {
@@ -162,7 +162,8 @@ impl StorageAppend {
 }
 
 impl StorageApply {
-    /// Converts this work and its reply to etcd's single struct for all message kinds.
+    /// Converts the entries to apply and the reply to a `schema::Message`, the flat struct that
+    /// etcd uses for all message kinds.
     #[must_use]
     pub fn to_flat(&self) -> schema::Message {
         schema::Message {

@@ -45,8 +45,8 @@ pub(crate) fn without_request(change: &Bytes) -> Option<Bytes> {
     is_field.then(|| change.slice(..rest.len()))
 }
 
-/// Appends `prior`, the membership before the change, to an encoded membership change. `at` is the
-/// log position of the change's entry.
+/// Appends `prior` to an encoded membership change. `prior` is the membership that the change
+/// applies to. `at` is the log position of the change's entry.
 pub(crate) fn write(change: &Bytes, at: Position, prior: &Membership) -> Bytes {
     let conf_state = Some((&prior.to_conf_state()).into());
     let prior = Some(SnapshotMetadata { conf_state, index: at.index.0, term: at.term.0 });
@@ -55,8 +55,8 @@ pub(crate) fn write(change: &Bytes, at: Position, prior: &Membership) -> Bytes {
     data.into()
 }
 
-/// Returns the membership before the change in this entry, if the entry has a valid
-/// prior-membership field.
+/// Reads the prior-membership field of `entry`: the membership that the entry's change applies to.
+/// Returns `None` if the field is missing or invalid.
 pub(crate) fn read(entry: &Entry) -> Option<Membership> {
     if !entry.is_conf_change() {
         return None;

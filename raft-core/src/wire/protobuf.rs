@@ -239,7 +239,7 @@ impl<M: Encode + Decode> Field for Vec<M> {
 /// A sink for encoded fields. `usize` also implements this trait, to compute the encoded length
 /// without writing anything.
 pub(crate) trait Output {
-    /// Writes a key and the varint that follows it.
+    /// Writes a protobuf field key and the varint that follows it.
     fn pair(&mut self, key: u32, number: u64);
 
     fn bytes(&mut self, bytes: &[u8]);
@@ -387,14 +387,14 @@ impl<'a> Reader<'a> {
         self.input.slice(start..start.wrapping_add(part.len()))
     }
 
-    /// Reads the field with this number if it is next; otherwise returns the default value.
+    /// Reads the next field if its field number is `number`; otherwise returns the default value.
     pub(crate) fn field<F: Field + Default>(&mut self, number: u32) -> Result<F, ParseError> {
         let mut field = F::default();
         field.read(number, self)?;
         Ok(field)
     }
 
-    /// Reads the field with this number if it is next and is a varint.
+    /// Reads the next field if its field number is `number` and it is a varint.
     #[inline]
     fn number(&mut self, number: u32) -> Result<Option<u64>, ParseError> {
         if self.key != number << 3 | NUMBER {
@@ -405,7 +405,7 @@ impl<'a> Reader<'a> {
         Ok(Some(value))
     }
 
-    /// Reads the field with this number if it is next and is length-delimited.
+    /// Reads the next field if its field number is `number` and it is length-delimited.
     #[inline]
     pub(crate) fn block(&mut self, number: u32) -> Result<Option<&'a [u8]>, ParseError> {
         if self.key != number << 3 | BLOCK {

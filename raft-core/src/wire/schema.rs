@@ -127,7 +127,7 @@ pub struct ConfState {
     pub auto_leave: bool,
 }
 
-/// A change of one member; see [`crate::ConfChange`].
+/// A membership change that affects one member; see [`crate::ConfChange`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ConfChange {
     /// An id for the application's own use. The node does not interpret it.
@@ -149,7 +149,7 @@ pub struct ConfChangeSingle {
     pub node_id: u64,
 }
 
-/// A change of any number of members; see [`crate::ConfChangeV2`].
+/// A membership change that affects any number of members; see [`crate::ConfChangeV2`].
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ConfChangeV2 {
     /// The numeric value of a [`crate::Transition`].

@@ -255,8 +255,8 @@ fn completed_write_does_not_mark_an_entry_overwritten_meanwhile_as_durable() {
     node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 0)).unwrap();
     node.drain();
     // A heartbeat raises the term, so the node writes its hard state. Writes finish in order, so
-    // the response to this write also confirms all earlier entries. It will name entry 2 of term 1,
-    // which is about to be overwritten.
+    // the storage response to this write will report the log as durable up to entry 2 of term 1.
+    // That entry is about to be overwritten.
     node.step(heartbeat(3, 1, 2, 0)).unwrap();
     node.drain();
     // The leader of term 2 overwrites entry 2 and commits it. The write of the new entry is queued
@@ -350,7 +350,7 @@ fn self_acknowledgement_from_an_earlier_term_commits_nothing() {
 }
 
 #[test]
-fn passing_a_used_ready_to_lend_does_not_deliver_its_contents_again() {
+fn reusing_a_ready_as_a_buffer_does_not_deliver_its_old_contents_again() {
     let storage = MemoryStorage::with_conf_state(ConfState::with_voters([1]));
     let mut config = Config::new(1, 42);
     with_threads(&mut config);
@@ -408,7 +408,7 @@ fn storage_response_for_another_node_or_from_before_a_restart_is_refused() {
 }
 
 #[test]
-fn calls_meant_for_the_other_storage_mode_are_refused() {
+fn mixing_up_the_sync_and_async_storage_apis_is_refused() {
     let mismatch: Result<(), Error> = Err(Misuse::AsyncStorageWrites.into());
     let mut threads = member(1, &[1]);
     threads.campaign().unwrap();

@@ -1,5 +1,5 @@
-//! Bootstrapping a group: one entry for each member, committed at once, so that all members begin
-//! with the same log.
+//! Tests of bootstrapping a group. Each node creates one committed membership change entry per
+//! initial member, so that all members begin with the same log.
 
 use bytes::Bytes;
 use raftcore::{
@@ -115,7 +115,7 @@ fn bootstrap_list_need_not_include_the_node_itself() {
 }
 
 #[test]
-fn node_started_from_a_snapshot_leads_in_a_term_no_lower_than_the_snapshots() {
+fn leader_started_from_a_snapshot_has_at_least_the_snapshot_term() {
     let mut storage = MemoryStorage::new();
     storage.apply_snapshot(crate::support::snapshot((5, 9), ConfState::with_voters([1]))).unwrap();
     let mut node = Member::on(1, storage, |_| ());

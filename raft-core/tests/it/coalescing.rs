@@ -1,5 +1,5 @@
-//! Coalesced appends, which are built when the Ready is taken: one per member, with all new
-//! entries.
+//! Tests of `coalesce_appends`. The leader defers its appends until the application takes a Ready,
+//! and then sends each member one append with all new entries.
 
 use raftcore::{Body, Message, RoleKind};
 

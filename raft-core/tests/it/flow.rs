@@ -67,7 +67,7 @@ fn joined(limit: u64) -> usize {
 }
 
 #[test]
-fn append_combines_stored_and_unstable_entries_up_to_the_size_limit() {
+fn append_combines_stored_and_in_memory_entries_up_to_the_size_limit() {
     let entry = Entry { data: payload(100).into(), ..entry(1, 2) };
     let size = Entries::from(vec![entry]).encoded_bytes();
     for (limit, expected) in [
@@ -123,7 +123,7 @@ fn probe_state_sends_one_append_until_a_response_arrives() {
     }
     assert!(
         appended(&leader.drain(), 2).is_empty(),
-        "no append should follow the unanswered probe that was sent on election"
+        "the new leader should send no more appends until its first probe is answered"
     );
     // Each heartbeat response allows one more probe.
     for _ in 0..3 {

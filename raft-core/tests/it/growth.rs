@@ -66,7 +66,7 @@ fn stored(count: u64) -> MemoryStorage {
     storage
 }
 
-/// Small size limits, so that there are many messages and apply batches.
+/// Returns a config with small size limits, so that there are many messages and apply batches.
 fn config(id: u64) -> Config {
     let mut config = Config::new(id, id);
     config.max_message_bytes = 300;
@@ -220,7 +220,7 @@ fn confirming_a_read_is_linear_in_the_number_of_members() {
 }
 
 #[test]
-fn appending_entries_takes_linear_time_while_a_reader_holds_some() {
+fn appending_takes_linear_time_while_a_reader_holds_earlier_entries() {
     assert_linear(2000, std::convert::identity, |count| {
         let mut log = Entries::new();
         for index in 1..=count {

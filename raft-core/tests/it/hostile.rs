@@ -397,7 +397,7 @@ fn heartbeat_response_with_an_unknown_context_is_refused() {
 }
 
 #[test]
-fn heartbeat_response_context_is_checked_only_by_its_terms_leader() {
+fn only_a_leader_in_the_same_term_validates_a_heartbeat_response_context() {
     let stale = heartbeat_response(2, 1, 2, b"x");
     let mut node = leader();
     let before = fingerprint(&node);
@@ -676,7 +676,7 @@ fn read_without_exactly_one_context_is_refused() {
     }
 }
 
-// Steps messages of all kinds with random, plausible field values.
+// Passes a node messages of all kinds, with random, plausible field values.
 
 #[test]
 fn no_message_of_any_kind_with_extreme_numbers_harms_a_node() {
@@ -712,7 +712,7 @@ fn no_message_of_any_kind_with_extreme_numbers_harms_a_node() {
 }
 
 #[test]
-fn random_bytes_never_fault_a_node() {
+fn random_bytes_never_cause_a_fatal_node_error() {
     let mut random = fastrand::Rng::with_seed(77);
     let mut member = Member::new(1, &[1, 2, 3]);
     for _ in 0..20_000 {

@@ -39,9 +39,9 @@ fn change(group: &mut Group, steps: &str) {
     }
 }
 
-/// Like `change`, but encodes each change before proposing it. The resulting entries do not record
-/// the membership before the change, so they match the entries that earlier releases and etcd's
-/// raft write.
+/// Like `change`, but encodes each change before proposing it. The leader appends an encoded change
+/// unmodified, without the prior membership, so the entries match the entries that earlier releases
+/// and etcd's raft write.
 fn change_encoded(group: &mut Group, steps: &str) {
     for step in steps.split(' ') {
         group.run_to_leader();

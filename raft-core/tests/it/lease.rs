@@ -217,7 +217,7 @@ fn stale_leader_gets_a_response_with_check_quorum_or_pre_vote() {
 }
 
 #[test]
-fn stale_requests_can_go_unanswered() {
+fn requests_from_an_older_term_can_go_unanswered() {
     let mut plain = Member::with_log(1, &[1, 2, 3], &[5], 0);
     plain.step(append(2, 1, 1, (0, 0), &[], 0)).unwrap();
     assert!(plain.drain().is_empty());
@@ -323,8 +323,8 @@ fn with_lease(config: &mut Config) {
     config.read_only = ReadOnly::LeaseBased;
 }
 
-/// Returns the leader of a group of three, with an entry committed in its term, and the last
-/// heartbeat that it sent.
+/// Returns the leader of a group of three and the last heartbeat that it sent. The leader has
+/// committed an entry in its term.
 fn leader_with_lease() -> (Member, Message) {
     leader_with(with_lease)
 }

@@ -23,7 +23,8 @@ fn stored(members: ConfState, tail: &[Entry]) -> MemoryStorage {
     storage
 }
 
-/// Recovers node 1, and checks that it becomes the leader of a single-member group and commits.
+/// Runs lost-quorum recovery on node 1. Checks that it then leads a single-member group and can
+/// commit entries.
 fn check(what: &str, mut node: Member) {
     let before: Vec<Entry> = log(&node.node.storage().inner).iter().cloned().collect();
     node.recover_lost_quorum().unwrap_or_else(|error| panic!("{what}: {error}"));

@@ -135,7 +135,7 @@ fn one_ready_buffer_can_be_shared_by_many_nodes() {
 }
 
 #[test]
-fn lend_ignores_a_ready_that_is_not_empty() {
+fn node_does_not_reuse_a_non_empty_ready_as_its_buffer() {
     let mut node = alone(1);
     node.campaign().unwrap();
     let unfinished = node.ready().unwrap().unwrap();

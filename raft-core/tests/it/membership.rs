@@ -34,7 +34,7 @@ fn change(leader: &mut Member, change: &AnyConfChange) {
     acknowledge_all(leader);
 }
 
-/// All members acknowledge everything, until everything is committed.
+/// Feeds the leader acknowledgements from all members until its whole log is committed.
 fn acknowledge_all(leader: &mut Member) {
     for _ in 0..3 {
         leader.drain();
@@ -100,8 +100,8 @@ fn conf_change_v1_and_v2_are_appended_with_their_own_entry_kinds() {
         let ready = leader.take_ready();
         let (entry, plain) = (ready.entries.last().unwrap(), conf_entry(1, 2, &change));
         assert_eq!((entry.position(), entry.kind), (plain.position(), kind));
-        // The entry's data is the encoded change followed by the membership before the change: see
-        // `src/founding.rs`.
+        // The entry's data has two parts: the encoded change, then the group's previous membership.
+        // See `src/founding.rs`.
         assert!(entry.data.starts_with(&plain.data));
         assert_eq!(raftcore::wire::decode_conf_change(entry), Ok(Some(change)));
         leader.handle(ready);
@@ -502,7 +502,7 @@ fn status_reports_the_auto_leave_flag() {
 }
 
 #[test]
-fn member_in_learners_next_can_still_campaign() {
+fn voter_being_demoted_can_still_campaign_in_the_joint_configuration() {
     let members = ConfState { learners_next: vec![3], ..joint(&[1, 2], &[1, 2, 3]) };
     let mut node = Member::of(3, members, |_| ());
     node.campaign().unwrap();
@@ -552,7 +552,7 @@ fn a_learner_is_promoted_and_then_elected() {
 }
 
 #[test]
-fn group_replaces_all_members_by_adding_singly_and_removing_in_one_change() {
+fn group_adds_new_members_one_by_one_then_removes_all_old_members_at_once() {
     let mut group = Group::with(3, |c| c.step_down_on_removal = true);
     group.elect(1);
     for newcomer in 4..=6 {

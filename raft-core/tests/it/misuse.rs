@@ -117,7 +117,7 @@ fn refused_or_works(config: Config) -> bool {
 // Tests of invalid stored state.
 
 #[test]
-fn inconsistent_stored_state_has_a_specific_error() {
+fn each_inconsistent_stored_state_is_refused_with_its_own_error() {
     let check = |change: &dyn Fn(&mut MemoryStorage, &mut Config), expected: ConfigError| {
         // The log is compacted up to index 3. It holds entries 4 to 6, whose terms are 1, 2 and 2.
         let mut storage = Member::storage_with(&ALL, &[1, 1, 1, 1, 2, 2], 5);
@@ -210,8 +210,9 @@ fn stored_log_with_decreasing_terms_is_refused() {
         config.applied = Index::ZERO;
         match Node::new(&config, FaultyStorage::new(storage)) {
             Err(Error::Misuse(Misuse::Config(ConfigError::StoredLog { .. }))) => {}
-            // `Node::new` reads the terms by binary search, which can miss a lower term between two
-            // equal ones. Such a log causes an error only later, when its entries are read.
+            // `Node::new` finds the log's term boundaries by binary search, so it can miss a drop
+            // in term between two entries of equal term. Such a log causes an error only later,
+            // when its entries are read.
             Ok(_) => assert_eq!(terms, [3, 3, 1, 3]),
             Err(error) => panic!("{error}"),
         }
@@ -292,7 +293,7 @@ fn advance_before_entries_are_persisted_is_refused() {
         let before = fingerprint(&node);
         let expected = Misuse::NotPersisted { expected: at(1, 2), last: Index(last) };
         assert_eq!(node.advance(ready), Err(expected.into()));
-        // The Ready is not lost: it is returned again.
+        // The refused `advance` does not lose the Ready: the node returns it again.
         assert!(node.has_ready());
         let again = node.take_ready();
         assert_eq!(again.entries.len(), 2);

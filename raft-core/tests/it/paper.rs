@@ -308,7 +308,7 @@ fn an_entry_is_committed_by_a_majority() {
 }
 
 #[test]
-fn committed_entry_is_applied_and_the_commit_index_broadcast() {
+fn leader_applies_a_committed_entry_and_broadcasts_the_commit_index() {
     let mut leader = Member::new(1, &[1, 2, 3]);
     leader.lead_all();
     leader.propose("some").unwrap();
@@ -455,7 +455,7 @@ fn a_vote_is_given_only_to_a_log_at_least_as_up_to_date() {
     let check = |log: &[u64], last: (u64, u64), granted: bool| {
         let mut node = Member::with_log(1, &[1, 2, 3], log, 0);
         node.step(vote(2, 1, 9, last)).unwrap();
-        assert_eq!(node.vote(), granted.then_some(2), "{log:?}, asked by {last:?}");
+        assert_eq!(node.vote(), granted.then_some(2), "voter's log {log:?}, candidate at {last:?}");
         assert_eq!(node.term(), 9);
     };
     check(&[1], (1, 1), true);

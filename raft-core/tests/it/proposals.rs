@@ -120,7 +120,7 @@ fn leader_accepts_proposals_even_when_forwarding_is_off() {
 }
 
 #[test]
-fn a_dropped_proposal_is_reported() {
+fn a_dropped_proposal_emits_an_event() {
     let mut node = Member::new(1, &[1, 2, 3]);
     let (send, receive) = std::sync::mpsc::channel();
     node.set_observer(Some(Box::new(move |event| send.send(event.clone()).unwrap())));

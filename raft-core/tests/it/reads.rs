@@ -1,5 +1,5 @@
-//! Reads without writing to the log (thesis, section 6.4): confirmed by a round of heartbeats, or
-//! by the lease.
+//! Tests of reads that bypass the log (thesis, section 6.4). The leader confirms such a read with a
+//! round of heartbeats, or relies on its lease.
 
 use raftcore::{
     Body, ConfChangeV2, Context, DropReason, Error, Index, Message, MessageKind, ReadOnly,

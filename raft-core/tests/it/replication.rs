@@ -41,8 +41,9 @@ fn sent_and_received_messages_are_counted_by_kind() {
 
 // Finding where the logs agree (paper, end of section 5.3).
 
-/// The index at which a leader with this log probes next, after a follower rejects an append at the
-/// leader's last index. `hint` is the index and term that the rejection carries.
+/// Makes a follower reject an append at the leader's last index, and returns the index that the
+/// leader probes next. `leader` lists the terms in the leader's log. `hint` is the index and term
+/// that the rejection carries.
 fn next_probe(leader: &[u64], hint: (u64, u64)) -> u64 {
     let mut node = Member::with_log(1, &[1, 2, 3], leader, 0);
     node.become_leader();
@@ -74,7 +75,7 @@ fn the_follower_hints_at_the_last_entry_that_could_match() {
             "1->2 MsgAppResp Term:9 Log:{}/{} Rejected (Hint: {})",
             hint_at.0, prev.1, hint_at.1
         );
-        assert_eq!(texts(&node.drain()), [expected], "{follower:?} asked for {prev:?}");
+        assert_eq!(texts(&node.drain()), [expected], "log {follower:?}, append after {prev:?}");
     };
     // If the append's previous index is beyond the follower's log, the rejection hint is the
     // follower's last entry.

@@ -171,7 +171,7 @@ fn a_group_that_restarts_at_each_step_of_a_joint_change_finishes_it() {
 }
 
 #[test]
-fn paged_delivery_of_committed_entries_resumes_after_a_restart() {
+fn restart_between_batches_of_committed_entries_resumes_with_the_next_entry() {
     let storage = Member::storage_with(&ALL, &[1; 20], 20);
     let mut node = Member::on(1, storage, |c| c.max_committed_bytes_per_ready = 25);
     let first = node.take_ready();
@@ -185,9 +185,9 @@ fn paged_delivery_of_committed_entries_resumes_after_a_restart() {
     assert_eq!(node.applied.last().unwrap().index, Index(20));
 }
 
-/// Returns a follower that crashed and restarted after `steps` steps of handling a Ready, and the
-/// messages that it sent. The steps are: persist, send the messages, apply the committed entries,
-/// advance.
+/// Handling a Ready has four steps: persist, send the messages, apply the committed entries,
+/// advance. This function runs the first `steps` of them on a follower, then crashes and restarts
+/// it. Returns the follower and the messages that it sent.
 fn dies_after(steps: usize) -> (Member, Vec<String>) {
     let mut node = Member::new(1, &ALL);
     node.step(append(2, 1, 1, (0, 0), &[(1, 1), (1, 2)], 2)).unwrap();

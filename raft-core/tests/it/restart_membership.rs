@@ -108,10 +108,10 @@ impl History {
         self.rejected[after + 1..=last].contains(&true)
     }
 
-    /// Whether a restarting node could go wrong with the membership that was current after entry
-    /// `stored`. Without that index, the node might replay the log's changes from any entry. A
-    /// replay can skip a removal of the last voter, and so drift away from the true history.
-    /// Returns true if some replay makes such a skip, and then differs from the stored membership.
+    /// Whether the membership as of index `stored` is ambiguous to a restarting node that is not
+    /// told that index. Such a node may replay the log's membership changes on top of it, starting
+    /// at any entry. Returns true if some replay skips a change because it would remove all voters,
+    /// and then has a membership other than the stored one.
     fn has_other_reading(&self, stored: usize) -> bool {
         let start = Membership::from_conf_state(&self.members[stored]).unwrap();
         (0..self.log.len()).any(|from| {
@@ -178,7 +178,7 @@ fn restarted_node_has_the_same_membership_as_a_node_that_never_stopped() {
         let mut beside = history.storage(base, base);
         beside.set_conf_state(history.members[applied].clone());
         let is_known = history.check(&what("as of applied"), &config, beside.clone(), applied);
-        assert!(is_known || history.has_rejected(base, applied), "seed {seed}: refused");
+        assert!(is_known || history.has_rejected(base, applied), "seed {seed}: restart refused");
         let mut in_snapshot = history.storage(base, applied);
         if applied > base {
             let members = history.members[applied].clone();
@@ -201,9 +201,9 @@ fn restarted_node_has_the_same_membership_as_a_node_that_never_stopped() {
         assert!(history.check(&what("newer than applied"), &config, ahead, newer));
 
         // Next, restart from the membership as it was at the earlier index `older`. The node must
-        // catch up by replaying the changes up to `applied`. The log does not show rejections, so a
-        // replay would apply a rejected change. An application must therefore store its membership
-        // after a rejection, and such cases are skipped.
+        // catch up by replaying the changes up to `applied`. Skip this case if the application
+        // vetoed one of those changes: the log does not record vetoes, so the replay would apply
+        // it. That is why an application must store its membership after a veto.
         if history.has_rejected(older, applied) {
             continue;
         }
@@ -217,7 +217,7 @@ fn restarted_node_has_the_same_membership_as_a_node_that_never_stopped() {
         if !history.has_rejected(base, applied) {
             let storage = history.storage(base, base);
             let is_known = history.check(&what("last snapshot"), &config, storage, applied);
-            assert!(is_known || base == 0, "seed {seed}: refused");
+            assert!(is_known || base == 0, "seed {seed}: restart refused");
         }
     }
     assert!(started > 500 && refused > 500, "{started} started, {refused} refused");
@@ -267,14 +267,14 @@ fn stored_membership_newer_than_the_applied_index_is_accepted() {
         let newer = applied + random.u64(..=(history.log.len() - applied) as u64) as usize;
         let started = restart(&history, applied, newer);
         let Some((members, has_warned)) = started else {
-            assert!(history.has_other_reading(newer), "seed {seed}: refused");
+            assert!(history.has_other_reading(newer), "seed {seed}: restart refused");
             refused += 1;
             continue;
         };
         // The stored membership may already include changes after the applied index. A node that
         // notices this warns, and must end with the right members. A node that does not notice
-        // applies those changes again, and may end with the wrong ones. Such seeds are collected,
-        // unless the final configuration is joint.
+        // applies those changes again, and may end with the wrong ones. `wrong` collects the seeds
+        // for which that happens, unless the final configuration is joint.
         let is_right = Some(&members) == history.members.last();
         if !is_right && (has_warned || members.voters_outgoing.is_empty()) {
             assert!(!has_warned && history.has_other_reading(newer), "seed {seed}: {members:?}");
@@ -323,8 +323,8 @@ fn node_that_warns_at_restart_ends_with_the_right_members() {
     assert!(assumed > 450, "only {assumed} nodes started with a warning, expected more than 450");
 }
 
-/// Creates a storage whose voters are `members` and whose log holds the membership `changes`,
-/// committed up to index `commit`.
+/// Creates a storage whose voters are `members`. Its log has one membership change entry for each
+/// item of `changes`, and is committed up to index `commit`.
 fn stored(members: &[u64], changes: &[&str], commit: u64) -> MemoryStorage {
     let mut storage = MemoryStorage::with_conf_state(voters(members));
     let change = |text: &str| match text {
@@ -367,7 +367,7 @@ fn membership_change_that_every_node_skipped_does_not_prevent_a_restart() {
 }
 
 #[test]
-fn restart_refuses_an_outdated_membership_that_fits_only_the_last_change() {
+fn restart_refuses_a_membership_that_has_the_last_change_but_lacks_an_earlier_one() {
     let refused = start(stored(&[1, 2], &["r1", "v2"], 2), 2).unwrap_err();
     assert_eq!(refused, ConfigError::MembershipOutdated { applied: Index(2) }.into());
 }
@@ -537,7 +537,7 @@ fn start_with_index(storage: MemoryStorage, applied: u64, index: u64) -> ConfSta
 }
 
 #[test]
-fn compacted_membership_index_is_accepted_if_the_snapshot_has_that_membership() {
+fn membership_index_may_be_a_compacted_index_if_the_snapshot_has_the_same_members() {
     for is_set_again in [false, true] {
         let mut storage = stored(&[1], &["v2", "u1", "v3"], 3);
         storage.create_snapshot(Index(2), Some(voters(&[1])), "").unwrap();

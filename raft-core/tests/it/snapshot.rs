@@ -16,7 +16,7 @@ use crate::support::{
 
 const ALL: [u64; 3] = [1, 2, 3];
 
-/// Returns a leader of term 1 with five entries that has had no response from member 3.
+/// Returns a leader of term 1 whose log has five entries. Member 3 has never responded to it.
 fn leader_ahead_of_3() -> Member {
     let mut leader = Member::new(1, &ALL);
     leader.become_leader();
@@ -37,7 +37,7 @@ fn leader_with_lagging_3() -> Member {
     leader
 }
 
-/// As [`leader_with_lagging_3`], after the snapshot was sent.
+/// Returns a leader that has sent its snapshot at index 5 to the lagging member 3.
 fn leader_with_snapshot_sent() -> Member {
     let mut leader = leader_with_lagging_3();
     leader.step(rejected(3, 1, 1, 0, (0, 0))).unwrap();
@@ -181,7 +181,7 @@ fn temporarily_unavailable_snapshot_is_retried() {
 }
 
 #[test]
-fn retry_appends_resends_once_storage_is_available_without_a_heartbeat() {
+fn retry_appends_resends_without_a_heartbeat_once_the_storage_is_available() {
     for (mut leader, call, later) in [
         (leader_ahead_of_3(), Call::Entries, StorageError::TemporarilyUnavailable),
         (leader_with_lagging_3(), Call::Snapshot, StorageError::SnapshotTemporarilyUnavailable),
@@ -337,7 +337,7 @@ fn missing_snapshot_is_reported_and_the_member_waits() {
 }
 
 #[test]
-fn filter_detects_repeated_warnings_about_a_missing_snapshot() {
+fn event_filter_detects_repeated_warnings_about_a_missing_snapshot() {
     let missing = |to| Event::SnapshotMissing { to: id(to) };
     let other = Event::TransferAborted { to: id(2) };
     let mut filter = raftcore::RepeatFilter::default();
@@ -493,7 +493,7 @@ fn pending_snapshot_takes_precedence_over_an_older_membership_change() {
 }
 
 #[test]
-fn an_ignored_snapshot_acknowledges_only_what_is_committed() {
+fn follower_that_ignores_a_snapshot_acknowledges_only_its_commit_index() {
     let mut node = Member::new(1, &ALL);
     node.step(install(2, 1, 1, snapshot((1, 9), voters(&ALL)))).unwrap();
     node.step(append(2, 1, 1, (1, 9), &[(1, 10)], 9)).unwrap();

@@ -39,7 +39,7 @@ fn new_node_fails_on_an_unreadable_storage() {
             storage.lie(call, after, 1, Lie::Fail(failure()));
             match Node::new(&plain_config(1), storage) {
                 Err(error) => assert_eq!(error, Error::Storage(failure()), "{call:?} {after}"),
-                Ok(_) => assert!(after > 0, "it was asked: {call:?}"),
+                Ok(_) => assert!(after > 0, "Node::new ignored a failed {call:?} call"),
             }
         }
     }
@@ -149,7 +149,7 @@ fn recently_written_entries_are_applied_without_a_storage_read() {
 #[test]
 fn large_apply_backlog_is_read_from_the_storage() {
     let mut leader = leader();
-    // The payloads are so large that each gets its own batch.
+    // The payloads are so large that the leader keeps each in a separate in-memory batch.
     let large = "x".repeat(20_000);
     for _ in 0..100 {
         leader.propose(large.clone()).unwrap();
@@ -318,7 +318,7 @@ fn append_with_unreadable_entries_is_skipped_and_counted() {
 }
 
 #[test]
-fn a_storage_that_returns_wrong_entries_for_a_message_is_detected() {
+fn leader_detects_wrong_storage_results_while_building_an_append() {
     let lies: [Lie; 3] = [
         Lie::Entries(|_| Vec::new()),
         Lie::Entries(|mut entries| entries.split_off(1)),

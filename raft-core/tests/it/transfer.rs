@@ -201,7 +201,7 @@ fn joint_configuration_is_left_after_a_transfer_is_cancelled() {
 }
 
 #[test]
-fn second_transfer_request_replaces_the_first_only_for_a_new_target() {
+fn second_transfer_request_replaces_the_first_only_if_the_target_differs() {
     let mut leader = leader_of_three();
     leader.transfer_leader(id(2)).unwrap();
     leader.drain();

@@ -11,8 +11,8 @@ use crate::support::{
     with_learners,
 };
 
-/// Creates a member whose log has the membership `change` at index 2, and normal entries at all
-/// other indexes from 1 to `last`.
+/// Creates a member whose log has the entries 1 to `last`. Entry 2 is a membership change, given by
+/// `change`. All others are normal entries.
 fn member(id: u64, group: &ConfState, change: &AnyConfChange, last: u64, commit: u64) -> Member {
     let mut storage = MemoryStorage::with_conf_state(group.clone());
     let mut log = vec![entry(1, 1), conf_entry(1, 2, change)];
@@ -58,7 +58,7 @@ fn vote_rejection_tells_a_candidate_that_a_removal_is_committed() {
 }
 
 #[test]
-fn member_learns_the_commit_index_from_a_lower_term_rejection() {
+fn member_learns_the_commit_index_from_a_vote_rejection_with_an_older_term() {
     let (group, change) = (voters(&[1, 2]), one("r1"));
     let mut two = member(2, &group, &change, 2, 1);
     two.storage_mut().inner.set_hard_state(HardState {

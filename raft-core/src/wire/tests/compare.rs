@@ -48,8 +48,9 @@ fn check<T: PartialEq + Debug>(
     }
 }
 
-/// Decodes the bytes as a message and as each stored value, with our decoder and with the protobuf
-/// library, and compares the results. Returns whether the bytes are a valid message.
+/// Decodes the bytes as a message and as each persisted type (entry, snapshot and so on). Does so
+/// with our decoder and with the protobuf library, and compares the results. Returns whether the
+/// bytes are a valid message.
 fn compare(bytes: &Bytes) -> bool {
     let flat = oracle::PeerMessage::decode(bytes.clone());
     let theirs_message = match flat {
@@ -112,8 +113,8 @@ impl Values {
         }
     }
 
-    /// Generates fields in random order, with known and unknown numbers and mostly the right wire
-    /// type.
+    /// Generates protobuf fields in random order, with both known and unknown field numbers. Most
+    /// fields get the right wire type.
     fn fields(&mut self, depth: u32) -> Vec<u8> {
         let mut out = Vec::new();
         for _ in 0..self.random.u64(..7) {

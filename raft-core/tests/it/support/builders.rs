@@ -134,8 +134,8 @@ pub(crate) fn proposal(from: u64, to: u64, payloads: &[&str]) -> Message {
     message(from, to, 0, Body::Propose(payloads.iter().map(entry).collect()))
 }
 
-/// Builds a proposal message (MsgProp) for the membership `change`, as a follower forwards it to
-/// the leader.
+/// Builds a proposal message (MsgProp) that carries a membership change, as a follower forwards it
+/// to the leader.
 pub(crate) fn conf_proposal(from: u64, to: u64, change: &AnyConfChange) -> Message {
     let (kind, data) = wire::encode_conf_change(change);
     let entries = Entries::from(vec![Entry { kind, data, ..Entry::default() }]);
@@ -175,7 +175,8 @@ pub(crate) fn joint(incoming: &[u64], outgoing: &[u64]) -> ConfState {
     ConfState { voters_outgoing: outgoing.to_vec(), ..voters(incoming) }
 }
 
-/// Parses steps like `v4 l5 r2 u3`: add voter, add learner, remove, update.
+/// Parses a list of single-member changes. `v4 l5 r2 u3` means: add voter 4, add learner 5, remove
+/// node 2, update node 3.
 pub(crate) fn steps(text: &str) -> Vec<ConfChangeSingle> {
     let step = |token: &str| {
         let (kind, node) = token.split_at(1);
@@ -195,8 +196,8 @@ pub(crate) fn change_v2(transition: Transition, text: &str) -> ConfChangeV2 {
     ConfChangeV2 { transition, changes: steps(text), context: Bytes::new() }
 }
 
-/// Builds a `ConfChangeV2` membership change from `text`, which may have any number of steps, such
-/// as `v4 r2`.
+/// Builds a `ConfChangeV2` membership change from `text`, which lists any number of single-member
+/// changes. For example, `v4 r2` adds voter 4 and removes node 2.
 pub(crate) fn many(transition: Transition, text: &str) -> AnyConfChange {
     AnyConfChange::Many(change_v2(transition, text))
 }
@@ -207,7 +208,7 @@ pub(crate) fn one(text: &str) -> AnyConfChange {
     AnyConfChange::One(ConfChange { kind: step.kind, node: step.node, ..ConfChange::default() })
 }
 
-/// Builds the log entry that carries the membership `change`.
+/// Builds the log entry that carries a membership change.
 pub(crate) fn conf_entry(term: u64, index: u64, change: &AnyConfChange) -> Entry {
     let (kind, data) = wire::encode_conf_change(change);
     Entry { term: Term(term), index: Index(index), kind, data }

@@ -120,7 +120,7 @@ pub(crate) fn failure() -> StorageError {
     StorageError::failed("injected disk failure")
 }
 
-/// Omits the fault rules, which are not part of the log's state.
+/// Omits the scheduled faults, which are not part of the log's state.
 impl fmt::Debug for FaultyStorage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.inner.fmt(f)

@@ -26,8 +26,8 @@ pub(crate) struct Member {
     pub(crate) skipped: Vec<BadConfChange>,
     /// Whether the application rejects every membership change.
     pub(crate) veto: bool,
-    /// Whether the application passes the decoded change to the node instead of the entry, as Go
-    /// programs do.
+    /// Whether the application decodes each committed membership change itself and passes the
+    /// result to the node, as Go programs do. If false, it passes the log entry.
     pub(crate) decodes: bool,
     /// If set, the simulated append and apply threads do their work only when the test calls
     /// [`run_append`](Self::run_append) or [`run_apply`](Self::run_apply).
