@@ -1,4 +1,4 @@
-//! Batches: sealing the pending records into a batch, and the size limits of a batch.
+//! Collects log records into batches, each stored by one disk write, and limits a batch's size.
 //!
 //! A batch has a maximum size, because its length field has 32 bits. The first batch of a log file
 //! has less room for records, because it also holds a summary of every group's state. Every write
@@ -24,23 +24,21 @@ pub(crate) struct Batch {
     /// Whether this is the first batch of a log file. Such a batch also includes a summary of every
     /// group's state.
     pub(crate) begins_segment: bool,
-    /// The oldest log address that is still needed: once this batch is durable, the log before that
-    /// address can be deleted. This is `None` for most batches, because computing it takes a pass
-    /// over all groups.
+    /// The oldest byte position in the log that is still needed: once this batch is durable, the
+    /// log before that position can be deleted. This is `None` for most batches, because computing
+    /// it takes a pass over all groups.
     pub(crate) oldest_needed: Option<u64>,
     /// The snapshot files that can be deleted once this batch is durable.
     pub(crate) replaced: Vec<u64>,
 }
 
-/// Upper bounds on the bytes that one write to a group's storage needs, by kind of record. Old log
-/// files get deleted, so each new file starts with a summary of all groups. The summary repeats
-/// their current metadata, and must fit in one batch. So it matters whether a record will also take
-/// space in that summary.
+/// Upper bounds on the size of one write to a group's storage, split by how its records affect the
+/// summary. The summary is a copy of all groups' metadata at the start of each log file, which lets
+/// older files be deleted. It must fit in one batch.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct WriteSize {
-    /// Bytes of records that do not enlarge the summary at the start of each log file. The summary
-    /// omits some of them, such as entries. It has a fixed-size slot for others, such as the hard
-    /// state.
+    /// Bytes of records that do not enlarge the summary, such as entries, which it omits, and the
+    /// hard state, which has a fixed size there.
     pub(crate) once: u64,
     /// Bytes of the write's snapshot and membership records. The summary at the start of each log
     /// file repeats only a group's latest ones. So these records need room there, but do not
@@ -79,9 +77,9 @@ impl State {
     /// large for any batch.
     pub(crate) fn make_room(&mut self, id: u64, size: WriteSize) -> Result<(), Error> {
         let max = self.max_batch_bytes;
-        // Each log file starts with a summary of all groups. Limit that summary to half of the
-        // maximum batch size. The other half stays available for entries, votes and compactions,
-        // which must always fit.
+        // Each log file starts with a summary of all groups' metadata. Limit that summary to half
+        // of the maximum batch size. The other half stays available for entries, votes and
+        // compactions, which must always fit.
         if size.lasting > 0 && self.summary_bytes + size.lasting > max / 2 {
             let limit = format!("groups and program records exceed {} bytes in total", max / 2);
             return Err(too_large(id, format!("{limit}; remove some, or store them in entries")));
@@ -191,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn write_that_overflows_the_log_file_summary_is_rejected_and_the_log_stays_usable() {
+    fn write_that_exceeds_the_metadata_size_limit_is_rejected_and_the_log_stays_usable() {
         let disk = SimDisk::new(1);
         let folder = open(&disk);
         let storage = folder.create_group(1, ConfState::default()).unwrap();

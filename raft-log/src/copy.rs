@@ -1,9 +1,9 @@
 //! Copies a log's data folder into a subfolder of itself, as a backup before an application deletes
 //! groups.
 //!
-//! The copy in the subfolder is a complete log with the same identity as the original. The copy's
-//! identity file is written last, so an interrupted copy cannot be opened. The original log never
-//! reads or removes a subfolder.
+//! The copy in the subfolder is a complete log with the same folder id as the original. The file
+//! that holds this id is written last, so an interrupted copy cannot be opened. The original log
+//! never reads or removes a subfolder.
 
 use std::io;
 use std::sync::Arc;

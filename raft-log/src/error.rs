@@ -51,10 +51,10 @@ pub enum ErrorKind {
     /// The data folder was used in a forked child, but the parent process opened it before the
     /// fork.
     Forked = 14,
-    /// A compaction was rejected, and nothing was changed. A restart needs a stored membership that
-    /// includes the changes in all compacted entries. That membership comes from a snapshot, or is
-    /// stored separately if the state machine is durable. Here both are older than the compaction
-    /// index. Store a snapshot first.
+    /// A compaction was rejected, because a restart could not rebuild the membership without the
+    /// compacted entries. Nothing was changed; store a snapshot first. The log can be compacted
+    /// only up to its snapshot, or up to the membership stored separately for a durable state
+    /// machine.
     NeedsSnapshot = 15,
     /// The write exceeds a limit of the log format, and nothing was changed. One write holds about
     /// 4 GiB at most. One data folder holds at most 2 GiB of group metadata and application
@@ -270,8 +270,8 @@ impl From<io::Error> for Error {
     }
 }
 
-/// Converts a log error into a core error. This lets an application handle the errors of a node and
-/// of its storage as one type, as it can with [`MemoryStorage`](raftcore::MemoryStorage).
+/// Converts a log error into a `raftcore::Error`. This lets an application handle the errors of a
+/// node and of its storage as one type, as it can with [`MemoryStorage`](raftcore::MemoryStorage).
 impl From<Error> for raftcore::Error {
     fn from(error: Error) -> Self {
         StorageError::from(error).into()

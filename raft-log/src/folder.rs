@@ -48,8 +48,8 @@ pub struct Options {
     /// Receives warnings: an incomplete write was discarded, the disk is almost full, or a file
     /// cannot be created or removed.
     pub log: Option<LogLine>,
-    /// If true, the reserve of preallocated log files is refilled only when enough free space would
-    /// remain for the next snapshot.
+    /// If true, the log preallocates new files for `reserve_bytes` only if that leaves enough free
+    /// disk space for the next snapshot.
     #[doc(hidden)]
     pub keeps_snapshot_room: bool,
     /// Whether the folder may be opened although a snapshot file is missing or truncated.
@@ -164,7 +164,7 @@ pub(crate) struct State {
     /// it starts.
     pub(crate) next_batch: u64,
     pub(crate) next_address: u64,
-    /// Everything before this address is durable.
+    /// Everything before this byte position in the log is durable.
     pub(crate) synced_address: u64,
     pub(crate) segments: VecDeque<Segment>,
     /// The eviction queue of cached entries, oldest first. Some may already be evicted.
@@ -218,7 +218,8 @@ impl Shared {
 }
 
 impl State {
-    /// Appends a record to the pending batch and applies it. The caller has called `make_room`.
+    /// Appends a record to the pending batch, and applies it to the group's in-memory state. The
+    /// caller must call `make_room` first.
     pub(crate) fn write(&mut self, id: u64, record: Record) {
         record::put(&mut self.pending, id, &record);
         let group = self.groups.entry(id).or_default();
@@ -251,8 +252,8 @@ impl State {
         self.write(id, Record::Snapshot { snapshot, replaces_log });
     }
 
-    /// The log address that a sync must reach to cover all writes so far. The writes are durable
-    /// once `synced_address` reaches it.
+    /// The byte position in the log that a sync must reach to cover all writes so far. The writes
+    /// are durable once `synced_address` reaches it.
     pub(crate) fn end_address(&self) -> u64 {
         self.next_address + u64::from(self.has_pending())
     }
@@ -318,10 +319,9 @@ impl State {
         }
     }
 
-    /// Evicts a group's durable entries up to `index` from the cache. The evicted entries may still
-    /// count towards the memory limit for a while. Their bytes are subtracted only once no group
-    /// has older entries in the cache, because the accounting follows the write order across all
-    /// groups.
+    /// Evicts a group's durable entries up to `index` from the cache. They still count towards the
+    /// memory limit until the older entries of all groups are evicted too, because memory is
+    /// tracked in one queue for all groups, in write order.
     pub(crate) fn release(&mut self, id: u64, index: Index) {
         if let Some(group) = self.groups.get_mut(&id) {
             group.release(index, self.synced_address);
@@ -445,7 +445,7 @@ impl Folder {
         state.is_space_short || state.is_batch_stuck
     }
 
-    /// Reads from disk the entries that nodes have requested. Nodes leave such requests when
+    /// Reads from disk the entries that Raft nodes did not find in the cache. This is needed when
     /// [`Options::blocking_reads`] is off. Returns the ids of the groups whose nodes can continue.
     /// The call blocks on the disk, but holds no lock while it waits.
     ///

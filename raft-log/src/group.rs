@@ -113,8 +113,8 @@ pub(crate) struct Group {
     /// The membership that the application stored last, and the log index up to which that
     /// membership is current.
     pub(crate) members: Option<(Index, ConfState)>,
-    /// The first log index at which the Raft node that uses this storage knows the group's
-    /// membership. Not persisted.
+    /// The Raft node that uses this storage knows the group's membership only from this log index
+    /// on. Not persisted.
     pub(crate) members_known_from: Index,
     pub(crate) snapshot: Option<StoredSnapshot>,
     /// The position just before the first entry.
@@ -188,7 +188,7 @@ impl Group {
     /// returns the old snapshot's file number.
     pub(crate) fn apply(&mut self, record: Record, batch: u64) -> Option<u64> {
         match record {
-            // Each log file starts with a summary of all groups, which repeats their `Created`
+            // Each log file starts by repeating all groups' metadata, including their `Created`
             // records. A repeated record must not overwrite the membership of a snapshot that the
             // group has stored since.
             Record::Created(members) => {
@@ -239,15 +239,15 @@ impl Group {
             }
         }
         self.runs.push_back(run);
-        // If the new entries truncated the previous `Run`, all its remaining entries may already be
-        // compacted. In that case, drop that `Run`.
+        // The new entries may have overwritten the end of the previous `Run` (range of entries on
+        // disk). Drop that `Run` if only compacted entries are left in it.
         self.drop_compacted();
     }
 
     /// Records the new disk location of entries that were copied out of an old log file. Usually
-    /// `run` replaces exactly one existing `Run`. While the log is replayed at startup, there may
-    /// be no exact match. If the old file is already deleted, `run` fills the gap. If `run` partly
-    /// overlaps a `Run` from an earlier copy, one of the two is shortened.
+    /// that location, `run`, replaces exactly one element of `self.runs`. Replaying the log at
+    /// startup adds two cases. If the old file is already deleted, `run` is simply inserted. If
+    /// `run` partly overlaps an earlier copy, one of the two ranges is shortened.
     pub(crate) fn put_moved(&mut self, mut run: Run) {
         let start = self.runs.partition_point(|other| other.first < run.first);
         let end = self.runs.partition_point(|other| other.end() <= run.end());
@@ -274,7 +274,7 @@ impl Group {
         self.drop_compacted();
     }
 
-    /// Caches `entries`. `batch` is the log address of the batch that writes them.
+    /// Caches `entries`. `batch` is the byte position in the log of the batch that writes them.
     pub(crate) fn keep(&mut self, entries: Entries, batch: u64) {
         let first = range(&entries).start;
         let is_before = |recent: &Recent| range(&recent.entries).start <= first;
@@ -296,7 +296,7 @@ impl Group {
     }
 
     /// Evicts the cached entries up to `index`, except those that are not synced yet. `address` is
-    /// the log address up to which the log is synced.
+    /// the byte position up to which the log is synced.
     pub(crate) fn release(&mut self, index: Index, address: u64) {
         self.forget_while(|first| {
             first.batch < address && range(&first.entries).end.prev() <= index

@@ -27,9 +27,8 @@ const CUT_SHORT: &str = "the log is truncated, so confirmed writes may be lost. 
 pub(crate) struct LastFile {
     pub(crate) number: u64,
     pub(crate) bytes: u64,
-    /// The number of the file's first batch. It is used to detect a reused log file that still
-    /// holds only the batches of its previous use. Such a file would otherwise look like a valid
-    /// log.
+    /// The number of the file's first batch. Log files are recycled, and this number reveals a file
+    /// that still holds only its old batches, which would otherwise look valid.
     pub(crate) first_batch: u64,
 }
 
@@ -103,9 +102,9 @@ impl Identity {
     }
 
     /// Records `last` in the identity file as the last log file. The name and length of that log
-    /// file must already be durable. The identity file is updated in place, unless it did not name
-    /// any log file yet. In that case it is replaced and this method returns true: the caller must
-    /// then sync the data folder.
+    /// file must already be durable. Returns true if the caller must now sync the data folder,
+    /// because the identity file was replaced instead of updated in place. That happens if it named
+    /// no log file before.
     pub(crate) fn note(&mut self, disk: &dyn Disk, last: LastFile) -> Result<bool, Error> {
         let failed = |error| Error::io(IDENTITY, error);
         let line = line(self.random, last);

@@ -19,7 +19,7 @@ use crate::writer::segment_name;
 pub struct Report {
     /// The folder's random identity.
     pub identity: u128,
-    /// The number of log files in use, not counting the preallocated files of the reserve.
+    /// The number of log files in use, not counting files that are only preallocated.
     pub segments: u64,
     /// The file and offset of an incomplete write, which will be discarded when the log is next
     /// opened.

@@ -4,7 +4,7 @@
 //! use raftcore::{ConfState, Config, Node};
 //!
 //! # let folder = std::env::temp_dir().join(format!("raftcore-log-doc-{}", std::process::id()));
-//! // A group of one that exists from the start. `folder` is created if it does not exist.
+//! // A single-member group that needs no bootstrap. `folder` is created if it does not exist.
 //! let storage = raftcore_log::open(&folder, ConfState::with_voters([1]))?;
 //! let mut node = Node::new(&Config::new(1, 42), storage)?;
 //! node.campaign()?;

@@ -92,8 +92,8 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
     Ok(shared)
 }
 
-/// Creates a new log in the data folder. The log exists only once its identity file is written,
-/// which is the last step. After a crash before that step, the next start creates the log again.
+/// Creates a new log in the data folder. The last step writes the identity file, which marks the
+/// folder as a log. After a crash before that step, the next start creates the log again.
 fn create(disk: &dyn Disk, names: &[String], options: &Options) -> Result<(), Error> {
     let is_ours =
         |name: &str| [NEW_SEGMENT, NEW_IDENTITY].contains(&name) || name == segment_name(1);
@@ -163,7 +163,7 @@ fn segment_number(name: &str) -> Option<u64> {
 pub(crate) struct Log {
     pub(crate) groups: Groups,
     pub(crate) segments: VecDeque<Segment>,
-    /// The unused files after the last batch.
+    /// The preallocated log files, still unused, that follow the last batch.
     reserve: VecDeque<Arc<dyn DiskFile>>,
     pub(crate) next_batch: u64,
     next_address: u64,
@@ -340,7 +340,7 @@ impl Log {
         Ok(())
     }
 
-    /// Checks that each snapshot file that a group refers to exists.
+    /// Checks that no group's snapshot file is missing.
     pub(crate) fn check_snapshots(&self, disk: &dyn Disk) -> Result<(), Error> {
         for (&id, group) in &self.groups {
             let Some(stored) = &group.snapshot else { continue };

@@ -31,7 +31,8 @@ const LOCK: &str = "lock";
 /// The file through which the tool `raftcore` finds a running host. It is not part of the log.
 pub const CONTROL_FILE: &str = "raftcore-control";
 
-/// The file in which a host records the commands that it replays. It is not part of the log.
+/// The file in which `raftcore-host` records which commands it is replaying after a crash. It is
+/// not part of the log.
 #[doc(hidden)]
 pub const REPLAY_FILE: &str = "raftcore-replay";
 
@@ -40,10 +41,10 @@ pub const REPLAY_FILE: &str = "raftcore-replay";
 const LOCK_ATTEMPTS: u32 = 500;
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
-/// A file's pages are dropped from the page cache once per this many bytes written. The log uses
-/// direct I/O, which is slower while any page of the file is cached. Pages get cached by reads, for
-/// example at startup or during a backup. Dropping them on every write would deny readers the
-/// benefit of the cache.
+/// The log drops a file from the page cache each time it has written this many bytes to it. The log
+/// uses direct I/O, which is slower while any page of the file is cached. Pages get cached by
+/// reads, for example at startup or during a backup. Dropping them on every write would deny
+/// readers the benefit of the cache.
 const DROP_CACHE_BYTES: u64 = 1 << 20;
 
 /// A data folder on the real file system, as opposed to a simulated one.

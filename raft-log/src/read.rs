@@ -27,9 +27,9 @@ impl Shared {
         Ok(found.into())
     }
 
-    /// Reads entries of `run` into `found`, from one log file. `range` holds the log addresses of
-    /// the entries' records. If `range` spans several log files, only the part in the first file is
-    /// read. Returns the address of the first record in the next file.
+    /// Reads entries of `run` into `found`, from one log file. `range` holds the addresses (byte
+    /// positions in the log) of the entries' records. If `range` spans several log files, only the
+    /// part in the first file is read. Returns the address of the first record in the next file.
     fn read_records(
         &self,
         id: u64,
@@ -109,7 +109,7 @@ impl Shared {
         Ok(())
     }
 
-    /// Serves the pending read requests of all nodes.
+    /// Reads from disk the entries and snapshots that the Raft nodes of all groups are waiting for.
     pub(crate) fn fetch(&self) -> Result<Vec<u64>, Error> {
         let waiting: Vec<u64> = lock(&self.state).requests.keys().copied().collect();
         for id in &waiting {
@@ -118,7 +118,7 @@ impl Shared {
         Ok(waiting)
     }
 
-    /// Serves the pending read request of one group.
+    /// Reads from disk the entries or snapshot that one group's Raft node is waiting for.
     pub(crate) fn fetch_group(&self, id: u64) -> Result<(), Error> {
         let request = lock(&self.state).requests.remove(&id).unwrap_or_default();
         if let Some(wanted) = request.entries {

@@ -49,10 +49,9 @@ impl Reclaim {
     pub(crate) fn on_dropped(&mut self, run: &Run) {
         let bytes = u64::from(run.bytes);
         self.credit += bytes;
-        // Estimate the freed bytes. `run.len` includes the gaps between the records. A gap holds
-        // either padding, which is freed with the records, or other groups' data, which is not. To
-        // avoid counting much data of other groups, cap the estimate at eight times the records'
-        // own size.
+        // Estimate the freed bytes. `run.len` spans the obsolete records and the gaps between them.
+        // A gap may be padding, which is freed too, or other groups' data, which is not. To limit
+        // the error, cap the estimate at eight times the records' own size.
         self.freed += u64::from(run.len).min(8 * bytes);
     }
 
@@ -78,8 +77,9 @@ fn work(run: &Run) -> u64 {
 }
 
 impl State {
-    /// Returns the size for a log file. Each file starts with a summary of all groups. The size is
-    /// raised above `segment_bytes` if that summary would take more than a quarter of the file.
+    /// Returns the size for a log file. Each file starts with a summary of all groups' metadata.
+    /// The size is raised above `segment_bytes` if that summary would take more than a quarter of
+    /// the file.
     pub(crate) fn file_bytes(&self, segment_bytes: u64) -> u64 {
         segment_bytes.max(4 * self.summary_bytes)
     }
@@ -96,10 +96,9 @@ impl State {
             let after = self.segments.partition_point(|segment| segment.address <= run.address);
             work_in[after.saturating_sub(1)] += work(run);
         }
-        // The log may grow to twice its live data plus two files before entries are copied. Its
-        // size is measured in log addresses, which do not count the unused end of each file. That
-        // is deliberate: copying would not reclaim such space, because the new files would have
-        // unused ends too.
+        // The log may grow to twice its live data plus two files before entries are copied out of
+        // old files. Its size deliberately excludes the unused end of each file: copying would not
+        // reclaim such space, because the new files would have unused ends too.
         let allowed = 2 * needed + 2 * self.file_bytes(segment_bytes);
         let keep_from = self.synced_address.saturating_sub(allowed);
         if keep_from <= self.segments[0].address {
@@ -149,10 +148,10 @@ impl Shared {
         }
     }
 
-    /// Removes the log files that end before the log address `oldest_needed`, or recycles them as
-    /// preallocated files. A recycled file still contains old batches. They cannot be mistaken for
-    /// new ones, because every later batch has a higher batch number. Files are handled one at a
-    /// time, so that a crash leaves no gap in the file numbers.
+    /// Removes the log files that end before `oldest_needed`, a byte position in the log, or
+    /// recycles them as preallocated files. A recycled file still contains old batches. They cannot
+    /// be mistaken for new ones, because every later batch has a higher batch number. Files are
+    /// handled one at a time, so that a crash leaves no gap in the file numbers.
     fn remove_segments(&self, writer: &mut Writer, oldest_needed: u64) -> Result<(), Error> {
         let segment_bytes = self.options.segment_bytes;
         loop {

@@ -29,7 +29,8 @@ const ENTRY_HEADER: usize = 1 + 4;
 /// whole record, so records must stay small.
 const RUN_BYTES: usize = 64 * 1024;
 
-/// The highest index that the decoder accepts. Like the core's limit, it prevents overflow.
+/// The highest index that the decoder accepts. Like the limit in the `raftcore` crate, it prevents
+/// overflow.
 pub(crate) const MAX_INDEX: u64 = u64::MAX >> 1;
 /// The encoded length of a `Record::HardState` or a `Record::Extent`, in bytes.
 pub(crate) const FIXED_BYTES: u64 = HEADER as u64 + 3 * 8;

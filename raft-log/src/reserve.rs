@@ -136,7 +136,7 @@ impl Folder {
     /// Lets the log keep up to `count` old files for reuse, in addition to its configured reserve.
     /// Without reuse, the log must delete each old file and zero-fill a new one, which delays
     /// writes when the log is busy. Returns whether any files were removed to meet the new limit.
-    /// Intended for the host, which knows whether the disk has room.
+    /// Intended for the `raftcore-host` crate, which knows whether the disk has room.
     #[doc(hidden)]
     pub fn set_max_spare_files(&self, count: usize) -> bool {
         let (shared, mut writer) = (&self.shared, lock(&self.shared.writer));
@@ -155,8 +155,8 @@ impl Shared {
         self.options.reserve_files().saturating_add(writer.max_spare_files)
     }
 
-    /// Removes reserve files until at most `max_reserve_files` remain. They are removed one at a
-    /// time, highest number first, so that a crash leaves no gap in the file numbers.
+    /// Removes preallocated log files until at most `max_reserve_files` remain. They are removed
+    /// one at a time, highest number first, so that a crash leaves no gap in the file numbers.
     fn shorten_reserve(&self, writer: &mut Writer) -> Result<(), Error> {
         while writer.reserve.files.len() > self.max_reserve_files(writer) {
             lock(&self.state).check_open()?;
@@ -168,17 +168,16 @@ impl Shared {
         Ok(())
     }
 
-    /// Ensures that the first reserve file can hold a batch of `sectors` sectors. Returns the file
-    /// and its length in sectors. That length is durable.
+    /// Ensures that the next preallocated log file can hold a batch of `sectors` sectors. Returns
+    /// the file and its length in sectors. That length is durable.
     pub(crate) fn prepare_next_file(
         &self,
         writer: &mut Writer,
         sectors: u64,
     ) -> Result<(Arc<dyn DiskFile>, u64), Error> {
         if writer.reserve.creation.is_some() {
-            // The reserve holds preallocated log files, so that writing can continue on a full
-            // disk. A new file for it is still being created, so finish that one first. If the disk
-            // is full, we then find out before we take the next file.
+            // A new log file is still being preallocated in the background. Wait for it, so that a
+            // full disk is detected before the log uses up another preallocated file.
             self.fill_reserve(writer, true);
         }
         let file = loop {
@@ -192,9 +191,9 @@ impl Shared {
         let needed = sectors.next_multiple_of(BLOCK_SECTORS) * SECTOR as u64;
         let usual = lock(&self.state).file_bytes(self.options.segment_bytes);
         if usual > self.options.segment_bytes && reserve.failure.is_none() {
-            // Each log file starts with a summary of all groups. A long summary could fill the
-            // file, so that every batch would start a new file and repeat the summary. Extend the
-            // file to leave room for batches after the summary.
+            // Each log file starts with a summary of all groups' metadata. A long summary could
+            // fill the file, so that every batch would start a new file and repeat the summary.
+            // Extend the file to leave room for batches after the summary.
             let wanted = (needed + usual / 4 * 3).next_multiple_of(BLOCK as u64);
             reserve.is_length_unsure |= file.allocate(wanted).is_err();
         }
@@ -236,7 +235,7 @@ impl Shared {
         Ok(true)
     }
 
-    /// Refills the reserve, and records the error if that fails.
+    /// Refills the reserve of preallocated log files, and records the error if that fails.
     pub(crate) fn fill_reserve(&self, writer: &mut Writer, waits: bool) {
         let mut result = Ok(true);
         while writer.reserve.files.len() < self.options.reserve_files() && result.is_ok() {

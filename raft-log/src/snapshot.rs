@@ -2,7 +2,7 @@
 //!
 //! A new snapshot file is first *staged*: it exists, but no log record refers to it. The file is
 //! *adopted* when a log record that refers to it is written. Adoption is atomic with the other
-//! records in the same batch. The `data` field of the core's [`Snapshot`] can hold a reference to
+//! records in the same batch. The `data` field of a [`Snapshot`] can hold a reference to
 //! the file instead of the file's contents. The transport then streams the file.
 
 use std::collections::BTreeMap;
@@ -140,8 +140,8 @@ impl Shared {
         out.into()
     }
 
-    /// `data` may be a reference to a snapshot file in this data folder. If so, returns the file's
-    /// number and length. Returns `None` if `data` is not a reference.
+    /// Decodes a snapshot's `data` as a reference to a file in this data folder, and returns the
+    /// file's number and length. Returns `None` if `data` holds the snapshot's contents instead.
     pub(crate) fn resolve(&self, data: &[u8]) -> Result<Option<(u64, u64)>, Error> {
         let Some(rest) = data.strip_prefix(REFERENCE) else { return Ok(None) };
         let (identity, rest) = rest.split_at_checked(16).unwrap_or_default();

@@ -217,9 +217,9 @@ impl GroupStorage {
         let (entries, entry_bytes) = self.new_entries(work.entries, base, last)?;
         size.once += entry_bytes;
         for (_, value) in work.program {
-            // Stored keys count as `lasting` bytes, and their total is limited. An empty value
-            // removes a key, so count it as `once`, which is outside that limit. Keys can then
-            // still be removed when the limit is reached.
+            // `size.lasting` counts towards the limit on stored key-value data, and `size.once`
+            // does not. An empty value removes a key, which must work even when that limit is
+            // reached.
             let total = if value.is_empty() { &mut size.once } else { &mut size.lasting };
             *total += record::program_bytes(value);
         }
@@ -388,11 +388,11 @@ impl GroupStorage {
         self.conf_state_from(&stored, self.membership_index()?, index)
     }
 
-    /// Derives the membership for a snapshot at `index`. The argument `known` is the membership as
-    /// of log index `counted`. This method applies the log's later membership changes to it, up to
-    /// `index`. It also returns a warning if the result may be wrong. For example, `known` may
-    /// already include a change after `index`. Intended for the language bindings, which may know a
-    /// membership that is not in the storage.
+    /// Derives the membership for a snapshot at `index`. Starts from `known`, the membership as of
+    /// log index `counted`, and applies the later membership changes up to `index`. Also returns a
+    /// warning if the result may be wrong, for example because `known` already includes a change
+    /// after `index`. Intended for the language bindings, which may know a membership that is not
+    /// in the storage.
     #[doc(hidden)]
     pub fn snapshot_members(
         &self,
@@ -488,7 +488,8 @@ impl GroupStorage {
     }
 
     /// Like [`store_snapshot`](Self::store_snapshot), but also accepts a snapshot with the same
-    /// index as the stored one. The host uses this to replace a damaged snapshot file.
+    /// index as the stored one. The `raftcore-host` crate uses this to replace a damaged snapshot
+    /// file.
     #[doc(hidden)]
     pub fn replace_snapshot(&self, snapshot: &Snapshot) -> Result<(), Error> {
         self.store_own_snapshot(snapshot, true)

@@ -1,8 +1,8 @@
 //! Disk usage, and how much space must stay free.
 //!
 //! An application can compact the log only after taking a snapshot. If the log used up the space
-//! needed for that snapshot, the disk would stay full forever. So the host configures the log to
-//! leave that space free. The public items of this module are intended for the host.
+//! needed for that snapshot, the disk would stay full forever. So `raftcore-host` configures the
+//! log to leave that space free. The public items of this module are intended for that crate.
 
 use std::ops::Range;
 
@@ -19,8 +19,8 @@ use crate::writer::Writer;
 /// The disk usage at one moment.
 #[derive(Debug, Default)]
 pub struct Usage {
-    /// The free disk space in bytes, if known. A new snapshot file deliberately counts as free
-    /// space at first. It reduces this value only once a log record refers to it.
+    /// The free disk space in bytes, if known. It deliberately includes the space taken by new
+    /// snapshot files that no log record refers to yet.
     pub free_bytes: Option<u64>,
     /// The bytes written to the existing log files, plus the size of the spare files (old log files
     /// kept for reuse).
@@ -36,7 +36,8 @@ pub struct GroupUsage {
     pub id: u64,
     /// The size of the stored snapshot.
     pub snapshot: u64,
-    /// The size of the log entries up to the snapshot's index that are still stored, in bytes.
+    /// The size of the log entries that the snapshot covers but that are not compacted yet, in
+    /// bytes.
     pub covered: u64,
     /// The size of the log entries that the snapshot does not cover, in bytes.
     pub uncovered: u64,
@@ -105,7 +106,8 @@ impl Shared {
         Err(Error::new(ErrorKind::Full).because(reason))
     }
 
-    /// Updates the counts of preallocated and spare bytes.
+    /// Records how much disk space is preallocated for the next batch, and how much is taken by old
+    /// log files kept for reuse.
     pub(crate) fn note_allocated(&self, writer: &Writer) {
         let spare_files = writer.reserve.files.len().saturating_sub(self.options.reserve_files());
         let mut state = lock(&self.state);

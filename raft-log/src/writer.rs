@@ -111,8 +111,9 @@ impl Shared {
         lock(&self.state).check_open()
     }
 
-    /// Writes batches until everything before the log address `end` is durable. Returns the number
-    /// of bytes written, and whether live entries should now be copied out of old log files.
+    /// Writes batches until everything before `end`, a byte position in the log, is durable.
+    /// Returns the number of bytes written, and whether live entries should now be copied out of
+    /// old log files.
     pub(crate) fn write_up_to(&self, writer: &mut Writer, end: u64) -> Result<(u64, bool), Error> {
         let mut written = 0;
         loop {

@@ -96,7 +96,7 @@ fn truncation_error_names_the_file_and_a_working_remedy() {
     assert!(error.to_string().ends_with(CURE), "{error}");
 }
 
-/// The number of the last log file, according to the identity file.
+/// The number of the last log file, as recorded in the data folder's file `raftcore-log`.
 fn noted_number(disk: &SimDisk) -> u64 {
     let bytes = disk.open("raftcore-log").unwrap().bytes().unwrap();
     let note = String::from_utf8(contents(disk, "raftcore-log", bytes)).unwrap();
@@ -139,7 +139,7 @@ fn opening_a_copy_fails_if_its_last_log_file_is_missing_or_outdated() {
 /// for a long batch. After the restart, the power fails during the write of that batch, and the
 /// file reverts to its old length.
 #[test]
-fn losing_the_extension_of_a_log_file_counts_as_an_incomplete_write() {
+fn a_log_file_that_reverts_to_its_old_length_counts_as_an_incomplete_write() {
     let (disk, names) = written(1);
     let bytes = disk.open("raftcore-log").unwrap().bytes().unwrap();
     let note = contents(&disk, "raftcore-log", bytes);
@@ -180,7 +180,7 @@ fn the_log_opens_when_the_identity_file_is_out_of_date() {
 }
 
 #[test]
-fn opening_a_0_1_1_folder_records_its_last_log_file_in_the_identity_file() {
+fn opening_a_folder_from_release_0_1_1_records_which_log_file_is_the_last() {
     let folder = Temporary::with_fixture("note", "format-1");
     let last = folder.0.join("0000000002.log");
     let whole = fs::read(&last).unwrap();
@@ -207,10 +207,9 @@ fn a_failed_sync_then_a_restart_then_a_power_loss_loses_no_confirmed_entry() {
         let storage = open(&disk).unwrap().create_group(1, ConfState::default()).unwrap();
         write_entries(&storage, 1, 100);
         storage.folder().sync().unwrap();
-        // Make the next sync both extend a file and create one, so that either step can fail. This
-        // write is too large for the preallocated next file, so the log must extend that file. The
-        // log then needs a new preallocated file. It cannot recycle the first file, which is still
-        // in use.
+        // Make the next sync both enlarge a file and create one, so that either step can fail. It
+        // enlarges the preallocated next file, which is too small for this write. It then creates a
+        // new preallocated file, because the first file is still in use and cannot be recycled.
         write_entries(&storage, 1, 30_000);
         disk.fail_sync_at(disk.operations() + 1 + seed % 10, io::ErrorKind::Other);
         let _ = storage.folder().sync();

@@ -29,8 +29,8 @@ fn group(disk: &SimDisk) -> GroupStorage {
     open(disk).unwrap().create_group(1, ConfState::with_voters([1])).unwrap()
 }
 
-/// Compacts the log up to `index` without a snapshot, as an application does that stores its own
-/// state durably.
+/// Compacts the log up to `index` without a snapshot, like an application with a durable state
+/// machine.
 fn compact(storage: &GroupStorage, index: u64) {
     storage.set_conf_state(Index(index), ConfState::with_voters([1])).unwrap();
     storage.compact(Index(index)).unwrap();

@@ -93,7 +93,7 @@ fn a_snapshot_reference_with_the_wrong_group_or_file_length_is_refused() {
     one.store_snapshot(&Snapshot { position: at(6), ..snapshot }).unwrap();
 }
 
-/// An earlier release could give one snapshot file to two groups, as it did in this fixture.
+/// In the fixture folder, which an earlier release wrote, two groups share one snapshot file.
 #[test]
 fn snapshot_file_shared_by_two_groups_stays_until_neither_needs_it() {
     let path = Temporary::with_fixture("shared", "shared-snapshot");

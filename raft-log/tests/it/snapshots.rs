@@ -93,7 +93,7 @@ fn snapshot_that_was_written_but_not_stored_is_removed_by_a_restart() {
 }
 
 #[test]
-fn storing_a_snapshot_removes_older_staged_ones_and_keeps_newer_ones() {
+fn storing_a_snapshot_removes_older_unused_snapshot_files_and_keeps_newer_ones() {
     let disk = SimDisk::new(1);
     let storage = group(&disk, 1);
     let [received, _older, own] = [20, 4, 5].map(|index| write(&storage, index));

@@ -28,7 +28,7 @@ fn options(seed: u64) -> Options {
 
 /// Reports only the first group that differs, because printing all groups would be too long.
 fn check(found: &Groups, expected: &Groups, context: &str) {
-    assert!(found.keys().eq(expected.keys()), "{context}: other groups");
+    assert!(found.keys().eq(expected.keys()), "{context}: the group ids differ");
     for (id, group) in found {
         assert_eq!(group, &expected[id], "{context}, group {id}");
     }

@@ -1,5 +1,5 @@
-//! Records the log's system calls on the real disk with strace. Then checks the data folder in the
-//! states that a power loss after each call could leave. Killing the process would not test this,
+//! Records the log's system calls on the real disk with strace. Then simulates a power loss after
+//! each call, and checks the resulting data folder. Killing the process would not test this,
 //! because the page cache survives a kill.
 
 use std::collections::HashMap;
