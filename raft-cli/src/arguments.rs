@@ -123,7 +123,7 @@ fn maintenance() -> [Command; 3] {
 fn backup() -> Command {
     on_groups("backup", "Write a backup of one group or of all groups", "10")
         .arg(path("to", "FILE", "The file for one group; - is standard output"))
-        .arg(path("to-folder", "NEW", "A new folder for one file group-ID.backup per group"))
+        .arg(path("to-folder", "NEW", "A new folder; each group is saved as group-ID.backup"))
         .group(ArgGroup::new("target").args(["to", "to-folder"]).required(true))
         .arg(flag("local", "Back up this member's applied state, without a quorum"))
         .arg(
@@ -237,9 +237,8 @@ fn path(name: &'static str, value: &'static str, help: &'static str) -> Arg {
     option(name, value, help).value_parser(place(paths::other))
 }
 
-/// Returns a parser for a path argument. `meaning` is the function that resolves the path. Hosts
-/// resolve their paths in the same way, so a path refers to the same location for the CLI and for a
-/// host.
+/// Returns a parser for a path argument. The parser resolves the path with the function `meaning`.
+/// Hosts resolve paths in the same way, so the CLI and a host agree on the location.
 fn place(meaning: fn(&Path) -> Result<PathBuf, Error>) -> ValueParser {
     PathBufValueParser::new().try_map(move |path| meaning(&path).map_err(|it| it.reason)).into()
 }

@@ -1,4 +1,4 @@
-//! The tool's connection to the control socket of a running host.
+//! The CLI's connection to the control socket of a running host.
 //!
 //! After a host dies, any process can listen on the name of its control socket. So every wait in
 //! this module has a deadline, in case the peer never accepts, never responds, sends slowly or

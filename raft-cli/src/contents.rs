@@ -93,8 +93,8 @@ impl Contents {
 /// Returns the error for a backup folder whose files do not match its `contents.txt`.
 pub(crate) fn refusal(path: &Path, cause: &str) -> Failure {
     let cure = format!(
-        "copy the backups again, or use another set. To use the files without this check, remove \
-         {FILE}"
+        "copy the backups again, or use another backup folder. To use the files \
+         without this check, remove {FILE}"
     );
     Failure::at(path, format!("{cause}: {cure}"))
 }

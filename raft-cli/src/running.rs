@@ -94,8 +94,8 @@ impl Running {
             .next(&mut io::sink())
     }
 
-    /// Streams a backup to `out`, and returns the backup's index. There is no timeout on the wait
-    /// for the state machine's `save`.
+    /// Streams a backup to `out`, and returns the index of the backup's last command. Waits without
+    /// a timeout for the state machine to save its state.
     pub(crate) fn backup(&self, group: u64, is_local: bool, out: &mut dyn Write) -> Result<u64> {
         let index = self.begin(&Call::Backup { is_local }, &[group], None)?.next(out)?;
         Ok(parse(&index)?.as_u64().unwrap_or(0))

@@ -50,7 +50,8 @@ impl Stopped {
         Ok(folder)
     }
 
-    /// Like [`read`](Self::read), but tolerates lost snapshot files, as a recovery does.
+    /// Like [`read`](Self::read), but tolerates lost snapshot files, as recovery from a lost quorum
+    /// does.
     pub(crate) fn read_survivor(&self) -> Result<Folder> {
         let _progress = Progress::start("reading the log", 0);
         let mut options = Options::default();
@@ -81,8 +82,8 @@ impl Stopped {
         Ok(crashes)
     }
 
-    /// Returns the failing command of each selected group that has one. A command fails by crashing
-    /// the host or by returning an error.
+    /// For each selected group, returns the command that the state machine failed to apply, if any.
+    /// Applying that command either crashed the host or returned an error.
     pub(crate) fn failed_commands(&self, folder: &Folder) -> Result<BTreeMap<u64, FailedCommand>> {
         let mut all = BTreeMap::new();
         for group in self.groups(folder) {

@@ -12,8 +12,8 @@ use crate::stopped::Stopped;
 
 /// The file whose presence identifies a folder as a raftcore log.
 pub(crate) const IDENTITY_FILE: &str = "raftcore-log";
-/// If the data folder is locked but its host cannot be reached, how long to wait for the host to
-/// open its control socket or release the lock.
+/// How long to keep retrying when the data folder is locked but its host is unreachable. The host
+/// may be about to open its control socket, or to release the lock.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// The maximum wait for a status, which a healthy host returns immediately.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(60);

@@ -86,7 +86,7 @@ impl<'a> Address<'a> {
     }
 }
 
-/// An IPv6 address may name its interface: `fe80::1%eth0`.
+/// Strips the interface name from an IPv6 address such as `fe80::1%eth0`.
 fn without_zone(host: &str) -> &str {
     host.split_once('%').map_or(host, |(ip, _)| ip)
 }

@@ -15,7 +15,7 @@ use crate::group::Group;
 use crate::pending::Pending;
 use crate::runtime::Link;
 
-/// No timeout: `save` may take arbitrarily long for a large state.
+/// No timeout: saving a snapshot of a large state machine may take arbitrarily long.
 const SAVE_TIMEOUT: Duration = Duration::MAX;
 
 impl Group {

@@ -14,8 +14,9 @@ pub fn report_failed_task(group: &Group, term: u64) {
     drop(Pending::of(|callback| group.start(resign, callback)));
 }
 
-/// Cancels the call with this [number](number_of). A cancelled read or wait stops counting as a
-/// pending call, and its callback soon gets an error. Other kinds of call are not affected.
+/// Cancels the call with this [number](number_of), if it is a read or only waits for a condition.
+/// The call then stops counting as pending, and its callback soon gets an error. Other kinds of
+/// call are not affected.
 pub fn cancel(group: &Group, call: u64) {
     group.link.cancel(call);
 }

@@ -1,6 +1,6 @@
-//! The table of pending calls. Application threads add calls, and the engine completes them. If the
-//! engine hangs, the watchdog thread completes the calls that have timed out and the calls that
-//! wait for a leadership change.
+//! The table of pending calls, such as proposals and reads. Application threads add calls, and the
+//! engine (the host's event loop) completes them. If the engine hangs, the watchdog thread
+//! completes the calls that have timed out and the calls that wait for a leadership change.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -82,8 +82,8 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A call that waits for the engine. A `Request` holds the calls that `Ask` can express, and an
-/// `Operation` holds all others.
+/// An application call that is queued for the engine. A `Request` holds one of the basic calls in
+/// the enum `Ask`, such as a proposal. An `Operation` holds any other call.
 pub(crate) enum Call {
     Request(Request),
     Operation(Operation),
@@ -218,9 +218,10 @@ impl Inner {
             new_places.push(kept);
             stays
         });
-        // Each operation counts the requests that were queued before it, to preserve the order of
-        // calls. Removing requests makes these counts wrong, so correct them below. Leave the first
-        // `due` operations alone: their counts refer to requests that the engine has already taken.
+        // Each `Operation` stores how many `Request`s were queued before it, to preserve the order
+        // of calls. Removing requests makes these counts wrong, so correct them below. Leave the
+        // first `due` operations alone: their counts refer to requests that the engine has already
+        // taken.
         let due = self.due_operations.min(self.operations.len());
         let is_late = |it: &mut Operation| {
             it.requests_before = new_places.get(it.requests_before).copied().unwrap_or(kept);
@@ -246,7 +247,8 @@ impl Inner {
 }
 
 impl Calls {
-    /// Adds a call. `request` gets the call's number. Returns whether to wake the engine's thread.
+    /// Queues the call that the closure `request` builds from a new call number. Returns whether to
+    /// wake the engine's thread.
     #[inline(always)]
     pub(crate) fn start(
         &self,
@@ -363,9 +365,10 @@ impl Calls {
         let mut inner = lock(&self.inner);
         let late = inner.find(|slot| slot.deadline < before);
         let fail = |(call, kind)| {
-            // The application's leader-only task uses a watch to learn when it must stop.
-            // `OutcomeUnknown` would stop the task, but a mere timeout must not do that. So a watch
-            // fails with `NotAccepted`. Only `end_terms` stops the task when the engine stalls.
+            // The application's leader-only task watches for leadership changes to learn when it
+            // must stop. `OutcomeUnknown` would stop the task, but a mere timeout must not do that.
+            // So a watch fails with `NotAccepted`. If the engine stalls, `end_terms` stops the
+            // task.
             let is_watch = matches!(kind, Kind::LeadershipWatch(_));
             let kind = if is_watch { ErrorKind::NotAccepted } else { ErrorKind::OutcomeUnknown };
             Some(Reply(inner.take(call)?, Err(Error::new(kind, reason))))

@@ -208,7 +208,8 @@ pub(crate) fn converting<T: 'static>(
     Box::new(move |answer| callback(answer.map(convert)))
 }
 
-/// Decodes the result of an internal command: a member number, a session id or an index.
+/// Decodes the result of one of the host's own commands: a member's Raft node id, a session id or
+/// an index.
 pub(crate) fn number(answer: Vec<u8>) -> u64 {
     answer.try_into().map_or(0, u64::from_le_bytes)
 }

@@ -29,8 +29,8 @@ impl Host {
     /// Returns [`ErrorKind::CannotContinue`](crate::ErrorKind::CannotContinue) if the data folder
     /// cannot be used or the address is in use, and [`ErrorKind::Misuse`](crate::ErrorKind::Misuse)
     /// if the options are invalid. Some mistakes in addresses and certificates do not always
-    /// prevent a host from working. These are errors for a new folder, but only warnings for a
-    /// folder that a host has used before.
+    /// prevent a host from working. Such a mistake is an error on the first start with this data
+    /// folder, and only a warning on later starts.
     pub fn open(path: impl AsRef<Path>, options: &Options) -> Result<Self, Error> {
         let mut log = options.log.clone();
         (log.blocking_reads, log.keeps_snapshot_room) = (true, true);

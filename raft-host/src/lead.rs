@@ -67,8 +67,8 @@ impl Group {
     ///
     /// `lead` blocks until the group is closed or has stopped on this host, and returns the reason.
     ///
-    /// A partitioned leader notices late that it was replaced, so the leader tasks of two members
-    /// may briefly overlap. Pass the term to other systems as a fencing token, and let them reject
+    /// A partitioned leader notices late that it was replaced, so `task` may briefly run on two
+    /// members at once. Pass the term to other systems as a fencing token, and let them reject
     /// lower terms.
     pub fn lead(&self, mut task: impl FnMut(&Leadership) + Send) -> Error {
         loop {
@@ -146,7 +146,7 @@ impl Group {
         first(self.end_of_leadership(term), work).await
     }
 
-    /// Runs or polls the leader-only task for one term, and reports a panic to the host.
+    /// Calls `task`, the application's leader-only work for `term`. Reports any panic to the host.
     fn catch_failure<T>(&self, term: u64, task: impl FnOnce() -> T) -> thread::Result<T> {
         catch_unwind(AssertUnwindSafe(task)).inspect_err(|_| report_failed_task(self, term))
     }

@@ -71,8 +71,8 @@
 //!   machines and callbacks instead of the thread pool;
 //! * `raftcore-watch` is the watchdog. It moves the engine to another thread when a state machine
 //!   or callback is slow. If the engine hangs on the disk, the watchdog fails calls that time out,
-//!   ends leader tasks, and reports the host as not ready. A hung host sends no heartbeats, so
-//!   another member takes over leadership;
+//!   ends the tasks started by [`Group::lead`], and reports the host as not ready. A hung host
+//!   sends no heartbeats, so another member takes over leadership;
 //! * `raftcore-files` reads old entries, and reads and writes the chunks of snapshot transfers;
 //! * `raftcore-events` calls [`Options::on_event`];
 //! * `raftcore-control` sleeps until the `raftcore` command-line tool connects, unless

@@ -58,7 +58,7 @@ impl Group {
 
     /// Returns the bytes of the failed command that has stopped this member. The command's index is
     /// [`Status::failed_command`](crate::Status::failed_command). The bytes are empty if the
-    /// failure was in `on_deadline`.
+    /// failure was in the state machine's timer callback, `on_deadline`.
     ///
     /// # Errors
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if no failed command has

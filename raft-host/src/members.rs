@@ -154,8 +154,8 @@ impl Group {
     /// # Errors
     /// Fails with the same errors as [`propose`](Self::propose). The call is also rejected if
     /// `host` is not a member, or if a majority of the remaining voters would not be live. If the
-    /// member is ready (see `is_ready` in its status), a majority of the remaining voters must also
-    /// be ready.
+    /// member to remove is ready (see `is_ready` in its status), a majority of the remaining voters
+    /// must also be ready.
     pub fn remove_member(&self, host: u64) -> Result<(), Error> {
         check_may_wait()?;
         self.remove_member_async(host).wait()

@@ -7,13 +7,14 @@ use crate::status::{MemberStatus, Status};
 
 const SECONDS_PER_DAY: f64 = 86_400.0;
 
-/// The counters of a host since it was opened, and the status of its groups, at most one tick old.
+/// A host's counters, which start when it is opened, and the status of its groups. The values are
+/// at most one tick old.
 #[derive(Clone, PartialEq, Debug, Default)]
 #[non_exhaustive]
 pub struct Metrics {
     /// The status of each group, sorted by group id.
     pub groups: Vec<Status>,
-    /// The metrics of the log.
+    /// The metrics of the on-disk log, which all groups share.
     pub log: raftcore_log::Metrics,
     /// Whether only the log's emergency reserve of disk space is left, so that writes are refused.
     pub is_space_short: bool,
@@ -27,8 +28,8 @@ pub struct Metrics {
     pub rejected: u64,
     /// Other hosts that are connected.
     pub connections: u64,
-    /// The time from proposing each batch of this host's commands until the batch is committed and
-    /// applied on this host.
+    /// For each batch of commands proposed on this host: how long it took until the batch was
+    /// committed and applied here.
     pub commit_times: Histogram,
     /// For each sync of the log: how long the write and the sync took.
     pub sync_times: Histogram,
@@ -37,8 +38,8 @@ pub struct Metrics {
     /// Days until the certificate in use or an intermediate certificate expires; negative
     /// afterwards. `None` without TLS.
     pub certificate_days: Option<f64>,
-    /// Days until the earliest expiry of a certificate in the authority file; negative afterwards.
-    /// `None` without TLS.
+    /// Days until the earliest expiry of a certificate in the certificate authority (CA) file;
+    /// negative afterwards. `None` without TLS.
     pub authority_days: Option<f64>,
 }
 

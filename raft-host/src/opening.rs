@@ -24,7 +24,8 @@ pub struct NewGroup {
 }
 
 impl NewGroup {
-    /// A group whose initial members are [`Options::members`](crate::Options::members).
+    /// Describes a group to open. Its initial members are
+    /// [`Options::members`](crate::Options::members).
     #[must_use]
     pub fn new(id: u64, machine: Box<dyn StateMachine>) -> Self {
         Self { id, machine, members: None }
@@ -182,7 +183,8 @@ fn check_ids(ids: &mut [u64]) -> Result<(), Error> {
     twice.map_or(Ok(()), |pair| Err(Error::misuse(format!("group {} is given twice", pair[0]))))
 }
 
-/// Starts a call for each item. `done` gets all results, in the order of the items.
+/// Starts an asynchronous operation for each item. When all have finished, `done` gets their
+/// results, in the order of the items.
 fn start_all<I, T: Send + 'static>(
     items: Vec<I>,
     start: impl Fn(I, Callback<T>),

@@ -52,10 +52,10 @@ impl Group {
     /// The leader term is the current term if this member leads and has caught up, and zero
     /// otherwise. Terms only increase, so a term can serve as a fencing token.
     ///
-    /// The returned value drops to zero at once if a leader task fails or the disk stalls. Raft's
-    /// own term is unaffected, and the member may not have stepped down yet. The member then either
-    /// hands over leadership or starts a new term. For example, if the value drops from 5 to zero,
-    /// it never becomes 5 again.
+    /// The returned value drops to zero at once if the task passed to [`lead`](Self::lead) fails or
+    /// the disk stalls. Raft's own term is unaffected, and the member may not have stepped down
+    /// yet. The member then either hands over leadership or starts a new term. For example, if the
+    /// value drops from 5 to zero, it never becomes 5 again.
     ///
     /// # Errors
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the timeout expires.
@@ -104,8 +104,9 @@ impl Group {
     /// already up to date, it is verified, and rewritten if it is corrupt.
     ///
     /// # Errors
-    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when `save` or the disk fails;
-    /// [`ErrorKind::OutcomeUnknown`](crate::ErrorKind::OutcomeUnknown) at the timeout.
+    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when the state machine's `save`
+    /// method or the disk fails; [`ErrorKind::OutcomeUnknown`](crate::ErrorKind::OutcomeUnknown) at
+    /// the timeout.
     pub fn snapshot(&self) -> Result<u64, Error> {
         check_may_wait()?;
         self.snapshot_async().wait()

@@ -57,10 +57,10 @@ pub struct Options {
     pub timeout: Duration,
     /// The minimum time without a leader before an election begins. Default 1 s.
     pub election_timeout: Duration,
-    /// How much the log may grow before the host makes snapshots. A group's log counts only as far
-    /// as it exceeds the size of that group's last snapshot. The host adds up these amounts for all
-    /// its groups. When the sum reaches this limit, the groups with the largest amounts make
-    /// snapshots. The host lowers the limit if the disk has little room. Default 64 MiB.
+    /// How much the log may grow before the host makes snapshots. For each group, the host counts
+    /// the bytes by which the log is larger than the last snapshot. When the total for all groups
+    /// reaches this limit, the groups that contribute most make snapshots. The host lowers the
+    /// limit if the disk has little room. Default 64 MiB.
     pub snapshot_bytes: u64,
     /// A snapshot is made after this many entries, even if `snapshot_bytes` is not reached. Default
     /// 1,000,000.
@@ -77,8 +77,9 @@ pub struct Options {
     /// Application data that every member sees in this member's status, such as its HTTP address.
     /// At most 1,024 bytes. Default none.
     pub metadata: Vec<u8>,
-    /// The maximum time between a command and the next `persist` of a durable state machine.
-    /// Default `None`: it persists only before a snapshot, and when it is closed.
+    /// For a state machine that stores its own state on disk: the maximum time from applying a
+    /// command to the next `persist` call. Default `None`: the state machine persists only before a
+    /// snapshot, and when it is closed.
     pub persist_interval: Option<Duration>,
     /// How long a group remembers the request id of a command that was proposed on this host. The
     /// time is measured by the group's clock ([`At::time`](crate::At::time)). Default 10 minutes.
@@ -99,9 +100,9 @@ pub struct Options {
     pub control: bool,
     /// Whether a single thread runs all state machines, their read functions and destructors, and
     /// the result callbacks, for the lifetime of the host. A slow state machine then delays all
-    /// groups, but not heartbeats or elections. Events and [frozen copies](crate::Frozen) keep
-    /// their own threads. Default off: a thread pool runs them, and different groups run
-    /// concurrently.
+    /// groups, but not heartbeats or elections. Other threads still deliver events, and write
+    /// snapshots from [copies of the state](crate::Frozen). Default off: the host uses a thread
+    /// pool, and different groups run concurrently.
     pub single_thread: bool,
     /// The options of the on-disk log. The host always turns `blocking_reads` on. If the logging
     /// callback `log.log` is `None`, the log's diagnostic messages go to `on_event` as warnings.

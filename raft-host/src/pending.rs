@@ -20,7 +20,8 @@ pub struct Pending<T = Vec<u8>> {
     cancel_guard: CancelGuard,
 }
 
-/// Cancels a pending call when dropped. Holds the link to the call's host, and the call's id.
+/// Cancels a pending call when dropped. Holds the handle (`Link`) for reaching the host, and the
+/// call's id.
 struct CancelGuard(AssertUnwindSafe<Option<(Arc<Link>, u64)>>);
 
 impl CancelGuard {
@@ -89,8 +90,8 @@ impl<T: Send + 'static> Pending<T> {
         pending
     }
 
-    /// As [`of`](Self::of), for one call that only reads or waits. Dropping the returned future
-    /// cancels the call.
+    /// Like [`Self::of`], but dropping the returned future cancels the call. `start` must start a
+    /// single call that changes nothing, such as a read.
     pub(crate) fn cancellable(link: &Arc<Link>, start: impl FnOnce(Callback<T>)) -> Self {
         let (mut pending, callback) = Self::new();
         let call = number_of(|| for_pending(|| start(callback)));

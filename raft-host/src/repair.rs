@@ -23,8 +23,8 @@ pub fn owner(folder: &Folder) -> Result<(Option<u64>, Option<String>), Error> {
     Ok((owner.map(|owner| owner.0), refusal))
 }
 
-/// Returns the member number (Raft node id) of the data folder's member in a group, or `None` if
-/// the folder holds no member of the group.
+/// Returns the member number (Raft node id) that this data folder has stored for `group`, or `None`
+/// if the folder holds no member of the group.
 ///
 /// # Errors
 /// Fails if the log cannot be read.

@@ -9,8 +9,8 @@ use crate::error::{Error, ErrorKind};
 use crate::group::Group;
 use crate::pending::Pending;
 
-/// A failed command can be retried until its session has sent this many new commands since the
-/// failure. The limit bounds the number of results that the group must keep for retries.
+/// After a command fails, it can be retried until the session has sent this many more commands. The
+/// limit bounds the number of results that the group must keep for retries.
 const REPEAT_WITHIN: u64 = 100_000;
 
 /// A client session, whose commands are applied once even if they are retried.
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_session_limits_retries_only_after_an_attempt_has_failed() {
+    fn the_retry_window_of_a_session_command_starts_only_when_an_attempt_fails() {
         let mut sent = Sent { last: 2, ..Sent::default() };
         assert_eq!([sent.on_sent(1), sent.on_sent(2)], [1, 1]);
         sent.on_answer(1, &Err(Error::new(ErrorKind::OutcomeUnknown, "")));

@@ -91,9 +91,10 @@ pub trait StateMachine: Send {
         Ok(None)
     }
 
-    /// When [`on_deadline`](Self::on_deadline) is due next, as Unix time like [`At::time`]. It must
-    /// depend on the state alone. The host calls this after each batch of commands, so it should be
-    /// cheap. The default is `None`: there is no deadline.
+    /// The state machine's timer: returns when [`on_deadline`](Self::on_deadline) should next be
+    /// called, as Unix time like [`At::time`]. The result must depend on the state alone. The host
+    /// calls this after each batch of commands, so it should be cheap. The default is `None`: there
+    /// is no deadline.
     fn next_deadline(&self) -> Option<Duration> {
         None
     }
@@ -120,8 +121,8 @@ pub trait StateMachine: Send {
     /// Sets the active state machine version for all later calls. The version is 1 until the first
     /// call, and only increases. The host calls this method in three cases: at the log position
     /// where the version is raised, before it uses a stored state whose version is above 1, and
-    /// again after `restore`. So the same version may be passed several times. Convert the state
-    /// only if it has not been converted yet.
+    /// again after `restore`. So the same version may be passed several times. If a new version
+    /// needs the state to be converted, convert it only if that has not happened yet.
     ///
     /// # Errors
     /// If this method returns an error, the member stops.

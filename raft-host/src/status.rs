@@ -49,8 +49,8 @@ pub struct Status {
 }
 
 impl Status {
-    /// The status as a JSON object with the names of the fields. `last_contact` is in seconds.
-    /// `metadata` is a string, in which bytes that are not UTF-8 are replaced by U+FFFD.
+    /// The status as a JSON object, whose keys are this struct's field names. `last_contact` is in
+    /// seconds. `metadata` is a string, in which bytes that are not UTF-8 are replaced by U+FFFD.
     #[must_use]
     pub fn to_json(&self) -> String {
         let members: Vec<String> = self.members.iter().map(MemberStatus::to_json).collect();

@@ -135,11 +135,10 @@ impl Store {
         Err(Failure::at(&self.path, cause))
     }
 
-    /// Fails if one of `hosts` already has a certificate, unless the user seems to be repeating a
-    /// command. A user may do that after a command was interrupted, or ended without reporting
-    /// success. A command counts as repeated if it meets two conditions. First, the existing
-    /// certificates match what it would create. Second, some certificates are still missing, or all
-    /// were issued recently.
+    /// Fails if one of `hosts` already has a certificate, unless this looks like a retry of a
+    /// command that was interrupted or never reported success. In a retry, the existing
+    /// certificates must match what the command would create. In addition, either some certificates
+    /// must still be missing, or all must be recently issued.
     pub(super) fn check_new(&self, hosts: &Hosts, days: u16) -> Result<()> {
         self.check_made_for(hosts)?;
         let is_unfinished = hosts.keys().any(|id| !self.hosts.contains_key(id));

@@ -79,9 +79,8 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
     })
 }
 
-/// Returns a hint about recovery if `reason`, a message from the host, recommends `add_member`.
-/// That call works only while the group has a quorum. The host cannot know whether the group has
-/// one. So the hint tells the user how to recover if too few members are left.
+/// If the host's message `reason` recommends `add_member`, returns a hint on recovering a lost
+/// quorum. `add_member` needs a quorum, and the host cannot know whether the group still has one.
 pub(super) fn about_being_added(reason: &str) -> Option<String> {
     let advice =
         format!("Adding this host needs a leader. If too few members are left, {RECOVER}.");

@@ -139,8 +139,8 @@ impl Source {
         Ok(())
     }
 
-    /// Writes one group's backup to `out`, and returns the backup's index. If the backup is made
-    /// from a stopped host's last snapshot, also returns the time of that snapshot.
+    /// Writes one group's backup to `out`, and returns the index of its last command. If the backup
+    /// is made from a stopped host's last snapshot, also returns the time of that snapshot.
     fn write(&self, group: u64, out: &mut dyn Write) -> Result<(u64, Option<Duration>)> {
         let written = match self {
             Self::Host { running, is_local } => {
@@ -206,9 +206,9 @@ impl Source {
             return Err(Failure::at(path, cause));
         }
         let (partial, failed) = (Partial::folder(path)?, |error| Failure::at(path, error));
-        // Create an empty `contents.txt` before any backup file. Older releases wrote no such list,
-        // so `restore` accepts a folder without one as complete. Without this step, a crash could
-        // leave a partial set that looks complete.
+        // Start by creating an empty `contents.txt`, the list of backup files. Otherwise a crash
+        // could leave an incomplete backup folder without a list. `restore` would accept that
+        // folder, because backups from older releases have no list either.
         let mut list =
             files::create(&partial.path.join(contents::FILE), PRIVATE).map_err(failed)?;
         files::sync_folder(&partial.path).map_err(failed)?;
@@ -261,7 +261,7 @@ fn skip_left(groups: &mut Vec<u64>, running: &Running) -> Result<()> {
     Ok(())
 }
 
-/// Returns the subset of `groups` (sorted) that have stopped on this host.
+/// Returns those of `groups` that have stopped on this host. `groups` must be sorted.
 fn stopped(running: &Running, groups: &[u64]) -> Vec<u64> {
     let mut stopped = running.ids_where(|it| !it["stopped"].is_null());
     stopped.retain(|group| groups.binary_search(group).is_ok());
@@ -275,8 +275,8 @@ fn incomplete(cause: &str) -> Failure {
     ))
 }
 
-/// Adds the groups that were not attempted to the error message. The backup stops at the first
-/// failure, because every further group might also wait for a full timeout.
+/// Extends the error message with the groups whose backup was not attempted. The backup stops at
+/// the first failure, because every further group might also wait for a full timeout.
 fn with_untried(mut failure: Failure, untried: &[u64]) -> Failure {
     failure.message += ". The backup folder was not created";
     if !untried.is_empty() {

@@ -1,4 +1,5 @@
-//! The `log` commands: list and check the log, and show or skip a failed command.
+//! The `log` commands: list and check the log, and show or skip a replicated command that the state
+//! machine failed to apply.
 
 use raftcore_host::control::Call;
 use raftcore_host::repair::{self, Crash};

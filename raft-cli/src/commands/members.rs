@@ -104,9 +104,9 @@ pub(crate) fn remove(arguments: &Arguments<'_>) -> Result<Output> {
 pub(crate) fn replace(arguments: &Arguments<'_>) -> Result<Output> {
     let (old, new) = (arguments.value("OLD"), arguments.value("NEW"));
     let running = Target::running(arguments)?;
-    // An earlier `members replace` may have been interrupted after it removed the old host. Such a
-    // group contains only the new host, but its replacement may be unfinished. So select the groups
-    // that contain the old host or the new host.
+    // An earlier `members replace` may have been interrupted after it removed the old host. The
+    // group then lists the new host and not the old one, but the replacement may still be
+    // unfinished. So select the groups that contain the old host or the new host.
     let groups = groups_with(&running, arguments, &[old, new])?;
     if !has_any(&running, &[old, new]) {
         refuse_unless_confirmed(arguments, old)?;

@@ -31,9 +31,9 @@ pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(output.lines(checked.is_ok().then(|| "Ready.".to_owned())).failing(checked.err()))
 }
 
-/// Fails if an error has stopped the host while it has no open groups. A stopped host still answers
-/// status requests. If it has open groups, the status of each group reports the error. The callers
-/// check the groups next, so they fail there instead.
+/// Fails if the host reports a fatal error and has no open groups. Such a host still answers status
+/// requests. If the host has open groups, each group's status reports the error, and the callers
+/// find it when they check the groups.
 fn check_host(running: &Running) -> Result<()> {
     let reason = running.status["stopped"].as_str().filter(|_| running.groups().is_empty());
     reason.map_or(Ok(()), |reason| Err(Failure::failed(format!("stopped: {reason}"))))

@@ -43,10 +43,10 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     // because the library also checks all backups before it stores any group.
     let files = || inputs.iter().filter(|input| input.is_plain_file());
     files().try_for_each(Input::check_listed)?;
-    // The restore itself always reads the backups in full, which is slow. Before it reads them, it
-    // marks the data folder as "being restored". If the tool is killed, that mark stops a host from
-    // creating the groups with empty state. This check would read the backups an extra time, before
-    // the mark exists. So `--yes` skips the check, and the mark is written at once.
+    // With `--yes`, skip this slow check: the restore reads the backups in full anyway. The restore
+    // then starts at once, and first marks the data folder as "being restored". An early mark
+    // matters if the tool is killed, because it stops a host from creating the groups with empty
+    // state.
     let infos = if arguments.flag("yes") { Vec::new() } else { check(files())? };
     let mut lines = if infos.is_empty() { Vec::new() } else { to_table(&infos) };
     lines.push(

@@ -97,7 +97,7 @@ fn of_running(running: &Running) -> Output {
         .lines(troubles)
 }
 
-/// Problems of the whole host that the states of its groups do not show.
+/// Returns messages about host-wide problems, which the per-group status does not show.
 fn host_remarks(status: &Value) -> impl Iterator<Item = String> {
     let disk =
         (status["is_space_short"] == true).then(|| "The disk is full: free some space.".into());
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn status_prints_a_warning_with_its_age_and_in_cli_terms() {
+    fn status_prints_a_warning_with_its_age_and_with_cli_commands_instead_of_api_names() {
         let warning = json!({ "group": 3, "seconds_ago": 200, "text": "call add_member" });
         let expected = "Warning about group 3, 3 min ago: run `raftcore members add`";
         assert_eq!(troubles(&json!({ "warnings": [warning] })), [expected]);

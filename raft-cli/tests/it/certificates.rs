@@ -7,7 +7,7 @@ use raftcore_host::Tls;
 
 use crate::support::Site;
 
-/// Copies a host's files from the authority's folder, as an operator would.
+/// Copies a host's TLS files from the certificate authority's folder, as an operator would.
 fn deploy(site: &Site, host: u64) {
     for name in ["authority.pem".to_owned(), format!("host-{host}.pem"), format!("host-{host}.key")]
     {
@@ -75,8 +75,8 @@ fn certs_commands_refuse_to_overwrite_files_or_run_renewal_steps_out_of_order() 
     refuses(&[(1, "authority switch ca")]);
     site.expect(0, "certs authority finish ca").says("No renewal is in progress");
     site.expect(0, "certs authority begin ca").says("authority switch");
-    // Give host 1 a wrong key, so that its certificate cannot be signed again. `switch` must then
-    // fail without deleting the old CA's key.
+    // Give host 1 a wrong key, so that its certificate cannot be signed again. Switching to the new
+    // CA must then fail without deleting the old CA's key.
     let (key, files) = (site.folder.join("ca/host-1.key"), site.files("ca"));
     fs::write(&key, &files["authority.key"]).unwrap();
     refuses(&[(1, "authority switch ca")]);

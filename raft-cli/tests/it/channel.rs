@@ -137,9 +137,9 @@ fn is_timeout(error: std::sync::mpsc::RecvTimeoutError) -> bool {
     error == std::sync::mpsc::RecvTimeoutError::Timeout
 }
 
-/// Stops host 1 and makes it look as if it had been killed: restores the control file, which a
-/// clean stop removes. Then binds the host's control socket address, so that the test can
-/// impersonate the host.
+/// Stops host 1 and makes it look as if it had been killed: restores the file that advertises its
+/// control socket, which a clean stop removes. Then binds the host's control socket address, so
+/// that the test can impersonate the host.
 fn listen_for_dead_host(site: &mut Site) -> (UnixListener, Contact) {
     let folder = site.folder.join("1");
     let (contact, file) = (Contact::read(&folder).unwrap().unwrap(), site.files("1"));

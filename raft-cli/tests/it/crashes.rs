@@ -31,7 +31,8 @@ impl StateMachine for Fatal {
     }
 }
 
-/// The child process of [`run`]. It exits without closing the host.
+/// The body of the child process that [`run`] starts. It runs a host, and exits without closing the
+/// host.
 #[test]
 fn host_process() {
     let Ok(fatal) = env::var("RAFTCORE_TEST_FATAL") else { return };
@@ -43,9 +44,9 @@ fn host_process() {
     let groups = [1, 2].map(|id| host.group(id, Box::new(Fatal(fatal.clone()))).unwrap());
     groups.iter().for_each(|group| _ = group.barrier().unwrap());
     for batch in env::var("RAFTCORE_TEST_COMMANDS").unwrap().split_terminator(';') {
-        // Propose from inside a callback of the host, because the engine processes no proposals
-        // while the callback runs. The engine then receives all commands of the batch together, and
-        // puts them into one log entry.
+        // Propose from inside a callback of the host, because the host processes no proposals while
+        // the callback runs. The host then receives all commands of the batch together, and puts
+        // them into one log entry.
         let (group, batch, (sender, pending)) =
             (groups[1].clone(), batch.to_owned(), std::sync::mpsc::channel());
         groups[1].barrier_with(Box::new(move |_| {
@@ -69,7 +70,7 @@ fn run(site: &Site, fatal: &str, commands: &str) -> bool {
 }
 
 #[test]
-fn log_show_and_log_skip_handle_a_command_in_a_batch_that_crashes_the_host() {
+fn tool_shows_and_skips_a_batched_command_that_crashes_the_host() {
     let mut site = Site::new(2);
     assert!(run(&site, "poison", "a;b poison c"));
     site.expect(1, "log show 1").says("after two more starts");

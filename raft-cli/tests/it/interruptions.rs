@@ -2,9 +2,9 @@
 //! command again.
 //!
 //! Killing the tool does not simulate a power loss, because the page cache survives. So
-//! `check_order` also checks the order of the system calls. The order must ensure that a power loss
-//! can only leave states that a kill can leave too. Power loss in a host's data folder is covered
-//! by the host's own tests.
+//! `check_order` also checks the order of the system calls. With the right order, any disk state
+//! after a power loss is one that a kill could also produce. Power loss in a host's data folder is
+//! covered by the host's own tests.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -135,7 +135,7 @@ fn restore_check_never_accepts_an_incomplete_folder_from_an_interrupted_backup()
 }
 
 #[test]
-fn host_creates_no_empty_groups_in_the_folder_of_a_killed_restore() {
+fn host_creates_no_empty_groups_after_a_restore_into_its_folder_was_killed() {
     if is_skipped("killed_restore") {
         return;
     }

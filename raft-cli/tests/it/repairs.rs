@@ -36,7 +36,7 @@ fn assert_goes_on(mut site: Site) {
 }
 
 #[test]
-fn tool_advises_starting_a_program_that_knows_an_undecodable_command() {
+fn after_a_decode_failure_the_tool_advises_running_a_program_that_can_decode_the_command() {
     let mut site = Site::started(1);
     drop(site.group(1, 1).propose_async("unknown"));
     site.until_it("status 1 --json", |ran| ran.each("failed_command") == [1]);
@@ -98,7 +98,7 @@ fn recovery_lets_the_last_voter_continue_alone_once_the_user_confirms() {
 }
 
 #[test]
-fn recovery_sets_aside_data_with_a_damaged_snapshot_and_prints_the_rejoin_command() {
+fn recovery_keeps_a_copy_of_a_folder_with_a_damaged_snapshot_and_prints_how_to_rejoin() {
     let mut site = Site::started(1);
     site.join(2);
     site.write(2, 1, "a");

@@ -82,7 +82,7 @@ fn backup_fails_on_a_host_that_waits_to_join() {
 }
 
 #[test]
-fn restore_refuses_a_backup_folder_that_does_not_match_its_contents_txt() {
+fn restore_refuses_a_backup_folder_that_does_not_match_its_list_of_files() {
     let site = backed_up();
     site.write(1, 2, "later");
     site.until("backup 1 --to later -g 2");

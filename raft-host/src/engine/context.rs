@@ -49,7 +49,7 @@ pub(crate) struct Context {
     /// The next field does the same for restoring a snapshot.
     pub(crate) saves: Turns,
     pub(crate) restores: Turns,
-    /// The committed entries that the groups hold in memory.
+    /// Accounts for the memory of the committed entries that the groups have loaded to apply.
     pub(crate) pages: Pages,
     /// The groups that this host leads.
     pub(crate) led: BTreeSet<GroupId>,
@@ -63,7 +63,7 @@ pub(crate) struct Context {
     pub(crate) out: Outbox,
     /// One set of Ready buffers that all nodes reuse, so that it stays in the CPU cache.
     pub(crate) spare_ready: Option<Ready>,
-    /// Frames that wait for the next sync.
+    /// Network frames that may be sent only after the next disk sync.
     pub(crate) after_sync: Vec<(Endpoint, Frame)>,
     /// Whether a group's members have changed, so that the table of other hosts' addresses must be
     /// rebuilt.

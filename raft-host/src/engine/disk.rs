@@ -132,9 +132,8 @@ impl Disk {
         Ok(())
     }
 
-    /// Stores what this host knows about the peer `host`. `known` has one element for each data
-    /// folder that the peer has used. The element tells how far that folder had advanced. This lets
-    /// the host notice if the peer later runs on an old copy.
+    /// Stores the latest known start and sync counters of each data folder that the peer `host` has
+    /// used. They let this host notice if the peer later runs on an old copy of a folder.
     pub(crate) fn record_other(
         &mut self,
         host: HostId,

@@ -55,9 +55,9 @@ pub trait Environment {
     /// Moves the application's new calls into `requests`, which is empty.
     fn take_requests(&mut self, requests: &mut Vec<Request>);
 
-    /// Moves the application's new operations into `operations`. Operations are the calls that
-    /// [`Ask`] cannot express, so `take_requests` does not return them. The default implementation
-    /// adds nothing.
+    /// Moves the application's new operations into `operations`. Operations are the calls that have
+    /// no variant in the enum [`Ask`], so `take_requests` does not return them. The default
+    /// implementation adds nothing.
     fn take_operations(&mut self, operations: &mut Vec<Operation>) {
         let _ = operations;
     }
@@ -110,8 +110,8 @@ pub enum Ask {
     Close,
 }
 
-/// A call that [`Ask`] cannot express. This type exists because `Ask` is part of the released API,
-/// where new variants would be a breaking change.
+/// An application call that has no variant in the enum [`Ask`]. This type exists because `Ask` is
+/// part of the released API, where new variants would be a breaking change.
 #[non_exhaustive]
 pub struct Operation {
     pub(crate) group: u64,

@@ -74,7 +74,7 @@ impl From<NodeId> for MemberId {
     }
 }
 
-/// The call that receives a result; `None` if no caller waits.
+/// The id of the application call that waits for a result; `None` if no call waits.
 pub(crate) type Caller = Option<CallId>;
 
 /// Identifies a group, and distinguishes it from groups with the same id in other clusters. Once a

@@ -28,7 +28,7 @@ pub(crate) struct Outbox {
     answers: Vec<(u64, Answer)>,
     events: Vec<Event>,
     jobs: Vec<Job>,
-    /// The number of jobs that each group waits for.
+    /// The number of unfinished background jobs of each group.
     pending_jobs: IdMap<GroupId, u32>,
     /// The latest warnings, oldest first, with the time when each was reported.
     host_warnings: VecDeque<(Event, Duration)>,

@@ -72,7 +72,8 @@ impl Replay {
         Some(())
     }
 
-    /// Applies a membership request, omitting results and metadata, which a recovery does not need.
+    /// Applies a membership request to the member table. Returns no result and ignores member
+    /// metadata, because quorum recovery needs neither.
     fn apply_request(&mut self, request: MemberRequest<'_>) {
         let Self { version, members, .. } = self;
         match request {

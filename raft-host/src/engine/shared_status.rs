@@ -128,8 +128,8 @@ impl SharedStatus {
         lock(&self.0).engine.failure.clone()
     }
 
-    /// Records whether the engine is stalled. While it is, no status may report a leader or
-    /// readiness.
+    /// Records whether the engine hangs, for example on the disk. While it does, no status may name
+    /// a leader or show a group as ready.
     pub(crate) fn set_stalled(&self, is_stalled: bool) {
         lock(&self.0).engine.is_stalled = is_stalled;
     }

@@ -10,7 +10,7 @@ use raftcore_log::{Folder, Usage};
 
 use crate::options::Options;
 
-/// The minimum log space that a sync uses.
+/// Each disk sync uses at least this many bytes of the log file.
 const SECTOR_BYTES: u64 = 512;
 
 #[derive(Debug, Default)]
@@ -74,9 +74,9 @@ impl Space {
         self.admitted = 0;
     }
 
-    /// Admits entries of `bytes` bytes to the next sync if the disk has room for them, and counts
-    /// their size. Returns whether they were admitted. Two cases are admitted regardless of room: a
-    /// new leader's empty entry, and, unless `is_short` is set, the first entry of a sync.
+    /// Returns whether the disk has room for `bytes` more bytes of log entries. If so, counts that
+    /// space as used. A new leader's empty entry is always allowed. So is the first entry since the
+    /// last sync, unless the log is down to its emergency reserve (`is_short`).
     pub(crate) fn admit(&mut self, bytes: u64) -> bool {
         let spare = if self.is_short { 0 } else { self.spare / 2 };
         let room = self.allocated.saturating_sub(self.for_records) + spare;

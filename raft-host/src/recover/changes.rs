@@ -11,8 +11,8 @@
 //!
 //! When a single data folder is recovered, one sync makes three changes durable together: the
 //! dropped groups, the new one-member configurations, and the removal of the "being recovered"
-//! mark. So after a crash the folder is either fully recovered, or its survivor report is still
-//! valid.
+//! mark. So after a crash the folder is either fully recovered, or still matches the report that
+//! `inspect_survivor` made of it.
 
 use raftcore::{Entry, HardState, Index, Storage, Term};
 use raftcore_log::{Folder, GroupStorage};
@@ -228,9 +228,9 @@ fn continue_alone(
 
 /// Returns the data of one more log entry, if the recovery needs it to correct the member table.
 /// The host keeps that table in addition to Raft's configuration. After a recovery, both must list
-/// only the survivor. The entries in `changes` correct the configuration. If they also correct the
-/// table, the result is `None`. They may not if another host is waiting to join, or the survivor's
-/// removal is pending. The survivor's log may also end before the entry that added the survivor.
+/// only the survivor. The entries in `changes` correct the configuration. The result is `None` if
+/// that corrects the table too. The table can remain wrong if another host is waiting to join, if
+/// the survivor's removal is pending, or if the log ends before the entry that added the survivor.
 fn correct_table(
     storage: &GroupStorage,
     (survey, member): (&Survey, &Survivor),

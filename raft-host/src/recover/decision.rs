@@ -18,7 +18,7 @@ pub(super) struct Survey {
     pub(super) starts: u64,
     /// Whether another host has refused the data folder as an old copy.
     pub(super) is_old_copy: bool,
-    /// This host's member of each group in the data folder, by group id.
+    /// The stored state of this host's member in each group, by group id.
     pub(super) groups: BTreeMap<u64, Survivor>,
 }
 
@@ -195,8 +195,8 @@ fn one_history<'a>(group: u64, all: &[Found<'a>]) -> Result<Vec<Found<'a>>, TwoH
     // A folder with a different group identity has two possible origins. It may belong to another
     // cluster, which is an error. Or it may be a copy from before an earlier recovery, since a
     // recovery changes the identity. The term tells them apart, because a recovery also raises the
-    // term by a large fixed step. Accept the second explanation only if the folder is marked as
-    // outdated and is a whole step behind.
+    // term by a large fixed step. So treat the folder as such a copy only if it is marked as
+    // outdated and its term is a whole step behind.
     let latest = all.iter().filter(|it| is_same(it)).map(|it| it.member.term).max();
     let is_earlier = |it: &Found<'_>| {
         it.is_old_copy && !first.is_old_copy && latest >= Some(raised_term(it.member.term, 0))

@@ -56,12 +56,12 @@ pub struct Recovered {
 /// hosts, add the dropped members with [`Group::add_member`](crate::Group::add_member), and then
 /// delete the `set-aside` subfolders.
 ///
-/// Two kinds of member do not count towards a quorum. One cannot start because its snapshot is
-/// damaged. The other has a data folder that was refused as an outdated copy. An outdated folder
-/// may still hold the best surviving log. The recovery then uses that log, and lifts the refusal so
-/// that the host can start. The recovery skips a group if every survivor has an empty log or an
-/// unusable snapshot. It lists the skipped groups and the backup subfolders on standard error. For
-/// data folders on several machines, see [`recover_survivor`].
+/// A member does not count towards a quorum if a damaged snapshot keeps it from starting, or if
+/// another host has refused its data folder as an outdated copy. An outdated folder may still hold
+/// the best surviving log. The recovery then uses that log, and lifts the refusal so that the host
+/// can start. The recovery skips a group if every survivor has an empty log or an unusable
+/// snapshot. It lists the skipped groups and the backup subfolders on standard error. For data
+/// folders on several machines, see [`recover_survivor`].
 ///
 /// # Errors
 /// Fails before changing any group if the log of a data folder is missing or damaged, or if two

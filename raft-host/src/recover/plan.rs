@@ -29,7 +29,7 @@ pub struct RecoveryStep {
     pub own_last: u64,
     /// How many voters the group has.
     pub voters: usize,
-    /// The number of voters that have survived and can still run as the same members as before.
+    /// The number of surviving voters that can still vote without being added to the group again.
     pub surviving_voters: usize,
 }
 
@@ -65,7 +65,7 @@ pub struct RecoveryPlan {
     /// The hosts that must be added to their groups again after the recovery. The list covers only
     /// the groups that still have a member in this data folder after the recovery.
     pub rejoining: Vec<Rejoining>,
-    /// This folder's own survivor report.
+    /// The text summary of this data folder, as `inspect_survivor` returns it.
     pub own_report: String,
     /// The name of the subfolder that holds a copy of the data folder from before the recovery.
     pub set_aside: Option<String>,

@@ -47,7 +47,7 @@ pub fn inspect_survivor_on(folder: &Folder) -> Result<String, Error> {
 /// does not matter, one string may hold several reports, and a report may be given twice. This call
 /// reads `folder` directly, so it needs the folder's own report only if `folder` is damaged. The
 /// other machines know `folder` only from that report, and use it to choose which member continues.
-/// So if `reports` includes it, the call checks that the folder still matches it.
+/// So if that report is in `reports`, the call checks that it is still up to date.
 ///
 /// After an interruption, retry the call with the same reports. If the first call had completed,
 /// the retry changes nothing and returns the same result.

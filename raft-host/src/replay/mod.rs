@@ -33,10 +33,10 @@ pub(crate) const CRASHES_TO_BLAME: u32 = 2;
 /// to a single command. The number is limited because each such command costs two writes to the
 /// [`ReplayFile`].
 const FREE_STEPS: u32 = 10_000;
-/// Replaces `FREE_STEPS` for recent log entries. After a crash, the host applies commands one by
-/// one, to trace another crash to a single command. For recent entries it does so until it has
-/// applied this many commands in total. It then returns to batches, except for entries that are
-/// already suspected.
+/// Like `FREE_STEPS`, but for recent log entries, those close to the commit index. After a crash,
+/// the host applies commands one by one, to trace another crash to a single command. For recent
+/// entries it does so until it has applied this many commands in total. It then returns to batches,
+/// except for entries that are already suspected.
 const RECENT_STEPS: u32 = 100_000;
 /// Commands that may have crashed the process are retried one at a time, across all groups. Each
 /// retry waits at most this long for the previous one, which may never return.
@@ -98,10 +98,10 @@ impl ReplayFile {
         state.steps < limit || entries.is_some_and(|it| (it.0..=it.1).contains(&entry))
     }
 
-    /// Records that a state machine is about to apply the commands in `span`. Suppose that two
-    /// groups retry suspected commands at once, and one command crashes the process. The other
-    /// command could be blamed, although it is only slow. So groups take turns to apply suspected
-    /// commands. This method waits for the group's turn, for at most `TRIAL_TIMEOUT`.
+    /// Records that a state machine is about to apply the commands in `span`. If they are suspected
+    /// of an earlier crash, first waits up to `TRIAL_TIMEOUT` for other groups to finish applying
+    /// their suspected commands. If two such commands ran at once and one crashed the process, the
+    /// other could be blamed.
     pub(crate) fn enter(&self, group: u64, span: Span) {
         let mut state = lock(&self.state);
         state.steps = state.steps.saturating_add(1);

@@ -9,7 +9,7 @@ use raftcore_log::REPLAY_FILE;
 
 use crate::codec::{Put, Take};
 
-/// The size of a slot. It divides the sector size, so a slot is written atomically.
+/// The size of one record. It divides the disk's sector size, so a record is written atomically.
 pub(super) const SLOT_BYTES: usize = 128;
 /// At most this many bytes of the replay file are read.
 const MAX_FILE_BYTES: u64 = 1 << 26;

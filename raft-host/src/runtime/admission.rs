@@ -119,9 +119,9 @@ impl Limits {
     }
 }
 
-/// Removes and returns the connection to evict. Considers only the connections in the most common
-/// `Stage`. Among those, picks the oldest connection from the IP address that has the most
-/// connections.
+/// Removes and returns the connection to evict. Groups the connections by how far their client has
+/// got in proving its identity (`Stage`). From the largest group, picks the oldest connection from
+/// the IP address that has the most connections.
 pub(super) fn take_victim(clients: &mut Vec<Client>) -> Option<Client> {
     let stage = most_frequent(clients.iter().map(|client| client.stage))?;
     let in_stage = || clients.iter().enumerate().filter(|(_, client)| client.stage == stage);
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn too_many_similar_connections_evict_each_other_and_spare_other_clients() {
+    fn a_connection_flood_evicts_its_own_connections_and_not_those_of_other_clients() {
         for (early, flood) in [
             ((Stage::Talking, 1), (Stage::Silent, 1)),
             ((Stage::Silent, 1), (Stage::Talking, 1)),

@@ -65,7 +65,7 @@ impl ThreadKind {
             Self::Pool | Self::Watch => "a state machine, the callback of a call, or the disk",
             Self::Single => "a state machine, or the callback of a call",
             Self::Files | Self::Control => "the disk",
-            Self::Events => "the receiver of events",
+            Self::Events => "the event callback",
             Self::Lookup => "the name resolver",
             Self::Backup => "the writer or the callback of a backup",
         }
@@ -154,7 +154,7 @@ impl Link {
         if kind == ThreadKind::Pool && self.pool.is_saving_or_restoring()
             || kind == ThreadKind::Single && self.single.is_saving_or_restoring()
         {
-            return "a state machine that saves or restores";
+            return "a state machine that is saving or restoring a snapshot";
         }
         kind.blocker()
     }

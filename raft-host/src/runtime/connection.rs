@@ -167,8 +167,8 @@ impl Connection {
         Ok(len)
     }
 
-    /// Describes an accepted connection for the eviction rules. `None` for a connection that this
-    /// host has dialed.
+    /// Describes an accepted connection, for choosing which one to close when there are too many.
+    /// `None` for a connection that this host has dialed.
     pub(super) fn as_client(&self, connection: u64) -> Option<Client> {
         let Origin::Accepted { ip } = self.origin else { return None };
         let stage = match &self.stream.tls {

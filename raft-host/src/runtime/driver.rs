@@ -37,7 +37,8 @@ impl Driver {
     /// host stops.
     pub(super) fn drive(self: Box<Self>, link: &Arc<Link>) {
         // This thread may be taking over the engine in the middle of an event loop iteration. So
-        // first run the application tasks that the previous thread has left pending.
+        // first run the state machine calls and callbacks that the previous thread has left
+        // pending.
         let mut driver = link.pool.lend(self, link);
         let result = catch_unwind(AssertUnwindSafe(|| run(&mut driver, link)));
         let Some(mut driver) = driver else { return };
@@ -74,7 +75,7 @@ fn run(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) -> io::Result<()> {
     Ok(())
 }
 
-/// Runs application tasks until the engine produces no more.
+/// Runs pending state machine calls and callbacks, until the engine produces no more.
 fn run_tasks(slot: &mut Option<Box<Driver>>, link: &Arc<Link>) {
     while let Some(driver) = slot {
         driver.engine.exchange(&mut driver.system);

@@ -1,4 +1,4 @@
-//! The engine's environment in a real process: sockets, clocks, callers and worker threads.
+//! Connects the engine to the sockets, clocks, API calls and worker threads of a real process.
 
 use std::io;
 use std::sync::Arc;
@@ -21,9 +21,8 @@ pub(super) struct System {
     link: Arc<Link>,
     /// The queue for jobs that only do file I/O.
     files: Sender<Job>,
-    /// Application tasks for this thread to run later. Before it runs them, the thread stops
-    /// driving the engine and leaves the engine in the thread pool, where another thread can take
-    /// it over.
+    /// State machine calls and callbacks for this thread to run later. The thread releases the
+    /// engine first, so that another thread can continue the event loop if a call is slow.
     pub(super) tasks: Vec<Task>,
 }
 

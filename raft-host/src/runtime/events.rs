@@ -15,8 +15,8 @@ use crate::event::{Event, Subject};
 use crate::options::OnEvent;
 
 /// The maximum number of queued snapshot and warning events; at this limit the oldest is dropped.
-/// All other events need no limit: each has a `Subject`, and replaces the queued event with the
-/// same `Subject`.
+/// Other events need no limit: each replaces any queued event about the same subject, such as one
+/// group's leader.
 const MAX_OTHERS: usize = 1000;
 /// How often the event thread joins the host's threads that have ended.
 const REAP_INTERVAL: Duration = Duration::from_secs(10);

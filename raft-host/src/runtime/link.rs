@@ -63,8 +63,9 @@ pub(crate) struct Link {
     /// How many turns of its event loop the engine has started. The watchdog thread uses this count
     /// to detect progress.
     pub(super) turns: AtomicU64,
-    /// How long the state machines take to apply commands. The engine keeps all metrics except this
-    /// one and `expiry`, because it neither runs state machine jobs nor reads certificates.
+    /// How long the state machines take to apply commands. This metric and `expiry` are kept here,
+    /// because the engine neither calls state machines nor reads certificates. The engine keeps all
+    /// other metrics.
     pub(super) apply_times: Mutex<Histogram>,
     pub(super) expiry: Mutex<Expiry>,
     /// The id of the process that opened the host. Used to detect a forked child, in which the
@@ -234,8 +235,8 @@ impl Link {
     pub(super) fn end(self: &Arc<Self>, error: &Error) {
         self.pool.run_aside(self.calls.close(error).into_iter().map(Task::from), self);
         self.has_ended.store(true, Ordering::Release);
-        // Drop the job results that the engine has not read, because they keep the data folder and
-        // state machines alive.
+        // Drop the results of background jobs that the engine has not read, because they keep the
+        // data folder and state machines alive.
         let unread = std::mem::take(&mut *lock(&self.inbox));
         let _ = catch_unwind(AssertUnwindSafe(|| drop(unread)));
         self.pool.wake_all();

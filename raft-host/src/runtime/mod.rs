@@ -1,4 +1,4 @@
-//! Threads, sockets and TLS around the engine. This layer decides nothing about groups.
+//! Threads, sockets and TLS around the engine. All logic for Raft groups is in the engine.
 
 mod admission;
 mod closing;

@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promptly_resolved_host_name_is_not_cached() {
+    fn each_dial_waits_for_a_fresh_dns_lookup_if_lookups_are_fast() {
         let mut names = Names::new(Duration::from_secs(1));
         for round in 1..=2 {
             assert_eq!(ask(&mut names, 1, 0), Asked { address: None, must_start_lookup: true });
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_lookup_result_is_cached_for_the_next_dials() {
+    fn the_result_of_a_slow_dns_lookup_is_cached_for_the_next_dials() {
         let mut names = Names::new(Duration::from_secs(1));
         ask(&mut names, 1, 0);
         names.cancel(1);

@@ -3,11 +3,11 @@
 //! Most calls into the application take microseconds, less time than it takes to wake a thread. So
 //! the thread that drives the engine releases (parks) the engine and makes these calls itself. If a
 //! call does not return within a few milliseconds, the watchdog thread hands the engine to another
-//! thread. Later tasks from the slow call's task queue (lane) then run on worker threads, until
-//! they have been fast for a while.
+//! thread. Each call is a task in a queue, called a lane. After a slow call, the tasks of its lane
+//! run on worker threads, until they have been fast for a while.
 //!
-//! The tasks of one task queue (lane) run one at a time, in order. If the option `single_thread` is
-//! set, the pool forwards all state machine and callback tasks to one dedicated thread.
+//! The tasks of one lane run one at a time, in order. If the option `single_thread` is set, the
+//! pool forwards all state machine and callback tasks to one dedicated thread.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -23,12 +23,12 @@ use crate::engine::Done;
 use crate::engine::buffers::KEPT_ITEMS;
 use crate::event::Event;
 
-/// Limit for the threads of the pool. One of them drives the engine.
+/// The maximum number of threads in the pool. One of them runs the engine's event loop.
 const MAX_THREADS: usize = 64;
 /// A slow state machine gets a worker thread only while fewer than this many threads are busy.
-/// Otherwise its tasks wait. The rest of `MAX_THREADS` is a reserve. The engine's thread runs tasks
-/// itself until they prove slow, so a task can block it. The engine then needs a spare thread to
-/// continue on.
+/// Otherwise its tasks wait. The rest of `MAX_THREADS` is a reserve. The thread that runs the event
+/// loop also calls state machines that have been fast so far. If such a call blocks, the event loop
+/// needs a spare thread to continue on.
 const MAX_WORKERS: usize = 56;
 /// A state machine is called only while fewer than this many threads are busy. The remaining
 /// threads are reserved for completion callbacks. So even if state machines hang, timeouts are
@@ -84,7 +84,7 @@ struct State {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Loan {
     number: u64,
-    /// How many application tasks the thread has started during this loan.
+    /// How many application tasks the thread has started since it released the engine.
     tasks: u64,
     lane: Lane,
     name: &'static str,
@@ -162,7 +162,7 @@ impl SlowLane {
 }
 
 impl Pool {
-    /// Starts the first thread, which drives the engine.
+    /// Starts the first thread, which runs the engine's event loop.
     pub(super) fn start(&self, driver: Driver, link: &Arc<Link>) -> io::Result<()> {
         let mut state = lock(&self.state);
         state.parked = Some(Box::new(driver));
@@ -211,9 +211,9 @@ impl Pool {
         self.try_wake_worker(&mut state, link);
     }
 
-    /// Runs the pending application tasks on this thread, and lets another thread take over the
-    /// engine in the meantime. Returns the engine's driver, or `None` if another thread did take
-    /// over.
+    /// Runs the pending state machine calls and callbacks on this thread. Meanwhile, another thread
+    /// may take `driver`, which owns the engine, and continue the event loop. Returns `None` in
+    /// that case, and otherwise gives `driver` back.
     pub(super) fn lend(&self, mut driver: Box<Driver>, link: &Arc<Link>) -> Option<Box<Driver>> {
         let mut state = lock(&self.state);
         state.inline.extend(driver.take_tasks().filter_map(|task| link.single.take(task)));
@@ -306,11 +306,11 @@ impl Pool {
     }
 
     /// Checks once whether application code is blocking the engine, and then sleeps. The watchdog
-    /// thread calls this in a loop. The engine's thread sometimes parks the engine to run
-    /// application tasks. If it has not returned since the previous check, another thread takes
-    /// over the engine. If the engine is parked or was parked since that check, the next check
-    /// follows after [`SLOW`]. Otherwise there is nothing to watch, and the watchdog sleeps for up
-    /// to `pause`.
+    /// thread calls this in a loop. The engine's thread sometimes releases the engine to run
+    /// application code. If that thread has not returned since the previous check, another thread
+    /// takes over the engine. If the engine has been without a thread at any time since that check,
+    /// the next check follows after [`SLOW`]. Otherwise there is nothing to watch, and the watchdog
+    /// sleeps for up to `pause`.
     pub(super) fn watch(&self, last: &mut WatchState, pause: Duration, link: &Arc<Link>) {
         let mut state = lock(&self.state);
         let same_loan = |loan: &Loan| last.loan.is_some_and(|seen| seen.number == loan.number);
@@ -336,7 +336,7 @@ impl Pool {
         }
     }
 
-    /// Whether no thread drives the engine.
+    /// Whether no thread is currently running the engine's event loop.
     pub(super) fn is_engine_parked(&self) -> bool {
         lock(&self.state).parked.is_some()
     }
@@ -357,9 +357,9 @@ impl Pool {
     }
 }
 
-/// Called when the thread that drives the engine is still busy running an application task. Takes
-/// the engine away from that thread, so that another thread can drive it. The busy thread keeps
-/// serving the queue of its current task. Tasks of other queues go to other threads.
+/// Called when a state machine call or callback is holding up the event loop's thread. Lets another
+/// thread take over the event loop. The busy thread keeps serving the queue of its current task.
+/// Tasks of other queues go to other threads.
 fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
     let now = Instant::now();
     let began = now.checked_sub(SLOW).filter(|_| is_slow).unwrap_or(now);

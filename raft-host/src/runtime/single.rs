@@ -22,10 +22,10 @@ use crate::event::Event;
 /// the option `single_thread` is set.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct ForBinding {
-    /// Whether every callback is the binding's own code. The option `single_thread` promises one
-    /// thread for application code, so callbacks normally run on that thread. There they can be
-    /// stuck behind a slow state machine, even when they report a timeout. The binding's own
-    /// callbacks need no such promise, so they run in the thread pool.
+    /// Whether all callbacks belong to the language binding, and none to the application. The
+    /// option `single_thread` promises one thread for application code, so callbacks normally run
+    /// on that thread. There they can be stuck behind a slow state machine, even when they report a
+    /// timeout. The binding's own callbacks need no such promise, so they run in the thread pool.
     pub(crate) has_own_callbacks: bool,
     /// A wrapper around the main loop of the thread that the option `single_thread` starts. The
     /// wrapper receives the loop as a closure, and must call it. The closure returns when the
@@ -144,9 +144,9 @@ impl Link {
         Box::new(move |answer| thread.run(Box::new(move || callback(answer))))
     }
 
-    /// Wraps a callback as `on_single_thread` does. If the option `has_own_callbacks` is set,
-    /// returns the callback unchanged, because it then belongs to a language binding and not to the
-    /// application.
+    /// Wraps a callback so that it runs on the dedicated thread of the option `single_thread`.
+    /// Returns it unchanged if that option is off, or if callbacks belong to a language binding and
+    /// not to the application (`has_own_callbacks`).
     pub(crate) fn callback_on_single_thread(&self, callback: Callback<u64>) -> Callback<u64> {
         let takes_callbacks = self.single.queue.get().is_some_and(|(_, takes)| *takes);
         if takes_callbacks { self.on_single_thread(callback) } else { callback }

@@ -1,4 +1,5 @@
-//! A unit of application code that the pool runs: a state machine job, or a batch of callbacks.
+//! A unit of application code that the thread pool runs: work on a state machine, or a batch of
+//! callbacks.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -8,7 +8,7 @@ const REPEAT_AFTER: Duration = Duration::from_secs(600);
 /// At most this many distinct warnings are reported within one `REPEAT_AFTER` interval.
 const MAX_TOPICS: usize = 100;
 
-/// When each topic was last reported.
+/// When each kind of warning (topic) was last reported.
 #[derive(Default)]
 pub(super) struct Warnings(BTreeMap<String, Duration>);
 

@@ -20,8 +20,8 @@ pub(super) const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 /// long after its deadline, the watchdog thread fails it.
 const GRACE: Duration = Duration::from_secs(1);
 /// The watchdog normally concludes that the engine hangs when a call is overdue by [`GRACE`]. But
-/// the engine checks deadlines only once per tick. From this election timeout on, a tick lasts at
-/// least [`GRACE`]. Even a healthy engine can then be that late.
+/// the engine checks deadlines only once per tick. If the election timeout is this long or longer,
+/// a tick lasts at least [`GRACE`]. Even a healthy engine can then be that late.
 const LONG_ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A random number from the operating system.
@@ -45,9 +45,9 @@ pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
 
 /// Starts the watchdog thread. If a call into the application is slow, the watchdog moves the
 /// engine to another thread. It also warns about long calls, and times out pending requests while
-/// the engine is blocked on the disk. The watchdog never runs application code itself. If the
-/// option `single_thread` is set, callbacks go to one dedicated thread. `single` is that thread's
-/// queue, which the watchdog holds to keep the thread alive.
+/// the engine is blocked on the disk. The watchdog never runs application code itself. `single` is
+/// the queue of the thread that runs callbacks if the option `single_thread` is set. The watchdog
+/// holds the queue to keep that thread alive.
 pub(super) fn start_watch(
     link: &Arc<Link>,
     election_timeout: Duration,

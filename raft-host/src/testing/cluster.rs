@@ -113,8 +113,8 @@ impl Cluster {
         }
     }
 
-    /// Executes a scheduled crash now, so that it does not hit a later step of the test
-    /// unexpectedly.
+    /// If a member is scheduled to crash, crashes it now, so that the crash does not surprise a
+    /// later part of the test.
     pub(super) fn crash_if_planned(&mut self) {
         if let Some(Crash(member)) = self.world.take_planned() {
             self.crash(member);
@@ -184,8 +184,8 @@ impl Cluster {
 
     /// Fails the pending watches (`wait_for_newer` and `watch_leadership`), so that a blocked test
     /// does not hang forever. A watch does not advance virtual time, so it cannot finish while the
-    /// test is idle. The driver runs this method once the test has been idle for `MAX_IDLE`. All
-    /// other calls have finished by then, because they do advance virtual time.
+    /// test is idle. The simulation's thread calls this method once the test has been idle for
+    /// `MAX_IDLE`. All other calls have finished by then, because they do advance virtual time.
     pub(super) fn refuse_watches(&mut self) {
         let error = Error::misuse(
             "the test has been idle for 30 seconds while a watch call waits, and a watch does \

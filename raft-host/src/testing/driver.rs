@@ -18,8 +18,8 @@ use crate::stack::thread_for_program;
 
 pub(super) const ENDED: &str = "the simulation has ended";
 
-/// If the test sends no request for this much real time, it is probably blocked in a watch call.
-/// The simulation then fails the pending watches.
+/// If the test sends no request for this much real time, it is probably blocked in `wait_for_newer`
+/// or `watch_leadership`. The simulation then fails those calls.
 const MAX_IDLE: Duration = Duration::from_secs(30);
 
 /// A function that builds a `Call`, given the call's number and deadline.

@@ -34,9 +34,8 @@ pub(super) fn run_turn(harness: &mut impl Harness, host: usize) {
 struct Turn<'a, H> {
     harness: &'a mut H,
     host: usize,
-    /// Disk operations take virtual time, which the method `elapsed()` adds up. The field
-    /// `operations` holds the disk's operation count as of that method's last call. The field
-    /// `elapsed` holds the time that this iteration had taken by then.
+    /// Disk operations take virtual time. `operations` is the disk's operation count when that time
+    /// was last added up. `elapsed` is the total so far for this iteration of the event loop.
     operations: u64,
     elapsed: u64,
 }

@@ -4,8 +4,9 @@
 use super::cluster::{Cluster, Crash};
 use super::world::{MILLIS, SECONDS};
 
-/// The actions of a random simulation step that the test's own thread must perform. They cannot run
-/// on the simulation's thread, because only the test's thread can create state machines.
+/// What remains for the test's own thread to do in one round of random fault injection. These
+/// actions cannot run on the simulation's thread, because only the test's thread can create state
+/// machines.
 pub(super) struct Step {
     /// The member that should take a snapshot before the members in `restarts` are restarted.
     pub(super) snapshot: Option<u64>,

@@ -19,7 +19,7 @@ pub trait Conditions {
     /// The one-way network latency from one host to another.
     fn latency(&mut self, from: usize, to: usize) -> u64;
 
-    /// When a job that a host submits at time `at` completes.
+    /// Returns the completion time of a background job that `host` submits at time `at`.
     fn job_due(&mut self, host: usize, job: &Job, at: u64) -> u64;
 
     /// The delay between the arrival of an input and the iteration of the engine's event loop that
@@ -34,8 +34,8 @@ pub trait Conditions {
         false
     }
 
-    /// How long the job that this host has just run should take. Its result is delayed by that
-    /// time.
+    /// The simulated duration of the background job that this host has just run. Its result is
+    /// delayed by that time.
     fn work_time(&mut self, _host: usize) -> u64 {
         0
     }
@@ -143,8 +143,8 @@ fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
     }
 }
 
-/// Runs a job at the virtual time `at`. If the job takes no virtual time, returns its result.
-/// Otherwise schedules an `Event::Done` with the result, and returns `None`.
+/// Runs one of a host's background jobs at the virtual time `at`. If the job takes no virtual time,
+/// returns its result. Otherwise schedules an `Event::Done` with the result, and returns `None`.
 pub(super) fn run_job(harness: &mut impl Harness, host: usize, job: Job, at: u64) -> Option<Done> {
     let done = job.run();
     let time = harness.work_time(host);
@@ -195,9 +195,9 @@ fn arrive(harness: &mut impl Harness, at: End) {
     let Some(other) = world.network.other(at) else { return };
     let held_until = world.network.held_until(at);
     if held_until > world.now {
-        // Delivery to this end is paused, so reschedule the arrival for the end of the pause.
-        // `Network::arrival` keeps a connection's events in order, so a later close cannot overtake
-        // these bytes.
+        // Delivery to this end of the connection is paused, so reschedule the arrival for the end
+        // of the pause. `Network::arrival` keeps a connection's events in order, so a later close
+        // cannot overtake these bytes.
         let arrival = world.network.arrival(at, held_until, 0);
         world.add_at(arrival, Event::Arrive(at));
     } else if world.network.is_cut(other.0, at.0) {

@@ -28,7 +28,7 @@
 //!
 //! After a member applies a command or restores a snapshot, the simulation checks that the member
 //! has not diverged. The reference is the first member that applied the same command. The two must
-//! have the same command result, state and next deadline.
+//! have the same command result, state and next timer deadline.
 //!
 //! # Time
 //!

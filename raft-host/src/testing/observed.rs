@@ -80,8 +80,8 @@ impl Observed {
         Self { subject, member, referee, compare_results, index: 0, restored, has_read, version: 1 }
     }
 
-    /// Returns the digest of the state, and the state machine's next deadline. If the digest cannot
-    /// be computed, fails the simulation and returns `None`.
+    /// Returns the digest of the state, and the state machine's next timer deadline. If the digest
+    /// cannot be computed, fails the simulation and returns `None`.
     fn look(&self) -> Option<(Value, Value)> {
         let machine = self.subject.machine();
         let saved = || {

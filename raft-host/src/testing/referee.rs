@@ -15,7 +15,8 @@ pub struct Failure {
     /// The seed that reproduces the failed simulation.
     pub seed: u64,
     /// The index (`at.index`) of the first command after which the members differ in their results,
-    /// states or next deadlines. `None` for other failures, such as a member that has stopped.
+    /// states or next timer deadlines. `None` for other failures, such as a member that has
+    /// stopped.
     pub index: Option<u64>,
     /// A description of the failure.
     pub reason: String,
@@ -102,7 +103,8 @@ pub struct Referee {
     /// state machine version, and the command's result and resulting state.
     history: BTreeMap<u64, (u32, Observation)>,
     /// The state right after `on_version` has converted it to another state machine version, keyed
-    /// by (command index, version). The first member that makes each conversion supplies the state.
+    /// by (command index, version). Each state is taken from the first member to make that
+    /// conversion.
     converted: BTreeMap<(u64, u32), Observation>,
     /// The command that each member has begun and not finished, with its index.
     unfinished: BTreeMap<u64, (u64, Value)>,

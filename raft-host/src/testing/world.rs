@@ -26,7 +26,8 @@ pub(super) enum Event<E> {
     Arrive(End),
     Closed(End),
     Job(usize, Box<Job>),
-    /// The result of a job on this host, delivered once the job's simulated duration has passed.
+    /// The result of a background job on this host, delivered once the job's simulated duration has
+    /// passed.
     Done(usize, Box<Done>),
     Harness(E),
 }
@@ -120,7 +121,7 @@ impl<E> World<E> {
         Duration::from_micros(age + age * drift / 1_000_000)
     }
 
-    /// Schedules an event of the harness.
+    /// Schedules one of the test harness's own events, `after` microseconds from now.
     pub fn add(&mut self, after: u64, event: E) {
         self.add_at(self.now + after, Event::Harness(event));
     }
@@ -161,8 +162,8 @@ impl<E> World<E> {
         if let Some(loss) = loss {
             state.disk = state.disk.restart(loss);
         }
-        // Drop the host's queued jobs. A job may own the state machine, which must be dropped
-        // before a restart creates a new one.
+        // Drop the host's queued background jobs. A job may own the state machine, which must be
+        // dropped before a restart creates a new one.
         self.queue.retain(|_, event| match event {
             Event::Job(owner, _) | Event::Done(owner, _) => *owner != host,
             _ => true,

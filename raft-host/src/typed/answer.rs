@@ -51,7 +51,7 @@ impl<R: fmt::Debug> fmt::Display for Error<R> {
 
 impl<R: fmt::Debug> std::error::Error for Error<R> {}
 
-/// The future result of a typed command: wait for it, or await it.
+/// The future result of a typed command. Block on it with `wait`, or use `.await` in async code.
 pub struct Proposal<S> {
     pending: crate::Pending,
     machine: PhantomData<fn() -> S>,

@@ -25,10 +25,10 @@ pub(super) fn encode_command<T: Serialize + DeserializeOwned>(
     let refusal = |what, why| Error::misuse(format!("the command cannot be {what}: {why}"));
     let bytes = encode(command).map_err(|why| refusal("encoded", why))?;
     let decoded = check_depth(&bytes).and_then(|()| decode::<T>(&bytes));
-    let decoded = decoded.map_err(|why| refusal("decoded again", why))?;
+    let decoded = decoded.map_err(|why| refusal("decoded after encoding", why))?;
     let count = nulls::count(command);
     if count > 0 && nulls::count(&decoded) < count {
-        return Err(refusal("decoded again", nulls::describe(command)));
+        return Err(refusal("decoded after encoding", nulls::describe(command)));
     }
     Ok(bytes)
 }
@@ -40,11 +40,11 @@ pub(super) fn decode_command<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> R
     if rmp_serde::encode::write_named(&mut len, &command).is_err() || len.0 == bytes.len() {
         return Ok(command);
     }
-    // The re-encoded command differs in length from `bytes`, so the sender's command type had
-    // different fields. Decoding may have filled in missing fields with defaults, which must be
-    // constant. To detect a default that varies, decode `bytes` again and compare the encodings of
-    // both decoded commands. Sort each encoding's bytes, so that the iteration order of a `HashMap`
-    // does not matter.
+    // The re-encoded command differs in length from `bytes`, so the proposer's version of the
+    // command type had different fields. Decoding may have filled in missing fields with defaults,
+    // which must be constant. To detect a default that varies, decode `bytes` again and compare the
+    // encodings of both decoded commands. Sort each encoding's bytes, so that the iteration order
+    // of a `HashMap` does not matter.
     let [first, second] = [&command, &decode(bytes)?].map(|command| {
         let mut bytes = encode(command).unwrap_or_default();
         bytes.sort_unstable();

@@ -28,13 +28,14 @@ impl<S: StateMachine> Group<S> {
         Self { group, state }
     }
 
-    /// The typed version of [`crate::Group::with_timeout`].
+    /// Returns a handle whose calls have this timeout. See [`crate::Group::with_timeout`].
     #[must_use]
     pub fn with_timeout(&self, timeout: Duration) -> Self {
         Self::new(self.group.with_timeout(timeout), self.state.clone())
     }
 
-    /// The typed version of [`crate::Group::local`].
+    /// Returns a handle whose reads need no quorum, and may be stale. Each read waits until this
+    /// member has applied the command with the index `min_index`. See [`crate::Group::local`].
     #[must_use]
     pub fn local(&self, min_index: u64) -> Self {
         Self::new(self.group.local(min_index), self.state.clone())
@@ -44,9 +45,9 @@ impl<S: StateMachine> Group<S> {
     ///
     /// # Errors
     /// Fails with the errors of [`crate::Group::propose`]. Also fails with
-    /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if the command cannot be encoded and decoded
-    /// again, or is nested more than 128 levels deep. For a value that cannot be encoded or
-    /// decoded, the message gives the field path.
+    /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if the command does not survive a round trip
+    /// through encoding and decoding, or is nested more than 128 levels deep. For a value that
+    /// cannot be encoded or decoded, the message gives the field path.
     pub fn propose(&self, command: &S::Command) -> Answer<S> {
         decode::<S>(self.group.propose(encode_command(command)?))
     }
@@ -69,9 +70,9 @@ impl<S: StateMachine> Group<S> {
         }
     }
 
-    /// The typed version of [`crate::Group::propose_once`]. A retried command must encode to the
-    /// same bytes as the first attempt. A command that contains a `HashMap` does not guarantee
-    /// that.
+    /// Proposes a command that is applied once per `request_id`, like
+    /// [`crate::Group::propose_once`]. A retried command must encode to the same bytes as the first
+    /// attempt. A command that contains a `HashMap` does not guarantee that.
     ///
     /// # Errors
     /// Fails with the errors of [`crate::Group::propose_once`] and of [`propose`](Self::propose).

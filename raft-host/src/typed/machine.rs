@@ -35,7 +35,8 @@ pub trait StateMachine: Snapshot + Send + 'static {
         at: At,
     ) -> Result<Self::Output, ApplyError<Self::Rejection>>;
 
-    /// Returns when `on_deadline` is due next. See [`crate::StateMachine::next_deadline`].
+    /// Returns the time at which the host should next call `on_deadline`. See
+    /// [`crate::StateMachine::next_deadline`].
     fn next_deadline(&self) -> Option<Duration> {
         None
     }
@@ -66,8 +67,8 @@ pub trait StateMachine: Snapshot + Send + 'static {
         Ok(false)
     }
 
-    /// Returns the `mark` that the last successful `persist` stored. See
-    /// [`crate::StateMachine::persisted`].
+    /// Returns the `mark`, the host's record of the log position, that the last successful
+    /// `persist` stored. See [`crate::StateMachine::persisted`].
     ///
     /// # Errors
     /// If this method returns an error, this member stops.
@@ -147,9 +148,9 @@ impl<R> From<io::Error> for ApplyError<R> {
     }
 }
 
-/// Adapts a typed state machine to the byte-level trait. The state is in a mutex because read
-/// functions share it. They never run concurrently with a state machine method, so the lock is
-/// uncontended.
+/// Adapts a typed state machine to the byte-level trait. The state is in a mutex because the
+/// closures passed to `Group::read` also access it. They never run concurrently with a state
+/// machine method, so the lock is uncontended.
 pub(super) struct Adapter<S>(pub(super) Arc<Mutex<S>>);
 
 impl<S: StateMachine> crate::StateMachine for Adapter<S> {

@@ -38,9 +38,10 @@
 //! may be reordered. A later version of the application may add a field that is an `Option` or has
 //! `#[serde(default)]`. Such a default must be constant.
 //!
-//! `propose` refuses a command that cannot be encoded and decoded again. A member stops if it
-//! cannot decode a committed command. Put `#[serde(deny_unknown_fields)]` on command types, so that
-//! a member with an older application version stops at an unknown field instead of ignoring it.
+//! `propose` refuses a command that does not survive a round trip through encoding and decoding. A
+//! member stops if it cannot decode a committed command. Put `#[serde(deny_unknown_fields)]` on
+//! command types, so that a member with an older application version stops at an unknown field
+//! instead of ignoring it.
 
 mod answer;
 mod codec;

@@ -8,7 +8,7 @@ use super::machine::{Adapter, StateMachine};
 use crate::error::Error;
 use crate::host::Host;
 
-/// A typed group that [`Host::typed_groups`] opens.
+/// Describes a group with a typed state machine. Pass it to [`Host::typed_groups`] to open it.
 pub struct NewGroup<S> {
     group: crate::NewGroup,
     state: Weak<Mutex<S>>,
@@ -23,7 +23,7 @@ impl<S: StateMachine> NewGroup<S> {
         Self { group: crate::NewGroup::new(id, Box::new(Adapter(shared))), state }
     }
 
-    /// The typed version of [`crate::NewGroup::with_members`].
+    /// Gives the group its own initial members. See [`crate::NewGroup::with_members`].
     #[must_use]
     pub fn with_members<A: Into<String>>(
         self,

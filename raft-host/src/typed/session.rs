@@ -20,7 +20,8 @@ impl<S: StateMachine> Session<S> {
         Self { session, machine: PhantomData }
     }
 
-    /// The typed version of [`crate::Session::propose`].
+    /// Replicates a command. Returns its number in the session and its result, like
+    /// [`crate::Session::propose`].
     pub fn propose(&self, command: &S::Command) -> (u64, Answer<S>) {
         let (number, answer) = match encode_command(command) {
             Ok(bytes) => self.session.propose(bytes),

@@ -92,7 +92,7 @@ fn add_member_refuses_the_address_of_an_initial_member_in_a_new_group() {
 }
 
 #[test]
-fn an_id_missing_from_members_is_named_in_the_error() {
+fn the_error_for_a_host_missing_from_its_own_member_list_gives_the_host_id() {
     let cluster = Cluster::new(&[1]);
     for id in [0, 11] {
         let mut options = cluster.options(1);

@@ -55,7 +55,7 @@ fn remove(engines: &mut Engines, host: u64) {
 /// Builds a stopped cluster of three hosts with two groups. In the second group, host 1 has the
 /// command "paid" and host 2 does not. Host 3 is rolled back to a copy of its data folder from
 /// before the second group existed. The other hosts refuse that outdated copy. A quorum recovery
-/// then makes them accept it again.
+/// then lifts that refusal.
 fn with_recovered_copy(founders: &[u64]) -> Engines {
     let mut engines = Engines::founded(3);
     let copy = engines.disks[&3].copy();

@@ -56,7 +56,7 @@ impl Environment for Alone {
 }
 
 #[test]
-fn a_watch_in_an_idle_group_times_out_at_its_deadline_without_a_busy_loop() {
+fn waiting_for_a_new_command_in_an_idle_group_times_out_on_time_without_a_busy_loop() {
     let cluster = Cluster::new(&[1]);
     let mut options = cluster.options(1);
     options.first_start = FirstStart::Found;

@@ -121,7 +121,7 @@ fn a_failing_or_panicking_backup_writer_fails_only_that_backup() {
     assert_eq!(group.backup(&mut io::sink()), Ok(1));
 }
 
-/// A stateless state machine whose `save` blocks until the test sends its result.
+/// A stateless state machine whose `save` blocks until the test sends the result to return.
 struct Saving(Mutex<Receiver<io::Result<()>>>, Sender<()>);
 
 impl StateMachine for Saving {
@@ -144,7 +144,7 @@ impl StateMachine for Saving {
 }
 
 #[test]
-fn backup_waits_past_its_timeout_for_a_slow_snapshot_save_and_returns_its_error() {
+fn a_backup_waits_for_a_slow_snapshot_without_timing_out_and_returns_the_snapshot_error() {
     let cluster = Cluster::new(&[1]);
     let host = Host::open(cluster.path(1), &cluster.founder_options(1)).unwrap();
     let ((results, result), (begins, has_begun)) = (channel(), channel());

@@ -9,7 +9,7 @@ use crate::engines::{Engines, TICK};
 use crate::probe::{Member, commands, index_of, kind};
 use crate::support::{Cluster, TIMEOUT, wait_for, without_timeout};
 
-/// One more than the maximum number of pending watch calls in a group.
+/// One more than the maximum number of pending `wait_for_newer` calls in a group.
 const TOO_MANY: usize = 65_537;
 
 #[test]

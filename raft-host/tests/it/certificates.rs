@@ -203,7 +203,7 @@ fn an_expired_certificate_has_negative_days_left() {
 }
 
 #[test]
-fn a_failed_renewal_is_reported_once_and_the_old_certificate_stays() {
+fn a_failed_certificate_reload_is_reported_once_and_the_old_certificate_stays_in_use() {
     let site = Site::new();
     let _host = site.open().unwrap();
     let renewed = site.authority.issue(IP, |_| {});

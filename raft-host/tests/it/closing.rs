@@ -97,7 +97,7 @@ fn close_reports(blocker: &str, cluster: &Cluster, host: &Host, gate: &Arc<Gate>
 }
 
 #[test]
-fn close_reports_a_command_or_a_save_that_hangs() {
+fn closing_reports_a_state_machine_that_hangs_applying_a_command_or_saving_a_snapshot() {
     let cases = [(b"wait".to_vec(), "a state machine, "), (vec![b'x'; 6000], "that saves")];
     thread::scope(|scope| {
         for (command, blocker) in cases {
@@ -119,7 +119,7 @@ fn close_reports_an_event_handler_that_hangs() {
     let host = Host::open(cluster.path(1), &options).unwrap();
     drop(options);
     host.group(1, Box::new(List::default())).unwrap();
-    close_reports("the receiver of events", &cluster, &host, &gate);
+    close_reports("the event callback", &cluster, &host, &gate);
 }
 
 #[test]

@@ -40,8 +40,8 @@ fn new_host_at_a_reused_address_joins_its_own_cluster_not_the_old_one() {
     let (old, mut new) = with_reused_address();
     // Before host 3 accepts an invitation, it asks the hosts in its `members` option which group
     // they belong to. Their answers reveal that the old cluster is the wrong one. Host 3 waits only
-    // two election timeouts for these answers. Lengthen the election timeout, so that it does not
-    // decide without them.
+    // two election timeouts for these answers. Lengthen the election timeout, so that the answers
+    // arrive in time.
     let mut options = new.options(3);
     options.election_timeout = Duration::from_secs(5);
     new.start_with(3, &options);

@@ -95,7 +95,7 @@ fn a_raw_raft_proposal_from_a_peer_does_not_reach_the_log() {
     pair[place].receive(ACCEPTED, &frame(&[&[RAFT][..], &group, &proposal].concat()));
     pair[place].ask(3, Ask::Propose(CommandKind::Plain, b"a".to_vec()));
     run(&mut pair, 5);
-    assert_eq!(pair[place].outside.closed, [], "the frame was well-formed");
+    assert_eq!(pair[place].outside.closed, [], "a well-formed frame should close no connection");
     assert_eq!(pair[place].outside.answers.get(&3), Some(&Ok(b"0".to_vec())));
 }
 
@@ -180,8 +180,8 @@ fn connections_to_a_host_that_falls_silent_again_and_again_do_not_pile_up() {
 #[test]
 fn commands_are_forwarded_again_if_the_connection_changes_while_no_leader_is_known() {
     let mut engines = Engines::founded(3);
-    // Hold back the messages from host 2 to the leader, including host 2's `Wake` frames. The
-    // leader is resting (idle, sending no heartbeats), and without a `Wake` it keeps resting.
+    // The group is idle, so the leader sends no heartbeats until a member wakes it. Hold back host
+    // 2's messages to the leader, so that host 2 cannot wake it.
     engines.hold(2, 1, true);
     engines.propose(2, "a");
     engines.run_until(|engines| engines.status(2).leader.is_none());

@@ -103,7 +103,7 @@ fn an_old_folder_copy_is_refused_even_after_many_elections_in_a_one_member_group
 }
 
 #[test]
-fn after_quorum_recovery_a_host_on_an_old_copy_is_reported_lost_and_can_rejoin() {
+fn after_quorum_recovery_a_host_with_outdated_data_is_reported_as_lost_and_can_rejoin() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
     cluster.wipe(2);
     copy(&backup, &cluster.path(2));
@@ -121,7 +121,7 @@ fn after_quorum_recovery_a_host_on_an_old_copy_is_reported_lost_and_can_rejoin()
 }
 
 #[test]
-fn a_refused_old_folder_does_not_count_towards_a_quorum_and_its_host_can_rejoin() {
+fn a_host_refused_for_outdated_data_does_not_count_towards_a_quorum_and_can_rejoin() {
     let (mut cluster, backup) = with_old_backup(Cluster::founded(&[1, 2, 3]));
     cluster.wipe(2);
     copy(&backup, &cluster.path(2));

@@ -121,7 +121,7 @@ fn a_full_disk_refuses_commands_until_there_is_space() {
     assert!(refusal.reason.contains("full"), "{refusal}");
     disk.set_capacity(None);
     // The engine must run to notice that the disk has space again. Until then, it could refuse the
-    // command below. So make it run with a read.
+    // command below. So issue a read, which makes the engine run.
     world.ask(&mut engine, 1, Ask::Read(Vec::new())).unwrap().unwrap();
     let answer = world.ask(&mut engine, 1, command());
     assert!(matches!(answer, Some(Ok(_))), "{answer:?} after {:#?}", world.events);

@@ -206,7 +206,7 @@ fn assert_restore_fails(cluster: &mut Cluster, machine: Durable) {
 }
 
 #[test]
-fn a_member_whose_restores_failed_twice_starts_when_the_cause_is_removed() {
+fn a_member_that_twice_failed_to_restore_a_snapshot_starts_once_the_cause_is_removed() {
     let (mut cluster, [others @ .., database]) =
         founded::<3>(|options| options.snapshot_entries = 10);
     let no_space = || Err(io::Error::other("the database has no space"));

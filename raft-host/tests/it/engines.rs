@@ -1,5 +1,6 @@
-//! A deterministic cluster of host engines (see `pair.rs`), in virtual time and without network
-//! latency. A test behaves identically every time, so it can assert exact timing.
+//! A deterministic cluster of engines: hosts without threads or sockets (see `pair.rs`). It runs in
+//! virtual time, without network latency. A test behaves identically every time, so it can assert
+//! exact timing.
 
 use std::collections::BTreeMap;
 use std::mem::{replace, take};
@@ -27,7 +28,7 @@ struct Wire {
     is_held: bool,
 }
 
-/// A host id and a call number.
+/// Identifies a call: the id of the host on which it was made, and its sequence number.
 pub(crate) type Call = (u64, u64);
 
 /// A cluster of hosts in virtual time. Group ids start at 1, and each state machine is a durable
@@ -61,7 +62,7 @@ impl Engines {
         Self::founded_with(hosts, 1, |_| {})
     }
 
-    /// Like `founded`, with more groups or other options.
+    /// Like `founded`, but starts `groups` groups, and lets `change` adjust the options.
     pub(crate) fn founded_with(hosts: u64, groups: u64, change: fn(&mut Options)) -> Self {
         let mut options = Options::new(1, (1..=hosts).map(|id| (id, format!("host-{id}:1"))));
         (options.election_timeout, options.first_start) = (ELECTION_TIMEOUT, FirstStart::Found);

@@ -99,7 +99,7 @@ fn a_data_folder_is_refused_under_another_host_id() {
 }
 
 #[test]
-fn a_host_with_first_start_set_to_join_does_not_bootstrap_a_group() {
+fn a_host_configured_only_to_join_does_not_bootstrap_a_group() {
     let mut cluster = Cluster::new(&[1]);
     cluster.change = |options| options.first_start = FirstStart::Join;
     cluster.start(1);

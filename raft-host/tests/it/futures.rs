@@ -1,4 +1,4 @@
-//! The async API: opening, closing, and the leader task.
+//! Tests of the async API: opening, closing, and running a task only on the leader.
 
 use std::pin::{Pin, pin};
 use std::sync::{Arc, mpsc};
@@ -90,7 +90,7 @@ fn dropping_the_future_that_opens_a_group_closes_the_group() {
 }
 
 #[test]
-fn an_async_leader_task_is_dropped_when_its_term_ends() {
+fn an_async_leader_only_task_is_dropped_when_its_term_ends() {
     let mut cluster = Cluster::founded_with(&[1, 2], steady);
     let (running, group) = (Arc::new(()), cluster.group(1).clone());
     let is_running = || Arc::strong_count(&running) > 1;

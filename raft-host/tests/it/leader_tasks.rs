@@ -1,4 +1,5 @@
-//! Watching the leadership, and work that only the leader does.
+//! Tests of `watch_leadership`, and of leader tasks: application code that `Group::lead` runs only
+//! while its member is the leader.
 
 use std::pin::pin;
 use std::sync::mpsc;
@@ -27,7 +28,7 @@ fn a_new_leader_reports_its_leadership_only_after_applying_its_log() {
 }
 
 #[test]
-fn a_leader_task_runs_in_each_term_that_its_member_leads_until_the_group_closes() {
+fn a_leader_only_task_runs_each_time_its_member_becomes_leader_until_the_group_closes() {
     let cluster = Cluster::founded_with(&[1, 2], steady);
     let group = cluster.group(1).clone();
     let (sender, started) = mpsc::channel();
@@ -54,7 +55,7 @@ fn a_leader_task_runs_in_each_term_that_its_member_leads_until_the_group_closes(
 }
 
 #[test]
-fn a_leader_task_panic_reaches_the_caller_of_lead_without_waiting_for_a_new_term() {
+fn a_panic_in_a_leader_only_task_reaches_the_caller_without_waiting_for_a_new_term() {
     let cluster = Cluster::founded(&[1]);
     let group = cluster.group(1).clone();
     let panic = thread::spawn(move || group.lead(|_| panic!("on purpose"))).join().unwrap_err();
@@ -62,7 +63,7 @@ fn a_leader_task_panic_reaches_the_caller_of_lead_without_waiting_for_a_new_term
 }
 
 #[test]
-fn a_member_whose_leader_task_panics_warns_and_hands_over_leadership() {
+fn a_panic_in_a_leader_only_task_causes_a_warning_and_a_leadership_transfer() {
     let on_thread = |group: Group| drop(group.lead(|_| panic!("on purpose")));
     let as_future = |group: Group| {
         let mut lead = pin!(group.lead_async(async |_| panic!("on purpose")));
@@ -80,7 +81,8 @@ fn a_member_whose_leader_task_panics_warns_and_hands_over_leadership() {
     }
 }
 
-/// Makes the leader task fail, and waits for the next term. Returns the leader of that term.
+/// Simulates a failure of the application's leader-only task, and waits for the next term. Returns
+/// the leader of that term.
 fn fail_task(engines: &mut Engines, leader: u64) -> u64 {
     let term = engines.status(leader).term;
     let watch = engines.operate(leader, OperationKind::WatchLeadership(term));
@@ -118,7 +120,7 @@ fn the_only_voter_begins_a_new_term_after_its_leader_task_fails() {
 }
 
 #[test]
-fn a_sole_voter_can_resign_while_its_unapplied_entries_are_not_in_memory() {
+fn a_sole_voter_can_start_a_new_term_while_its_unapplied_entries_are_only_on_disk() {
     let mut engines = Engines::founded_with(1, 1, |options| options.log.memory_bytes = 16 << 10);
     let term = engines.status(1).term;
     engines.hang(1, true);
@@ -134,7 +136,7 @@ fn a_sole_voter_can_resign_while_its_unapplied_entries_are_not_in_memory() {
 }
 
 #[test]
-fn the_hand_over_after_a_failed_leader_task_skips_unhealthy_voters() {
+fn leadership_is_not_transferred_to_an_unhealthy_voter_when_a_leader_only_task_fails() {
     for (hanging, successor) in [(&[2][..], 3), (&[2, 3], 1)] {
         let mut engines = Engines::founded(3);
         hanging.iter().for_each(|host| engines.hang(*host, true));
@@ -144,7 +146,7 @@ fn the_hand_over_after_a_failed_leader_task_skips_unhealthy_voters() {
 }
 
 #[test]
-fn a_leader_task_failure_from_an_earlier_term_does_not_end_the_current_term() {
+fn the_failure_of_an_earlier_terms_leader_only_task_does_not_end_the_current_term() {
     let mut engines = Engines::founded(3);
     let term = engines.status(1).term;
     engines.operate(1, OperationKind::Resign { term: term - 1, has_failed: true });

@@ -1,4 +1,4 @@
-//! The log's warnings reach the application as events.
+//! Tests that warnings from the on-disk log reach the application as events.
 
 use std::fs;
 use std::sync::{Arc, Mutex};

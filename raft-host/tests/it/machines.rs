@@ -57,7 +57,7 @@ fn a_panic_in_a_read_stops_only_its_group() {
 }
 
 #[test]
-fn snapshots_continue_after_a_panic_while_saving_a_frozen_state() {
+fn snapshots_continue_after_a_panic_while_saving_a_copy_of_the_state() {
     let cluster = with_small_snapshots();
     let broken = cluster.hosts[&1].0.group(2, Box::new(Broken)).unwrap();
     for _ in 0..10 {
@@ -137,7 +137,7 @@ impl StateMachine for Miscounting {
 }
 
 #[test]
-fn a_batch_with_a_wrong_number_of_results_delivers_none_of_them() {
+fn callers_get_no_result_if_the_state_machine_returns_more_results_than_commands() {
     let cluster = Cluster::new(&[1]);
     let host = Host::open(cluster.path(1), &cluster.options(1)).unwrap();
     let error = host.group(1, Box::new(Miscounting)).unwrap().propose("a").unwrap_err();

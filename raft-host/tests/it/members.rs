@@ -110,7 +110,7 @@ fn a_slow_event_receiver_gets_the_latest_events() {
     // and one in the queue. So `on_event` must have missed most of the leader changes. The
     // assertion allows more than two events, because a busy machine may cause extra elections.
     let seen = seen.lock().unwrap();
-    assert!(seen.len() < 8, "all were told: {seen:?}");
+    assert!(seen.len() < 8, "the slow receiver should have missed some leader events: {seen:?}");
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn entries_stay_in_memory_only_until_every_member_has_them() {
 }
 
 #[test]
-fn a_leader_that_is_closed_hands_over_first() {
+fn a_leader_hands_over_leadership_before_its_host_closes() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
     // A closing host waits up to two election timeouts for its leadership transfer. Use a long
     // election timeout, so that the transfer finishes in time.

@@ -85,8 +85,8 @@ impl Cluster {
         write(self.group(at), [command]);
     }
 
-    /// Writes to the group until each of `hosts` has compacted its log past the current end. A new
-    /// or stopped member then needs a snapshot to catch up.
+    /// Writes to the group until each of `hosts` has compacted away all entries that its log holds
+    /// now. A new or stopped member then needs a snapshot to catch up.
     pub(crate) fn outrun(&self, group: &Group, hosts: &[u64]) {
         write(group, ["x"]);
         let missed = group.status().last;

@@ -27,9 +27,10 @@ fn a_member_is_ready_when_it_has_a_leader_and_has_caught_up() {
     let held = controls.apply.hold();
     let late = cluster.probe_with(3, controls);
     // The restarted member `late` has missed the command "y". A heartbeat reports a commit index
-    // only up to the entries that its receiver holds. So `late` needs an append, but an idle leader
-    // sends none. `late` cannot wake the leader, because it has not yet applied the entries that
-    // list the members. So the test wakes the leader with `barrier`.
+    // only up to the entries that its receiver holds. So `late` learns the real commit index only
+    // from an append message, and an idle leader sends none. `late` cannot wake the leader, because
+    // it has not yet applied the entries that list the members. So the test wakes the leader with
+    // `barrier`.
     wait_for("the commit index", || {
         probes[&1].group.barrier().unwrap();
         late.group.status().commit >= applied
@@ -146,7 +147,7 @@ fn the_status_can_be_formatted_as_json() {
 }
 
 #[test]
-fn a_hand_over_chooses_a_live_member() {
+fn leadership_is_handed_over_to_a_live_member() {
     for (dead, live) in [(2, 3), (3, 2)] {
         let mut engines = Engines::founded(3);
         engines.stop(dead);
@@ -184,7 +185,7 @@ fn a_durable_state_machine_is_persisted_without_saving_a_snapshot() {
 }
 
 #[test]
-fn a_durable_machine_persists_at_its_interval_and_only_after_changes() {
+fn a_state_machine_is_persisted_at_the_configured_interval_and_only_after_changes() {
     let mut engines =
         Engines::founded_with(1, 1, |options| options.persist_interval = Some(ELECTION_TIMEOUT));
     engines.run(2 * ELECTION_TIMEOUT);

@@ -68,8 +68,8 @@ fn members_stay_ready_while_all_hosts_are_overloaded() {
     for tick in 0..200 {
         (1..=3).for_each(|host| calls.extend(engines.propose_many(host, "x", 30)));
         engines.run(TICK);
-        // Do not check the first 40 ticks. The hosts filled their flow control windows before they
-        // knew how slow the state machines are.
+        // Do not check the first 40 ticks. At first, the hosts let too many commands into the log,
+        // because they have not yet measured how slow the state machines are.
         assert!(tick < 40 || (1..=3).all(|host| engines.status(host).is_ready), "tick {tick}");
     }
     engines.run(CALL_TIMEOUT);
@@ -182,7 +182,7 @@ fn the_leader_names_the_cause_when_the_state_machines_of_its_followers_hang() {
     engines.run(2 * ELECTION_TIMEOUT);
     let call = engines.propose(1, "a");
     let reason = engines.wait(call).unwrap_err().reason;
-    assert!(reason.contains("too few voters take entries"), "{reason}");
+    assert!(reason.contains("too few voters accept entries"), "{reason}");
 }
 
 #[test]

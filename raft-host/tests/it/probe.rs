@@ -95,8 +95,9 @@ struct State {
 }
 
 /// A test state machine that stores every command, and returns the command's index.
-/// "timer:MILLISECONDS" sets a deadline, at which the probe stores "fired@INDEX". "set:ROW:…"
-/// replaces the earlier command for that row. "forget:…" is not stored. "fail" makes `apply` fail.
+/// Some commands are special. "timer:MILLISECONDS" starts a timer, which stores "fired@INDEX" when
+/// it fires. "set:ROW:…" replaces the earlier command for that row. "forget:…" is not stored.
+/// "fail" makes `apply` fail.
 pub(crate) struct Probe {
     state: State,
     controls: Arc<Controls>,
@@ -217,7 +218,7 @@ impl Cluster {
     }
 }
 
-/// Reads through `group` the commands that its `Probe` or `List` state machine has stored.
+/// Returns the commands that the group's state machine, a `Probe` or a `List`, has stored.
 pub(crate) fn commands(group: &Group) -> String {
     String::from_utf8(group.read("").unwrap()).unwrap()
 }

@@ -23,7 +23,7 @@ fn all_members_answer_reads_at_a_round_trip_of_340_ms() {
 }
 
 #[test]
-fn commands_are_applied_while_a_transfer_to_a_dead_or_silent_host_waits() {
+fn commands_are_applied_during_a_leadership_transfer_to_a_dead_or_silent_host() {
     for_each_case([(1, true), (2, true), (1, false)], |(caller, is_dead)| {
         let mut cluster = Cluster::new(&[1, 2, 3]);
         let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2, 3]);
@@ -45,11 +45,11 @@ fn commands_are_applied_while_a_transfer_to_a_dead_or_silent_host_waits() {
     });
 }
 
-/// A host reuses call numbers after a restart. So the leader's late refusal of an old command can
-/// look like a refusal of a new one. The host would then resend the new command, and the group
-/// could apply it twice. Either of two rules prevents that. First, the leader closes the old
-/// connections of a host that has restarted. Second, the restarted host ignores refusals of
-/// commands from before its restart.
+/// A host numbers the commands that it forwards to the leader, and reuses the numbers after a
+/// restart. So the leader's late refusal of an old command can look like a refusal of a new one.
+/// The host would then resend the new command, and the group could apply it twice. Either of two
+/// rules prevents that. First, the leader closes the old connections of a host that has restarted.
+/// Second, the restarted host ignores refusals of commands from before its restart.
 #[test]
 fn a_restarted_host_does_not_duplicate_a_command_because_of_a_stale_refusal() {
     let mut engines = Engines::founded(3);

@@ -85,8 +85,8 @@ fn remaining_member_keeps_working_if_the_removed_member_stops_immediately() {
         let Relays { network, .. } = &Relays::new(&mut cluster, &[1, 2]);
         cluster.found();
         cluster.group(2).transfer_leadership(leader).unwrap();
-        // Delay all traffic, so that the last bytes from host 1 are still in transit when it is
-        // isolated below. Those bytes then never arrive.
+        // Delay all traffic, so that the last bytes from host 1 are still in transit when the host
+        // is isolated below. Those bytes then never arrive.
         network.delay(Duration::from_millis(10));
         cluster.remove(caller, 1);
         network.isolate(1, &[2]);

@@ -25,8 +25,8 @@ fn wait_for_rest(cluster: &Cluster) {
 fn idle_resting_groups_send_no_messages_and_write_nothing_to_disk() {
     let [one, fifty] = [1, 50].map(|groups| {
         let mut engines = Engines::founded_with(3, groups, |_| {});
-        // After startup, each host writes its peers' disk sync counts to its own disk. Let these
-        // writes finish first, because the test asserts that idle hosts write nothing.
+        // After startup, each host records on its disk how many disk syncs each peer has reported.
+        // Let these writes finish first, because the test asserts that idle hosts write nothing.
         engines.run(ELECTION_TIMEOUT);
         let (sent, written) = (engines.bytes_sent, engines.disk_operations());
         engines.run(10 * ELECTION_TIMEOUT);
@@ -97,7 +97,7 @@ fn a_member_that_never_opens_its_group_does_not_wake_the_idle_members() {
 }
 
 #[test]
-fn a_timer_wakes_a_resting_group_at_its_deadline() {
+fn a_state_machine_timer_wakes_an_idle_group_at_its_deadline() {
     let mut engines = Engines::founded(3);
     // The deadline lies between two ticks.
     engines.write(1, "timer:1550");
@@ -158,7 +158,7 @@ fn assert_steps_down_without(engines: &mut Engines, hosts: &[u64]) {
 }
 
 #[test]
-fn a_resting_leader_steps_down_when_it_loses_its_majority() {
+fn an_idle_leader_steps_down_when_it_loses_its_majority() {
     assert_steps_down_without(&mut Engines::founded(3), &[2, 3]);
 }
 

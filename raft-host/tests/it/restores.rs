@@ -113,7 +113,7 @@ fn a_group_deleted_on_all_hosts_can_be_restored_into_their_existing_folders() {
 }
 
 #[test]
-fn later_restores_of_one_backup_have_higher_terms() {
+fn restoring_the_same_backup_later_gives_the_group_a_higher_term() {
     let backup = backup_of(Cluster::founded(&[1]).group(1));
     let terms = [1, 2].map(|hours: u64| {
         let folder = Folder::open_on(Arc::new(SimDisk::new(1)), &small()).unwrap();
@@ -320,8 +320,8 @@ fn mutated_backups_with_valid_checksums_are_rejected_or_restored() {
     let cluster = Cluster::founded(&[1]);
     cluster.group(1).propose_once("id", "b").unwrap();
     let whole = backup_of(cluster.group(1));
-    // The byte ranges of the checksummed parts of a one-block backup. Each range excludes the
-    // checksum.
+    // The byte ranges that checksums cover in a backup with one data block. The ranges do not
+    // include the checksums themselves.
     let parts = [0..20, 24..72, 76..whole.len() - 24, whole.len() - 20..whole.len() - 4];
     let mut restored = 0;
     for (place, byte) in (20..whole.len()).flat_map(|place| [(place, 0), (place, 0xff)]) {

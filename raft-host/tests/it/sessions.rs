@@ -37,7 +37,7 @@ fn calling_repeat_with_an_unused_command_number_is_misuse() {
 }
 
 #[test]
-fn a_command_in_a_session_has_the_same_size_limit_as_a_plain_command() {
+fn a_command_in_a_session_has_the_same_size_limit_as_one_without_a_session() {
     let mut cluster = Cluster::new(&[1, 2]);
     cluster.change = |options| options.election_timeout *= 4;
     (1..=2).for_each(|host| cluster.start(host));
@@ -49,8 +49,8 @@ fn a_command_in_a_session_has_the_same_size_limit_as_a_plain_command() {
 }
 
 /// This test simulates an expired session with a session id that was never opened, because a real
-/// expiry takes a million entries. The two cases are equivalent, since a group keeps no trace of an
-/// expired session.
+/// session expires only after a million log entries. The two cases are equivalent, since a group
+/// keeps no trace of an expired session.
 #[test]
 fn an_expired_session_applies_nothing_and_tells_the_caller_to_stop_retrying() {
     let mut pair = [1, 2].map(Side::new::<List>);

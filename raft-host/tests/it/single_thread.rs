@@ -42,12 +42,12 @@ impl Seen {
     }
 }
 
-/// A state machine that records its calls. Each command sets a deadline.
+/// A state machine that records the calls to its methods. Each command starts its timer.
 struct Noting {
     seen: Seen,
     deadline: Option<Duration>,
-    /// Records the calls on the state copies that `freeze` returns. If `None`, `freeze` makes no
-    /// copy.
+    /// Records the calls on the copies of the state that `freeze` makes for snapshots. If `None`,
+    /// `freeze` makes no copy.
     frozen: Option<Seen>,
 }
 
@@ -153,7 +153,7 @@ fn a_frozen_copy_of_the_state_is_saved_on_another_thread() {
 }
 
 #[test]
-fn a_hanging_state_machine_delays_other_groups_but_not_the_engine() {
+fn a_hanging_state_machine_delays_other_groups_but_not_replication() {
     let cluster = cluster(&[1, 2]);
     let probes = cluster.probes();
     let held = probes[&1].controls.apply.hold();

@@ -115,8 +115,8 @@ fn a_failure_in_a_batch_reports_the_failing_command_and_the_others_are_applied()
         let mut cluster = founded([Fragile::default()]);
         cluster.group(1).snapshot().unwrap();
         // Propose the three commands from a callback, so that they share one log entry. The
-        // callback runs between two stages of the engine's loop, so the engine normally finds all
-        // three queued at once.
+        // callback runs between two stages of the host's event loop, so the next stage normally
+        // finds all three in its queue.
         let group = cluster.group(1).clone();
         let propose = move |_| ["b", command, "c"].map(|it| group.propose_async(it));
         cluster.group(1).barrier_with(Box::new(move |answer| drop(propose(answer))));
@@ -233,8 +233,8 @@ fn skip_command_does_not_wait_for_a_joining_host_that_was_never_admitted() {
     let mut engines = Engines::founded(1);
     engines.start(2);
     engines.add_member(1, 2);
-    // The leader invites host 2 to join. Let the hosts exchange messages only until the leader has
-    // recorded host 2's data folder for the new member, so that host 2 is never admitted.
+    // The leader invites host 2 to join. Stop delivering messages as soon as the leader has
+    // recorded the id of host 2's data folder, so that host 2 never completes its join.
     engines.run_until(|engines| engines.connections() > 0);
     let last = engines.status(1).applied;
     while engines.status(1).applied == last {

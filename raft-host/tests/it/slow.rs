@@ -199,7 +199,7 @@ fn a_command_that_is_slow_on_every_member_causes_no_election() {
 }
 
 #[test]
-fn a_leader_whose_apply_hangs_hands_over_after_three_election_timeouts() {
+fn a_leader_whose_apply_hangs_gives_up_leadership_after_three_election_timeouts() {
     let mut engines = Engines::founded(3);
     engines.hang(1, true);
     engines.propose(1, "x");
@@ -219,7 +219,7 @@ fn a_command_whose_apply_hangs_has_an_unknown_outcome_at_its_deadline() {
 }
 
 #[test]
-fn a_leader_whose_apply_hangs_hands_over_and_reports_the_long_call() {
+fn a_leader_whose_apply_hangs_transfers_leadership_and_warns_about_the_hang() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let probes = cluster.probes();
     probes[&1].group.transfer_leadership(1).unwrap();

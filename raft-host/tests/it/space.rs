@@ -83,9 +83,9 @@ impl Load {
         (0..bytes / ROW).for_each(|_| drop(self.try_set(2, 0).unwrap()));
     }
 
-    /// `host` must be hanging, so that its jobs are queued but not run. Runs those jobs in order
-    /// until it finds one whose name contains `name`. Returns that job without running it, and ends
-    /// the hang.
+    /// Returns, without running it, the first background job of `host` whose name contains `name`.
+    /// Runs the earlier jobs in order. The caller must have paused the host's jobs with
+    /// `Engines::hang`; this function resumes them.
     fn take_job(&mut self, host: u64, name: &str) -> Job {
         let job = loop {
             let side = self.engines.sides.get_mut(&host).unwrap();
@@ -307,10 +307,9 @@ fn the_leader_stops_keeping_entries_for_a_member_that_stalls_after_a_snapshot() 
     let mut load = loading_member();
     load.engines.hang(3, false);
     load.wait_until_current(3);
-    // The leader should stop keeping entries for host 3 merely because host 3 makes no progress. So
-    // stall host 3 by filling its disk. Hanging its state machine would not test that, because host
-    // 3 would report a backlog of unapplied entries. A separate rule already stops the leader from
-    // keeping entries for such a member.
+    // Stall host 3 by filling its disk. Its lack of progress alone must make the leader stop
+    // keeping log entries for it. A hanging state machine would test a different rule: the leader
+    // also stops keeping entries for a member that reports a backlog of unapplied entries.
     load.engines.fill_disk(3, true);
     load.write(15);
     assert!(load.disk(1).used() < 5 * STATE, "{} bytes", load.disk(1).used());
@@ -504,7 +503,7 @@ fn other_groups_progress_while_hung_state_machines_hold_the_whole_memory_budget(
         let call = engines.ask_in(group, 1, large());
         engines.wait(call).unwrap();
     }
-    // Take away host 2's queued jobs, so that these state machine calls never return.
+    // Take away host 2's queued background jobs, to simulate state machine calls that never return.
     let hung = std::mem::take(&mut engines.sides.get_mut(&2).unwrap().outside.jobs);
     assert_eq!(
         hung.len(),

@@ -299,8 +299,9 @@ fn recovery_changes_no_group_if_the_disk_has_no_room_for_a_copy_of_the_folder() 
     assert!(engines.report(1) == one && starts(&engines, 1));
 }
 
-/// Stops a membership change after each possible number of message rounds, recovers `host` as the
-/// only survivor, and checks the result. `begin` starts the membership change.
+/// Interrupts the membership change that `begin` starts, recovers `host` as the only survivor, and
+/// checks the result. Repeats this for each possible number of message rounds before the
+/// interruption.
 fn recover_after_each_step(host: u64, begin: fn() -> Engines) -> Vec<RecoveryAction> {
     let (mut seen, mut reports) = (Vec::new(), Vec::new());
     for steps in 0..24 {
@@ -480,7 +481,7 @@ fn recovery_uses_an_ordinary_command_entry_to_cancel_adding_a_member() {
 }
 
 #[test]
-fn recovery_refuses_a_report_made_before_the_host_last_ran() {
+fn recovery_refuses_a_data_folder_report_made_before_the_host_last_ran() {
     let mut engines = Engines::founded(3);
     engines.write(1, "a");
     engines.lose_all_but(&[1]);

@@ -24,8 +24,8 @@ impl Cluster {
         plan_recovery(&self.path(host), reports).unwrap().iter().map(|step| step.action).collect()
     }
 
-    /// Checks that recovering `host` with these reports fails with an error that contains `cause`,
-    /// and leaves the data folder unchanged.
+    /// Checks that recovering `host` with these data folder reports fails with an error that
+    /// contains `cause`, and leaves the data folder unchanged.
     fn assert_refuses(&self, host: u64, reports: &[&str], cause: &str) {
         let before = self.report(host);
         let error = recover_survivor(&self.path(host), reports).unwrap_err();

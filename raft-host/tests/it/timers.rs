@@ -1,4 +1,4 @@
-//! Deadlines of a state machine.
+//! Tests of state machine timers, which call `on_deadline` at a time that the state machine sets.
 
 use crate::probe::{commands, index_of};
 use crate::support::{Cluster, wait_for};

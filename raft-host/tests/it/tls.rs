@@ -19,8 +19,8 @@ fn start(cluster: &mut Cluster, authority: &Authority, host: u64, name: &str) {
 }
 
 /// Starts a host with a certificate for the wrong name. On its very first start, a host rejects
-/// such a certificate itself. This function creates the data folder beforehand, so the start does
-/// not count as the first.
+/// its own certificate if the name is wrong. This function creates the data folder beforehand, so
+/// the host does not treat this start as its first.
 fn start_with_wrong_name(cluster: &mut Cluster, authority: &Authority, host: u64, name: &str) {
     drop(Folder::open(cluster.path(host), &cluster.options(host).log).unwrap());
     start(cluster, authority, host, name);

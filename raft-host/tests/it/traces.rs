@@ -1,4 +1,4 @@
-//! Events that go to the crate `tracing`.
+//! Tests of forwarding a host's events to the `tracing` crate.
 
 use std::fmt::{Debug, Write};
 use std::sync::mpsc;

@@ -8,8 +8,8 @@ use raftcore_host::{ApplyError, At, Error, ErrorKind, Host, StateMachine};
 use crate::operator::{IN_VAIN, write};
 use crate::support::{Cluster, wait_for};
 
-/// The data that the state machine last persisted: its commands, and the host's metadata (the
-/// `mark`).
+/// The data that the state machine last persisted: its commands, and the metadata that the host
+/// passed to `persist` as `mark`.
 type Database = Arc<Mutex<Option<(String, Vec<u8>)>>>;
 
 /// A state machine that stores each command with the state machine version that was active when it

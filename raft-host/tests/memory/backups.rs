@@ -46,7 +46,7 @@ impl StateMachine for Streamed {
     }
 }
 
-/// Runs a step, and checks how much the allocated memory grows meanwhile.
+/// Calls `step`, and checks how much the allocated memory grows meanwhile.
 fn measured<T>(name: &str, step: impl FnOnce() -> T) -> T {
     let (before, start) = (BYTES.load(Ordering::Relaxed), Instant::now());
     PEAK.store(before, Ordering::Relaxed);

@@ -1,4 +1,5 @@
-//! A forked worker keeps none of the host's resources open, and never blocks on the host.
+//! Tests that a forked child process keeps none of the host's resources open, and never blocks on
+//! the host.
 
 use std::io::{self, PipeWriter, Read};
 use std::net::TcpStream;

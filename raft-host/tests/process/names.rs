@@ -1,4 +1,5 @@
-//! Host names with a resolver that is slow, fails, or answers like Debian's /etc/hosts.
+//! Tests with a DNS resolver that is slow, fails, or maps the machine's own name to a loopback
+//! address, as Debian's /etc/hosts does.
 
 use std::ffi::{CStr, c_char, c_int};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -31,7 +32,7 @@ unsafe extern "C" fn getaddrinfo(
         b"quick.test" | b"localhost" => c"127.0.0.1",
         b"machine.test" => c"127.0.1.1",
         b"slow.test" => {
-            // Sleep for longer than the engine's timeout for connecting to a peer.
+            // Sleep for longer than the host's timeout for connecting to a peer.
             sleep(Duration::from_secs(5));
             c"127.0.0.1"
         }

@@ -22,7 +22,7 @@ fn use_stack(bytes: usize) {
     black_box(&frame);
 }
 
-/// A state machine, and a writer, whose methods use this many bytes of the stack.
+/// Serves as a state machine and as a writer. Its methods use the given number of stack bytes.
 struct Deep(usize);
 
 impl StateMachine for Deep {

@@ -68,7 +68,7 @@ pub(crate) enum Access {
 pub(crate) struct Clients {
     /// Whether the clients have stopped making calls.
     pub(crate) are_gone: bool,
-    /// The groups that were closed in the current engine iteration.
+    /// The groups that were closed in the current iteration of a host's event loop.
     pub(crate) closed: Vec<usize>,
     /// The pending calls by number, each with its host, group and kind.
     calls: BTreeMap<u64, (usize, usize, Call)>,
@@ -79,8 +79,8 @@ pub(crate) struct Clients {
     /// The sessions that a member has reported as expired, with their group.
     expired: BTreeSet<(usize, u64)>,
     pub(crate) may_sessions_expire: bool,
-    /// The plain reads and writes that the clients have started, each as (start time, host, group,
-    /// `Access` value).
+    /// The calls that the clients have started, each as (start time, host, group, `Access` value).
+    /// Holds only linearizable reads, and writes without a session or request id.
     pub(crate) begun: Vec<(u64, usize, usize, usize)>,
     /// The maximum delay between two client calls.
     pub(crate) gap: u64,
@@ -89,12 +89,12 @@ pub(crate) struct Clients {
     /// Whether the clients only read. Without writes the log does not grow, so a snapshot is taken
     /// only if a member needs one.
     pub(crate) only_reads: bool,
-    /// The calls that succeeded in the current engine iteration, with their group.
+    /// The calls that succeeded in the current iteration of a host's event loop, with their group.
     pub(crate) successes: Vec<(usize, Access)>,
-    /// The results of the simulated operator's calls that completed in the current engine
-    /// iteration.
+    /// The results of the simulated operator's calls that completed in the current iteration of a
+    /// host's event loop.
     pub(crate) outcomes: Vec<(Order, Answer)>,
-    /// The backup steps that succeeded in the current engine iteration.
+    /// The backup calls that succeeded in the current iteration of a host's event loop.
     pub(crate) backup_steps: Vec<BackupCall>,
 }
 
@@ -266,9 +266,9 @@ impl Simulator {
             }
             _ => {
                 // The progress check fails if none of the writes in `begun` succeeds for too long.
-                // So leave out a command that the state machine will reject. Clients sometimes
-                // pause for a long time, so that command could be the only recent write. The check
-                // would then fail wrongly.
+                // Leave out a command that the state machine will reject: if the clients then
+                // paused, it could be the only recent write, and the check would raise a false
+                // alarm.
                 if !is_rejected(self.clients.next_command) {
                     self.clients.begun.push((self.world.now, host, group, Access::Write as usize));
                 }
@@ -387,8 +387,8 @@ impl Simulator {
             (Call::InSession(call), Err(_)) => self.repeat(group, call),
             _ => {}
         }
-        // Some clients make their next call immediately, in the same iteration of the host's
-        // engine.
+        // Some clients make their next call immediately, in the same iteration of the host's event
+        // loop.
         if !is_session && self.random.percent(30) {
             self.call_at_random(host);
         }

@@ -14,7 +14,7 @@ use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
 /// This is three times the usual load.
 const CAPACITY: u64 = 40;
 /// The maximum number of leader changes during an episode (a long-lasting fault). Some are allowed,
-/// because slow jobs and corrupt bytes still occur and may cause an election.
+/// because slow background jobs and corrupted network data still occur and may cause an election.
 const MAX_LEADER_CHANGES: u32 = 4;
 
 /// An episode: the time span of a long-lasting fault, during which the simulator checks how the
@@ -30,9 +30,9 @@ pub(crate) struct Episode {
 
 #[derive(Default)]
 struct Counts {
-    /// The number of answered calls: plain reads and writes that succeeded, or that the state
-    /// machine rejected. `failed` counts the calls with any other error. Both count only calls on
-    /// hosts that are connected to a healthy majority.
+    /// The number of `Call::Read` and `Call::Write` calls that succeeded, or that the state machine
+    /// rejected. `failed` counts the calls with any other error. Both count only calls on hosts
+    /// that are connected to a healthy majority.
     answered: u32,
     failed: u32,
     leader: Option<usize>,
@@ -45,9 +45,9 @@ impl Simulator {
         self.hosts[host].apply_time > self.plan.timeout / CAPACITY
     }
 
-    /// Sometimes makes a host's state machines slow, in one of two ways. The first way is an
-    /// episode: other faults are repaired, and the slowdown gets its own checks. The second way
-    /// simply adds the slowdown to the other faults and operator actions.
+    /// Sometimes makes a host's state machines slow, in one of two ways. Either `begin_episode`
+    /// repairs all other faults and checks how the groups cope with the slowdown alone, or the
+    /// slowdown comes on top of the other faults and operator actions.
     pub(crate) fn slow_down_apply(&mut self, host: usize) {
         if self.random.percent(50) {
             self.begin_episode(Feature::SlowApply, host);
@@ -96,7 +96,7 @@ impl Simulator {
         } else {
             // Give every host the same fault. If the fault is a slow disk, no fast host is left to
             // win an election. So each disk operation takes only 35% of an election timeout, which
-            // just counts as slow. Slower disks would make elections time out.
+            // is barely enough to count as slow. Slower disks would make elections time out.
             for host in 0..HOSTS {
                 self.make_unwell(feature, host, timeout * 35 / 100);
                 if feature == Feature::SlowDisk {
@@ -136,9 +136,9 @@ impl Simulator {
     pub(crate) fn send_burst(&mut self, group: usize, until: u64) {
         for state in &mut self.hosts[..HOSTS] {
             state.apply_time = self.plan.timeout / CAPACITY;
-            // These bursts of writes overload the group. A host that has had a full disk for a
-            // while is behind, and cannot catch up now. Mark it as disturbed on every burst, so
-            // that the checks do not count it as healthy.
+            // A host whose disk has been full for a while is behind, and cannot catch up during the
+            // overload. Update its `disturbed_at` on every burst of writes, so that the checks do
+            // not count it as healthy.
             if state.had_space_at + self.plan.timeout < self.world.now {
                 state.disturbed_at = state.disturbed_at.max(self.world.now);
             }
@@ -162,9 +162,9 @@ impl Simulator {
         self.episode.insert(Episode { feature, unfit: None, from, until, groups })
     }
 
-    /// Counts a plain read or write as answered or failed in the current episode (a long-lasting
-    /// fault). Only calls that complete after the episode's checks began are counted. `host` must
-    /// also have been connected to a healthy majority since well before that time.
+    /// Counts a `Call::Read` or `Call::Write` as answered or failed in the current episode (a
+    /// long-lasting fault). Only calls that complete after the episode's checks began are counted.
+    /// `host` must also have been connected to a healthy majority since well before that time.
     pub(crate) fn count_answer(&mut self, host: usize, group: usize, answer: &Answer) {
         let Some(episode) = self.episode.as_mut().filter(|_| host < HOSTS) else { return };
         let long_ago = episode.from.saturating_sub(self.plan.progress_bound() / 2);
@@ -193,9 +193,9 @@ impl Simulator {
             return;
         }
         let Episode { feature, unfit, from, groups, .. } = episode;
-        // `unfit` is the host that was too slow to lead, and should have given up leadership. An
-        // operator action from earlier in the schedule may have repaired that host since. A
-        // repaired host may stay the leader.
+        // `unfit` is the host that was too slow to lead, and should have given up leadership. It
+        // may stay the leader if an operator action that was scheduled earlier has repaired it in
+        // the meantime.
         let unfit = unfit.filter(|&host| self.is_degraded(host));
         for (counts, id) in groups.into_iter().zip(1..) {
             let Counts { answered, failed, leader, leader_changes } = counts;

@@ -12,7 +12,7 @@ pub(crate) struct Failure {
 
 thread_local! {
     /// The first failure of the simulation run. A panic alone cannot report it: if a check fails
-    /// inside a state machine, the engine catches the panic. So the failure is also stored in this
+    /// inside a state machine, the host catches the panic. So the failure is also stored in this
     /// variable.
     static FIRST: RefCell<Option<Failure>> = const { RefCell::new(None) };
 }
@@ -39,7 +39,7 @@ pub(crate) fn report(kind: &'static str, text: String) {
 }
 
 /// Panics to end the simulation run if a check has failed. This is needed when a check fails inside
-/// a state machine, because the engine catches the check's own panic.
+/// a state machine, because the host catches the check's own panic.
 pub(crate) fn resume() {
     if FIRST.with_borrow(Option::is_some) {
         resume_unwind(Box::new(()));

@@ -41,9 +41,9 @@ impl Simulator {
             6 if is_up => {
                 trace!(self, "fault: a disk sync of {state} may fail");
                 machine.disk.fail_sync_at(soon, io::ErrorKind::Other);
-                // The sync fault may never trigger, so the simulated operator cannot rely on it to
-                // stop the host. Schedule a power failure as well, which stops the host in any
-                // case.
+                // The injected fsync failure may never happen, so the simulated operator cannot
+                // rely on it to stop the host. Schedule a power failure as well, which stops the
+                // host in any case.
                 (state.power_fails_at, state.may_stop) = (Some(soon + 20), true);
             }
             7 | 8 => self.fill_disk(host, 4096 * (soon % 8)),

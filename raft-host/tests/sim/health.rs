@@ -10,10 +10,10 @@ use crate::failure::check;
 use crate::roster::place;
 use crate::simulator::{HOSTS, Simulator, seconds};
 
-/// A member that reports itself ready must not be far behind its leader. The simulator samples the
-/// commit indexes periodically. A ready member must have applied what its leader had committed this
-/// many samples ago. That is eight election timeouts: enough for a partitioned member to notice,
-/// and stop reporting itself ready.
+/// How many earlier samples of the commit indexes the simulator keeps, besides the latest one. A
+/// member that reports itself ready must have applied what its leader had committed at the oldest
+/// sample. The samples span eight election timeouts: enough for a partitioned member to notice, and
+/// stop reporting itself ready.
 const READY_SAMPLES: usize = 16;
 /// The number of committed entries by which a ready member may lag in the readiness check (see
 /// `READY_SAMPLES`). This tolerance is needed because the last few entries can stay unapplied for a
@@ -27,7 +27,7 @@ pub(crate) struct Health {
     /// By member id: true for a member that must not be promoted to voter. Such a member was a
     /// learner when the simulator first saw it, and has been unable to apply commands ever since.
     is_unable: BTreeMap<u64, bool>,
-    /// By host: when its engine was last paused or slow, so that its status was stale.
+    /// For each host: when its event loop was last paused or slow, so that its status was stale.
     stalled_at: [u64; HOSTS],
 }
 

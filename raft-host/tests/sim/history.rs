@@ -56,9 +56,8 @@ impl Histories {
 pub(crate) struct History {
     pub(crate) referee: Arc<Mutex<Referee>>,
     writes: Vec<Applied>,
-    /// For each proposed command: (`floor`, virtual time), both recorded at the moment of the
-    /// proposal. The field `floor` below is the latest position of any completed call in the
-    /// history. Linearizability requires the command to come after that position.
+    /// For each proposed command: the value of `self.floor` and the virtual time when it was
+    /// proposed. To be linearizable, the command must be ordered after that `floor` position.
     begun: BTreeMap<u64, (u64, u64)>,
     applied: BTreeSet<u64>,
     /// The commands whose callers were told that the command was not accepted.
@@ -70,7 +69,7 @@ pub(crate) struct History {
     /// may replace the recorded history from this index on. The first such replacement resets this
     /// field to `None`.
     may_lose_from: Option<u64>,
-    /// Two indexes: that of the last command that set a deadline, and that of the last
+    /// The index of the last command that set the state machine's timer, and the index of the last
     /// `on_deadline` call.
     pub(crate) timer_indexes: (u64, u64),
     pub(crate) answers: u64,
@@ -146,7 +145,7 @@ impl History {
                 return;
             }
             let may_be_lost = self.may_lose_from.take().is_some_and(|from| first.at.index >= from);
-            check!(may_be_lost, "history", "place {place} has {first:?} and {applied:?}");
+            check!(may_be_lost, "history", "both {first:?} and {applied:?} are write {place}");
             for lost in self.writes.drain(place as usize..) {
                 self.applied.remove(&lost.command);
             }
@@ -179,8 +178,8 @@ impl History {
         check!(is_near, "time", "at.time is off by {} s", off / SECONDS as i64);
     }
 
-    /// Checks that a restored or read state is one that the group really had: `hash` must match the
-    /// history after `count` writes.
+    /// Checks that a state from a snapshot or a read is one that the group really had: `hash` must
+    /// match the history after `count` writes.
     pub(crate) fn check_state(&self, count: u64, hash: u64) {
         let last = count.checked_sub(1);
         let expected = last.map_or(Some(0), |last| Some(self.writes.get(last as usize)?.hash));
@@ -191,7 +190,7 @@ impl History {
     pub(crate) fn on_written(&mut self, command: u64, place: u64) {
         self.answers += 1;
         let found = self.writes.get(place as usize).map(|applied| applied.command);
-        check!(found == Some(command), "answer", "place {place} has {found:?}, not {command}");
+        check!(found == Some(command), "answer", "write {place} is {found:?}, not {command}");
         self.floor = self.floor.max(2 * place + 1);
     }
 

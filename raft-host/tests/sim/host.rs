@@ -66,8 +66,8 @@ pub(crate) struct HostState {
     pub(crate) apply_time: u64,
     /// The number of commands that the host's state machines applied in their last background job.
     pub(crate) apply_calls: Arc<AtomicU64>,
-    /// The time at which the host's slow background jobs end. These are the jobs that its state
-    /// machines started while `apply` was slow. The host counts as unhealthy until this time.
+    /// When the host's state machines finish the work that they started while `apply` was slowed
+    /// down. The host counts as unhealthy until this time.
     pub(crate) applies_until: u64,
     /// By group: whether the host's application has closed the group, or has not opened it yet.
     pub(crate) is_closed: [bool; GROUPS],
@@ -87,9 +87,8 @@ impl HostState {
         host.drift = random.between(0, 2000);
         host.date_error = random.between(0, MAX_SKEW) as i64;
         host.disk_latency = random.between(50, 500);
-        // With `SlowDisk`, a leader would soon be deposed if every disk operation were slow. So
-        // limit the delay on most hosts. The simulator adds the disk's delay whenever a host reads
-        // its clock. With this limit, it charges for at most one disk operation each time.
+        // With `SlowDisk`, a leader would soon be deposed if every disk operation were slow. So on
+        // most hosts, at most one disk operation between two reads of the clock takes virtual time.
         if plan.has(Feature::SlowDisk) && random.percent(70) {
             host.timed_operations = 1;
         }
@@ -235,12 +234,13 @@ impl Simulator {
         self.world.add(self.random.between(10 * MILLIS, 4 * SECONDS), Event::Start { host });
     }
 
-    /// Returns the reason if the host's process is running but its whole engine has stopped.
+    /// Returns why the host's engine, which runs all its groups, has stopped. Returns `None` if the
+    /// engine is running or the process is down.
     pub(crate) fn engine_stop(&self, host: usize) -> Option<&str> {
         self.world.hosts[host].engine()?.stopped()
     }
 
-    /// Checks a host after an iteration of its engine, and crashes the host if its power has
+    /// Checks a host after an iteration of its event loop, and crashes the host if its power has
     /// failed.
     pub(crate) fn look_after(&mut self, host: usize) {
         (0..GROUPS).for_each(|group| self.histories.of(host, group).check_agreement());

@@ -22,8 +22,8 @@ pub(crate) const fn is_rejected(command: u64) -> bool {
     command % 16 == 7
 }
 
-/// The database of a durable state machine. It holds the last persisted state, with the host's
-/// metadata (the `mark`).
+/// The database of a durable state machine. It holds the last persisted state, and the metadata
+/// that the host passed to `persist`.
 #[derive(Clone, Default)]
 pub(crate) struct Database(Option<(u64, u64, At, u64, Vec<u8>)>);
 
@@ -62,8 +62,8 @@ pub(crate) struct Machine {
     count: u64,
     hash: u64,
     last: At,
-    /// `has_timers` is whether some commands set a deadline. `deadline` is the next deadline in
-    /// microseconds, or zero if there is none.
+    /// `has_timers` is whether some commands set the state machine's timer. `deadline` is when that
+    /// timer fires, in microseconds, or zero if it is not set.
     has_timers: bool,
     deadline: u64,
     /// `supported` is the newest state machine version that the application supports. `version` is
@@ -160,9 +160,9 @@ impl StateMachine for Machine {
         (self.deadline > 0).then(|| Duration::from_micros(self.deadline))
     }
 
-    /// Each call of `on_deadline` uses up a command index. If a member misses a deadline or runs it
-    /// twice, its later commands get different indexes. The member therefore diverges at the next
-    /// write.
+    /// Each call of this timer callback uses up a command index. If a member misses a call or makes
+    /// it twice, its later commands get other indexes than on its peers, which the next write
+    /// reveals.
     fn on_deadline(&mut self, at: At) -> io::Result<()> {
         let is_due = self.next_deadline().is_some_and(|deadline| deadline <= at.time);
         check!(

@@ -11,20 +11,20 @@
 //! | file | what it has |
 //! |---|---|
 //! | `simulator`, `host`, `machine` | the harness, and the program on each host |
-//! | `plan` | the features that a seed enables |
+//! | `plan` | the features (kinds of fault and action) that a seed enables |
 //! | `conditions`, `faults` | delays, and faults of processes, disks and the network |
-//! | `episodes` | hosts that stay slow or full, and overload; what the group must do meanwhile |
-//! | `clients`, `operator` | the calls, and what a person does; `operator/mod.rs` has the run |
-//! | `history`, `roster`, `progress`, `rest` | the rules for answers, members, progress and rest |
-//! | `health`, `space` | the rules for readiness and promotion, and for memory and disk |
+//! | `episodes` | lasting slowness, full disks and overload; what the group must do meanwhile |
+//! | `clients`, `operator` | client and admin actions; `operator/mod.rs` drives a simulation run |
+//! | `history`, `roster`, `progress`, `rest` | checks of results, members, progress, idle groups |
+//! | `health`, `space` | checks of readiness and promotion, and of memory and disk use |
 //!
 //! | variable | meaning |
 //! |---|---|
 //! | `HOST_SIM_SEED=N` | Runs this seed only. |
 //! | `HOST_SIM_FIRST=N` | Begins with this seed, and not with 1. |
-//! | `HOST_SIM_SECONDS=S`, `HOST_SIM_EVENTS=N` | Runs more seeds: for so long, or so many events. |
+//! | `HOST_SIM_SECONDS=S`, `HOST_SIM_EVENTS=N` | Runs more seeds, for S seconds or N events. |
 //! | `HOST_SIM_OPERATOR=all` | The default: each seed enables some of the features in `plan`. |
-//! | `HOST_SIM_OPERATOR=all,-clock` | The same subsets, without this feature. |
+//! | `HOST_SIM_OPERATOR=all,-clock` | Like `all`, but never enables the feature `clock`. |
 //! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
 //! | `HOST_SIM_KEEP_GOING=1` | Continues after a failed seed, and prints a summary by kind. |
 //! | `HOST_SIM_IGNORE=progress,time` | Skips the checks of these kinds, where a run can continue. |

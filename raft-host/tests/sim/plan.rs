@@ -71,7 +71,7 @@ features! {
     Recover = ("recover", 30),
     /// Between a host and one or all of its peers, bytes pass in one direction only.
     OneWay = ("one-way", 30),
-    /// A host can dial but cannot be dialed.
+    /// A host can open connections, but incoming connections are blocked.
     Firewall = ("firewall", 15),
     /// The network is slow: a round trip takes a third of the election timeout, which is 1 or 3
     /// seconds.
@@ -114,7 +114,8 @@ features! {
     FailingCommand = ("failing-command", 15),
     /// Takes backups, and restores them into a new cluster at the end of the simulation run.
     Backup = ("backup", 30),
-    /// Each command takes time in `apply`, so that one host or all of them get a backlog.
+    /// Each command takes time in `apply`, so that unapplied entries pile up on one host or on all
+    /// hosts.
     SlowApply = ("slow-apply", 25),
     /// The disk of one host, or of every host, stays slow for a long time.
     SlowDisk = ("slow-disk", 20),
@@ -191,7 +192,7 @@ impl Plan {
     }
 
     /// The time within which a healthy majority must answer a call. It covers the detection of a
-    /// dead connection, the pause between dials, some elections, and a snapshot.
+    /// dead connection, the delay before reconnecting, some elections, and a snapshot transfer.
     pub(crate) const fn progress_bound(&self) -> u64 {
         16 * self.timeout + 4 * SECONDS
     }
@@ -205,9 +206,9 @@ impl Plan {
         }
     }
 
-    /// The value for the host option `snapshot_bytes`, or `None` for the default. `SlowApply` sets
-    /// the option because it also limits how many unapplied bytes a slow state machine can
-    /// accumulate.
+    /// The value for the host option `snapshot_bytes`, or `None` for the default. Runs with slow
+    /// state machines (`SlowApply`) set it, because the option also limits how many unapplied bytes
+    /// a slow state machine can accumulate.
     pub(crate) fn snapshot_bytes(&self) -> Option<u64> {
         (self.has(Feature::SlowApply) && !self.has(Feature::SmallVolume)).then_some(SEGMENT_BYTES)
     }

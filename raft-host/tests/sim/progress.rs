@@ -67,7 +67,7 @@ impl Simulator {
         self.world.is_up(host)
             && state.disturbed_at + self.sample_interval() <= self.world.now
             && state.hangs_until.max(state.applies_until) + self.sample_interval() <= self.world.now
-            // The engine must not be stuck in a long iteration of its event loop. An iteration that
+            // The host must not be stuck in a long iteration of its event loop. An iteration that
             // began on a slow disk may still be running after the disk has recovered.
             && self.world.hosts[host].busy_until <= self.world.now + self.plan.timeout
             && !state.may_stop
@@ -118,8 +118,8 @@ impl Simulator {
     }
 
     /// Returns the running host that is the leader in the highest term, or else the last known
-    /// leader. Checks the hosts' own statuses, because the `Roster` does not know of a leader that
-    /// has committed nothing yet.
+    /// leader. Checks the hosts' own statuses, because the simulator's record of the group
+    /// (`Roster`) omits a leader that has committed nothing yet.
     pub(crate) fn leader(&self, group: usize) -> Option<usize> {
         let term_led = |host: usize| {
             let status = self.hosts[host].status(group).filter(|_| self.world.is_up(host))?;
@@ -220,11 +220,10 @@ impl Simulator {
             let last = hosts_in(callers).map(|host| successes[host][access as usize]);
             let last = last.fold(since, u64::max);
             let bound = self.patience();
-            // `last` is the latest success on any calling host. Clients call at random times, so a
-            // host's waiting time starts at its first call after `last`. The host has failed once
-            // it has waited longer than `bound`. It must also have tried again: a call begun after
-            // half of `bound` must have timed out. One host may just be partitioned from the
-            // leader. So the check fails only if all healthy calling hosts have failed.
+            // `last` is the latest success on any calling host. A host has failed if more than
+            // `bound` has passed since its first call after `last`, and if a further call, begun
+            // over half of `bound` later, has timed out too. The check fails only if all healthy
+            // calling hosts have failed, because a single host may just be cut off from the leader.
             let has_failed = |caller: usize| {
                 let calls = self.clients.begun.iter().filter(|&&(time, host, of, kind)| {
                     (host, of, kind) == (caller, group, access as usize) && time >= last

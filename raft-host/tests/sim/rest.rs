@@ -1,7 +1,7 @@
 //! Checks that idle groups rest (stop ticking), and can still elect a new leader. A resting group
 //! sends no heartbeats, and relies on pings between hosts to detect failures. So this module also
-//! injects faults that pings do not reveal. These affect only a state machine or one group, while
-//! the host keeps running.
+//! injects faults that pings do not reveal: a state machine hangs or a group is closed, while the
+//! host keeps running.
 
 use raftcore_host::engine::OperationKind;
 use raftcore_host::testing::parts::Harness;
@@ -158,7 +158,7 @@ impl Simulator {
         );
         for group in 0..GROUPS {
             let is_missed = self.histories.of(0, group).is_timer_open();
-            check!(!is_missed, "timer", "the last deadline of group {} never fired", group + 1);
+            check!(!is_missed, "timer", "the last timer of group {} never fired", group + 1);
         }
     }
 }

@@ -21,8 +21,8 @@ pub(crate) struct Roster {
     pub(crate) machine_version: u32,
     /// Counts the changes of `members`.
     pub(crate) version: u64,
-    /// Maps an applied index to the first `Table` that was reported at that index, and the id of
-    /// the reporting host. Later reports at the same index must match it.
+    /// Maps an applied index to the first host that reported a status at that index, and to that
+    /// status's command count and member list. Later reports at the same index must match.
     tables: BTreeMap<u64, (u64, Table)>,
     /// The ids of the members that may have lost their state, each with the time of the loss.
     pub(crate) lost: BTreeMap<u64, u64>,
@@ -86,10 +86,9 @@ impl Roster {
         format!("members [{}], lost {lost:?}, removed {:?}", list(&self.members), self.removed)
     }
 
-    /// Resets the roster after a recovery or restore that kept the log only up to index `last`.
-    /// First, this marks every known member on the hosts in the bit set `lost_hosts` as lost. Then
-    /// it clears the member list, because later membership changes may have been undone. The marks
-    /// remain.
+    /// Clears the recorded member list after a recovery or restore that kept the log only up to
+    /// index `last`, and so may have undone membership changes. Beforehand, adds every known member
+    /// on the hosts in the bit set `lost_hosts` to `self.lost`, which is not cleared.
     pub(crate) fn go_back(&mut self, last: u64, lost_hosts: usize, now: u64) {
         let rows = std::mem::take(&mut self.tables).into_values().flat_map(|(_, table)| table.1);
         let lost = rows.filter(|(host, ..)| lost_hosts >> (host - 1) & 1 == 1);

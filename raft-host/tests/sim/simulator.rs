@@ -93,7 +93,7 @@ pub(crate) struct Simulator {
     /// No new fault and no action of the operator begins before this moment.
     pub(crate) quiet_until: u64,
     pub(crate) trace_level: u64,
-    /// The number of simulation events and engine iterations so far.
+    /// The number of simulation events and iterations of the hosts' event loops so far.
     pub(crate) events: u64,
     /// The current virtual second, and the number of events in it.
     pace: (u64, u32),

@@ -9,8 +9,8 @@ use crate::simulator::{GROUPS, HOSTS, Simulator, seconds};
 
 /// The disk space for seven log files: six in use, and one that the log keeps in reserve.
 const LOG_BYTES: u64 = 7 * SEGMENT_BYTES;
-/// `WINDOW` is the number of commands in a host's initial flow control window. `ENTRY_BYTES` is the
-/// size of an entry without its padding.
+/// `WINDOW` is the number of commands that flow control initially lets a host have in flight.
+/// `ENTRY_BYTES` is the size of an entry without its padding.
 const WINDOW: u64 = 64;
 const ENTRY_BYTES: u64 = 80;
 
@@ -80,16 +80,16 @@ impl Simulator {
             "memory",
             "the log of {state} uses too much memory: {memory} bytes"
         );
-        // Allow extra disk space for commands that are not applied yet. Flow control lets each host
-        // have a window of `WINDOW` commands in flight. The status counts only log entries, and one
-        // entry can hold a whole window. So assume one window per unapplied entry, up to one window
-        // per host. Double the result, because the log may take twice the space of its live data.
+        // Allow extra disk space for commands that are not applied yet. Each host may have `WINDOW`
+        // commands in flight, possibly all in one log entry. The status counts only entries, so
+        // assume `WINDOW` commands per unapplied entry, for at most `HOSTS` entries. Double the
+        // result, because the log may take twice the space of its live data.
         let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64) * WINDOW;
         let entry_bytes = ENTRY_BYTES + self.plan.command_filling() as u64;
         let windows = 2 * entry_bytes * state.statuses.iter().map(waiting).sum::<u64>();
-        // Applied entries stay on disk until the next snapshot is stored. But the allowance
-        // computed above drops as soon as they are applied. So keep using its highest value for two
-        // election timeouts.
+        // Applied entries stay on disk until the next snapshot is stored. But the extra space
+        // allowed for unapplied commands, `windows`, shrinks as soon as they are applied. So keep
+        // using its peak value for two election timeouts.
         let (peak, since) = state.waited;
         let is_recent = peak > windows && self.world.now <= since + 2 * self.plan.timeout;
         self.hosts[host].waited = if is_recent { (peak, since) } else { (windows, self.world.now) };

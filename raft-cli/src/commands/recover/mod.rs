@@ -32,10 +32,9 @@ pub(crate) fn carry_out(arguments: &Arguments<'_>) -> Result<Output> {
     let progress = Progress::start("reading the snapshots", 0);
     let mut plan = RecoveryPlan::of(&folder, &given).map_err(|it| with_path(&it.reason, &paths))?;
     drop((folder, progress));
-    // The data folder could change while the user reads the confirmation prompt. A report describes
-    // a folder's contents, and `own_report` was made before the prompt. Pass it to the recovery
-    // together with the user's reports. The recovery fails if the folder no longer matches that
-    // report.
+    // The data folder could change while the user reads the confirmation prompt. To detect that,
+    // also pass `own_report`, which describes the folder as it was before the prompt. The recovery
+    // fails if the folder no longer matches it.
     let own = plan.own_report.clone();
     let reports = [&given[..], &[&own]].concat();
     let hosts = reporting_hosts(&reports)?;

@@ -1,4 +1,5 @@
-//! The operator's next steps after the recovery of one folder, as shell commands.
+//! The operator's next steps after recovering a lost quorum on one host's data folder, as shell
+//! commands.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

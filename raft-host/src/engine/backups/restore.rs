@@ -43,7 +43,7 @@ pub(crate) struct Target<'a> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Before {
     Nothing,
-    /// The data folder has records about the group, but this host is not a member of the group.
+    /// The data folder has metadata for the group, but this host is not a member of the group.
     Vacant,
     /// An earlier restore of the group was interrupted.
     Marked,
@@ -110,8 +110,9 @@ impl Target<'_> {
         Ok(restored)
     }
 
-    /// Finishes the restore. For each staged group, writes the snapshot, the hard state and this
-    /// host's member identity. One sync then makes all groups durable.
+    /// Finishes the restore. For each group with a newly written snapshot file, stores the
+    /// snapshot, the hard state and this host's member identity. One sync then makes all groups
+    /// durable.
     fn commit(&self, steps: Vec<Step>, folder: &Folder) -> Result<(), Error> {
         HostRecords::write_owner(&open_group(folder, HOST_GROUP)?.0, self.host)?;
         for Step { group, staged, .. } in steps {

@@ -51,7 +51,7 @@ impl Source {
         Ok(self.header.time)
     }
 
-    /// Writes the backup. Returns the number of commands that it contains.
+    /// Writes the backup. Returns the index of the last command that it covers.
     pub(crate) fn write(self, out: &mut dyn Write) -> Result<u64, Error> {
         self.write_or_report(out, &|_| {})
     }

@@ -20,10 +20,10 @@ pub(crate) fn tolerance(election_timeout: Duration) -> i128 {
     (election_timeout + Duration::from_secs(1)).as_micros() as i128
 }
 
-/// Returns the clock offset that a majority of the voters have reached. An offset is a voter's wall
-/// clock minus this host's monotonic clock. For example, three voters with offsets 900, 11 and 10
-/// give 11. Returns `None` if `offsets` does not cover a majority, because a minority's clocks
-/// could all be wrong.
+/// Returns the largest clock offset that a majority of the voters match or exceed. An offset is a
+/// voter's wall clock minus this host's monotonic clock. For example, three voters with offsets
+/// 900, 11 and 10 give 11. Returns `None` if `offsets` does not cover a majority, because a
+/// minority's clocks could all be wrong.
 pub(crate) fn agreed_offset(mut offsets: Vec<i128>, voters: usize) -> Option<i128> {
     offsets.sort_unstable_by(|a, b| b.cmp(a));
     offsets.get(voters / 2).copied()

@@ -173,8 +173,8 @@ impl Calls {
         self.proposals.bytes() > 0 || self.reads.needs_leader()
     }
 
-    /// Whether a pending call needs the group's periodic ticks. Watches and local reads only need a
-    /// wake-up at their deadline.
+    /// Whether a pending call needs the group's periodic ticks. Local reads, and calls that watch
+    /// for a change, only need a wake-up at their deadline.
     pub(crate) fn needs_ticks(&self) -> bool {
         self.needs_leader()
             || self.reads.needs_machine()

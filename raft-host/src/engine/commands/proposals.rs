@@ -3,7 +3,8 @@
 //! A command is proposed again when its earlier proposal is certainly lost. Each proposal is tied
 //! to one term: only the leader of that term may append it. Terms in a log never decrease. So if an
 //! entry of a later term is applied while the proposal is still unapplied, the proposal is lost. If
-//! a snapshot hides the outcome, only commands that are safe to repeat are proposed again.
+//! this member installs a snapshot, it cannot tell whether the snapshot contains a proposal. Then
+//! only commands that are safe to repeat are proposed again.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -22,8 +23,9 @@ use crate::error::{Error, ErrorKind};
 /// No more commands are added to an entry once it has this size.
 const MAX_BATCH_BYTES: usize = 1 << 20;
 
-/// The maximum number of refused batches of forwarded commands that a leader remembers, so that it
-/// can resend a lost refusal. Only the most recent refusals can still be in flight.
+/// A leader can refuse a batch of commands that a follower forwards. It remembers at most this many
+/// refusals, so that it can resend one that gets lost. Only the most recent refusals can still be
+/// in flight.
 const MAX_REFUSALS: usize = 1024;
 
 pub(crate) const NEEDS_VERSION_TWO: &str =
@@ -59,8 +61,9 @@ impl Proposal {
         self.command.len() + CALL_BYTES
     }
 
-    /// Completes the call with the result of this attempt. If the attempt had no effect but an
-    /// earlier attempt may have succeeded, the outcome is reported as unknown.
+    /// Completes the call with the result of the latest attempt to propose its command. If the
+    /// attempt had no effect but an earlier attempt may have succeeded, the outcome is reported as
+    /// unknown.
     pub(crate) fn answer(&self, mut answer: Answer, out: &mut Outbox) {
         if let Err(error) = &mut answer
             && self.may_be_applied
@@ -480,15 +483,15 @@ impl Proposals {
     /// Drops each in-flight batch if all its calls had timed out by `now`. A timed-out command in
     /// the log must count against the in-flight limit until it is applied. The caller must choose
     /// `now` so that no such command is dropped early. If the whole log is applied, the current
-    /// time is safe. Otherwise the caller must go back far enough to allow for the delay in
+    /// time is safe. Otherwise the caller must pass an earlier time, to allow for the delay in
     /// applying.
     pub(crate) fn forget_late(&mut self, now: Duration) {
         let is_late = |it: &Proposal| it.deadline <= now && it.caller.is_none();
         self.take_in_flight(|flight| flight.calls.iter().all(is_late));
     }
 
-    /// Called on each tick. Refuses the application's queued commands that would not be applied
-    /// before their deadline.
+    /// Called on each tick to shed load. Refuses the application's queued commands that would not
+    /// be applied before their deadline.
     pub(crate) fn refuse_excess(&mut self, now: Duration, out: &mut Outbox) {
         const REASON: &str = "commands arrive faster than the state machine applies them, and \
                               this command would time out: retry after a pause";

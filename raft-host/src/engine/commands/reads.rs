@@ -1,8 +1,9 @@
 //! The pending reads of a group.
 //!
 //! Linearizable reads that arrive together share one read index request, and wait until that index
-//! is applied. Local reads and watches wait until a given command index is applied. A read whose
-//! index is applied is "due": it waits only for the state machine to run it.
+//! is applied. Local reads wait until a given command index is applied, and so do watches, which
+//! return only the applied index. A read whose index is applied is "due": it waits only for the
+//! state machine to run it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -51,8 +52,8 @@ pub(crate) struct Reads {
     last_asked: Duration,
     queue: Vec<Query>,
     rounds: VecDeque<Round>,
-    /// Local reads and watches, keyed by the command index that they wait for and a sequence
-    /// number.
+    /// Reads that need no read index, including watches (waits for a newer applied index). The key
+    /// is the command index that the read waits for, and a sequence number.
     local: BTreeMap<(u64, u64), Query>,
     next_local: u64,
     /// The number of watches (waits for a newer applied index) in `local`.
@@ -127,7 +128,7 @@ impl Reads {
         !self.due.is_empty() || self.batch.is_some()
     }
 
-    /// The earliest deadline of a local read or watch.
+    /// The earliest deadline of a local read, or of a call that waits for a newer applied index.
     pub(crate) fn first_local_deadline(&self) -> Option<Duration> {
         self.local.values().map(|query| query.deadline).min()
     }
@@ -199,7 +200,7 @@ impl Reads {
         }
     }
 
-    /// Takes the reads that are ready to run, as one batch for a state machine job.
+    /// Takes the reads that are ready to run, as one batch for the state machine to execute.
     pub(crate) fn next_batch(&mut self) -> Option<ReadBatch> {
         if self.due.is_empty() {
             return None;
@@ -258,7 +259,7 @@ impl Reads {
         }
     }
 
-    /// Removes each read for whose caller `ends` returns true. Reads that the state machine is
+    /// Removes each read for which `ends(caller)` returns true. Reads that the state machine is
     /// already executing are not removed.
     pub(super) fn remove(&mut self, ends: &mut dyn FnMut(Caller) -> bool) {
         let rounds = self.rounds.iter_mut().map(|round| &mut round.queries);

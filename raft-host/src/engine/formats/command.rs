@@ -87,8 +87,8 @@ impl CommandKind {
 }
 
 impl Kind {
-    /// The command length that [`MAX_COMMAND_BYTES`] limits. Session and request id headers do not
-    /// count.
+    /// Returns the length of `command` to check against [`MAX_COMMAND_BYTES`]. Session and request
+    /// id headers do not count.
     fn counted_len(self, command: &[u8]) -> usize {
         let mut from = Take(command);
         match self {

@@ -8,7 +8,7 @@ use crate::engine::ids::{GroupIdentity, MemberId};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Answer {
-    /// The only part of the answer that protocol version 1 has. `Some` holds the reason why the
+    /// Protocol version 1 sends only this field. `Some` holds the reason why the
     /// asking host cannot be a founder (initial member) of the group. `None` means that the asking
     /// host, with its current data folder, is accepted as a founder.
     pub(crate) refusal: Option<String>,

@@ -56,11 +56,12 @@ pub(crate) enum Frame {
         time: Option<u64>,
         leads: Option<u64>,
     },
-    /// Announces that the epoch of the sender's data folder has grown (see `Incarnation::epoch`).
-    /// The receiver remembers the epoch. If the sender later shows a lower one, it is running on an
-    /// old copy of the folder.
+    /// Announces the new epoch of the sender's data folder: a count of the disk syncs that other
+    /// hosts rely on. The receiver remembers the epoch. A sender that later reports a lower one is
+    /// running on an old copy of the folder.
     Epoch(Incarnation),
-    /// Asks for the state of a group on the receiver. The sender is not a member yet.
+    /// Asks whether the receiver is creating a group, waits to join it, or is already a member. The
+    /// sender is not a member yet.
     FoundingQuery {
         group: GroupId,
     },
@@ -68,8 +69,8 @@ pub(crate) enum Frame {
         group: GroupId,
         answer: Answer,
     },
-    /// A frame for the group that the tag identifies. A group has a tag only after its creation, so
-    /// the founding frames above use a plain id.
+    /// A frame for an existing group. The tag holds the group's id and the unique identity that the
+    /// group got at its creation. The frames above that help to create a group use only the id.
     Group(GroupTag, GroupFrame),
     /// The receiver of a snapshot asks for the chunk at this offset.
     SnapshotFrom {
@@ -132,7 +133,8 @@ pub(crate) enum GroupFrame {
         bytes: u64,
         message: Bytes,
     },
-    /// The sender has a snapshot for the receiver, but cannot connect to it.
+    /// Asks the receiver to open a connection for a snapshot transfer. The sender has a snapshot to
+    /// send, but cannot open that connection itself.
     DialForSnapshot,
     /// The first frame on a connection that was dialed in response to `DialForSnapshot`.
     SnapshotWanted,
@@ -210,7 +212,7 @@ const SKIPS: u8 = 28;
 const HEALTH_REPORT: u8 = 29;
 const COMMITTED: u8 = 30;
 
-/// Appends a frame with the body that `put` writes.
+/// Appends a frame to `out`. The closure `put` writes the frame's body.
 fn put_frame(out: &mut BytesMut, kind: u8, put: impl FnOnce(&mut BytesMut)) {
     let start = out.len();
     out.put_raw(&[0; HEADER]);

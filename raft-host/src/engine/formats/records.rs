@@ -1,4 +1,4 @@
-//! The small records that a host keeps in its log, beside the entries.
+//! The small key-value metadata records that a host keeps in its log, beside the entries.
 //!
 //! When records are read, unknown keys and extra bytes at the end of a record are ignored.
 
@@ -168,7 +168,7 @@ impl MemberIdentity {
         Some(Self { member: MemberId(from.u64()?), identity: GroupIdentity(from.u64()?) })
     }
 
-    /// Writes the member identity atomically with a Ready.
+    /// Stores the member identity and the contents of `ready` in one atomic write.
     pub(crate) fn write_with(self, storage: &GroupStorage, ready: &Ready) -> Result<(), Error> {
         let mut record = Vec::new();
         self.put(&mut record);
@@ -249,8 +249,8 @@ pub(crate) struct StoredObjection {
     pub(crate) reason: String,
 }
 
-/// The records that this host stores about one group. The rules that decide from them whether this
-/// host may act as a member are in `membership::admission`.
+/// The records that this host stores about one group. `membership::admission` uses them to decide
+/// whether this host may act as a member.
 #[derive(Debug, Default)]
 pub(crate) struct GroupRecords {
     /// This host's identity as a member of the group. `None` while this host is not a member.
@@ -395,9 +395,9 @@ impl GroupRecords {
         records.vacate();
         folder.delete_group(group.0)?;
         if records.tombstones.is_empty() {
-            // Recreating the group's storage would only serve to keep tombstones, and there are
-            // none. A storage with empty records would also look like a group that this host is
-            // waiting to join.
+            // Do not recreate the group's storage: it is needed only to keep tombstones (records of
+            // former members), and there are none. A storage with empty records would also look
+            // like a group that this host is waiting to join.
             return Ok(());
         }
         let storage = folder.create_group(group.0, ConfState::default())?;

@@ -17,8 +17,8 @@ fn read<T>(
     Ok(record.and_then(|(_, record)| take(&mut Take(&record))))
 }
 
-/// A host-level record that marks a quorum recovery as unfinished. No host starts on a data folder
-/// that contains this record.
+/// A host-level record that marks the recovery from a lost quorum as unfinished. No host starts on
+/// a data folder that contains this record.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Unfinished {
     /// The subfolder that receives a backup of the data folder during the quorum recovery. A
@@ -73,7 +73,7 @@ impl LastRecovery {
     }
 }
 
-/// A quorum recovery continues a group with one surviving member as its only member. The recovery
+/// Recovery from a lost quorum makes one surviving member the group's only member. The recovery
 /// stores this record in that member's data folder.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Continued {

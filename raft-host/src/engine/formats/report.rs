@@ -72,7 +72,7 @@ impl History {
 }
 
 impl Report {
-    /// The report of a host that waits to become a member.
+    /// The report with which a host answers an `Inquiry` frame before it has become a member.
     pub(crate) const fn of_non_member(nonce: u64, machine_version: u32) -> Self {
         let history =
             History { member: NO_MEMBER, commands: 0, is_idle: true, skipped: Vec::new() };

@@ -19,7 +19,7 @@ const HAND_OVER_ELECTION_TIMEOUTS: u32 = 2;
 pub(super) struct Closing {
     /// The pending close calls, each with its deadline and its eventual result.
     waiters: Vec<(Caller, Duration, Answer)>,
-    /// Whether closing still has to delete the group's data.
+    /// Whether the group's data must still be deleted as part of closing the group.
     deletes: bool,
     /// The time until which a closing leader waits for another member to take over leadership.
     hand_over_until: Duration,
@@ -46,7 +46,7 @@ impl Group {
         closing.deletes |= deletes;
     }
 
-    /// Whether the next step of closing can run immediately.
+    /// Whether the group is being closed, and closing can make progress without waiting.
     pub(super) fn can_continue_closing(&self, context: &Context) -> bool {
         self.closing.is_some()
             && match &self.phase {
@@ -56,7 +56,7 @@ impl Group {
             }
     }
 
-    /// Takes the next step of closing.
+    /// If the group is being closed, runs the next stage of its shutdown.
     pub(super) fn continue_closing(&mut self, context: &mut Context) {
         let Some(closing) = &mut self.closing else { return };
         if let Phase::Running(running) = &mut self.phase {

@@ -134,10 +134,9 @@ impl Founder {
         }
         if now >= self.next_query {
             // Choose when to ask the other founders (initial members) again whether they confirm
-            // the group's creation. `has_left` means that the query can leave for that host,
-            // because it is connected. If that holds for all unconfirmed founders, wait longer.
-            // With many groups the responses take a while, and frequent resending would only add
-            // load.
+            // the group's creation. `has_left` means that a host is connected, so the query could
+            // be sent to it. If that holds for all unconfirmed founders, wait longer. With many
+            // groups the responses take a while, and frequent resending would only add load.
             let has_left =
                 |host| context.peers.directory.is_connected(Route { host, folder: None });
             let is_delivered = self.founding.unconfirmed().all(has_left);
@@ -149,8 +148,8 @@ impl Founder {
     }
 
     /// Completes the group's creation once two conditions hold. All founders (initial members) have
-    /// confirmed the creation, and the wait for other hosts to report that the group already exists
-    /// is over.
+    /// confirmed the creation, and other hosts have had enough time to report that the group
+    /// already exists.
     fn complete(&mut self, pending_member: &PendingMember, context: &Context) -> Option<Admission> {
         let member_identity = self
             .founding

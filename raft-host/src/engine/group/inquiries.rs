@@ -185,7 +185,7 @@ impl Inquiry {
         context.now() >= self.began + patience && !context.peers.directory.is_connected(route)
     }
 
-    /// Queries the members, at most once per half tick.
+    /// Asks the members in `routes` to report their state, at most once per half tick.
     fn ask(&mut self, tag: GroupTag, routes: &[Route], context: &mut Context) {
         if context.now() >= self.ask_after {
             self.ask_after = context.now() + context.tick() / 2;

@@ -278,10 +278,10 @@ impl Group {
         Ok(())
     }
 
-    /// Lets a leader's message admit this host to the group. The message is addressed to a member
-    /// id. Normally this host must hold a claim to that id, which it stores when it accepts an
-    /// invitation. A leader with protocol version 1 sends no invitations. So it can admit a host
-    /// without a claim, if that host is not a member yet.
+    /// Joins the group under the member id to which a leader's message is addressed. Normally this
+    /// host must have "claimed" that id, by accepting an invitation to join. A leader with protocol
+    /// version 1 sends no invitations, so it can admit a host without a claim, if that host is not
+    /// a member yet.
     fn become_member_if_claimed(
         &mut self,
         sender: Sender,

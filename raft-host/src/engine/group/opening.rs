@@ -1,6 +1,6 @@
-//! Opening a group. First, a job asks the state machine for its persisted state. The records in the
-//! data folder then decide whether this host resumes as a member, creates the group, or waits to be
-//! added to it.
+//! Opening a group. First, a job asks the state machine for its persisted state. The
+//! records in the data folder then decide whether this host resumes as a member, creates the group,
+//! or waits to be added to it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use crate::state_machine::StateMachine;
 pub(super) struct Opening {
     /// The pending calls, including the call that opens the group.
     pub(super) calls: Calls,
-    /// `None` while a job owns the state machine.
+    /// `None` while the state machine is lent to a job that calls it.
     pub(super) machine: Option<Machine>,
     /// The group's initial members, if the open call overrides those in the host's options.
     members: Option<BTreeMap<u64, String>>,
@@ -35,7 +35,7 @@ pub(super) struct Opening {
 }
 
 impl Group {
-    /// Starts opening a group. The call completes when the state is restored.
+    /// Starts opening a group. The application's call completes when the state machine is restored.
     pub(crate) fn open(
         id: GroupId,
         (machine, members): (Box<dyn StateMachine>, Option<BTreeMap<u64, String>>),

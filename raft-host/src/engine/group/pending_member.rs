@@ -26,7 +26,7 @@ use crate::options::FirstStart;
 /// the hosts in its `members` option. This is the time limit for that wait, in election timeouts.
 const REFERENCE_ELECTION_TIMEOUTS: u32 = 2;
 
-/// The data with which this host starts as a member, once a group has admitted it.
+/// What this host needs to start its Raft node, once a group has admitted it as a member.
 pub(super) struct Admission {
     pub(super) member_identity: MemberIdentity,
     /// The founders (initial members) that this member writes into the first entries of its log.
@@ -112,7 +112,7 @@ impl PendingMember {
         Ok(self.records.write(&self.storage)?)
     }
 
-    /// Handles a tick while this host waits to be added.
+    /// Handles a tick while this host waits to be added to the group.
     pub(super) fn tick(&mut self, context: &mut Context) {
         let has_failed = |host: &HostId| context.peers.directory.last_error(*host).is_some();
         let silent: Vec<u64> =
@@ -227,9 +227,9 @@ impl PendingMember {
     }
 
     /// Handles a Raft message while this host is not a member. Only messages from a leader matter.
-    /// For example, suppose that the leader writes to member 5. If this host has agreed to be
-    /// member 5, it now joins the group. Otherwise it replies with `Left`, which means "member 5 is
-    /// not here".
+    /// For example, suppose that the message is addressed to member 5. If this host has agreed to
+    /// be member 5, it now joins the group. Otherwise it replies with `Left`, which means "member 5
+    /// is not here".
     pub(super) fn on_message(
         &self,
         sender: Sender,
@@ -239,9 +239,10 @@ impl PendingMember {
     ) -> Option<Admission> {
         let member_identity = addressed_member(tag, message)?;
         // A leader with protocol version 1 sends no invitations, so its Raft message counts as one.
-        // But this host must not resume the role of a member after losing that member's data. That
-        // excludes a member id that this host has given up. It also excludes this host's id as a
-        // founder, if the original data folder was lost.
+        // But this host must not resume the role of a member after losing that member's data. So
+        // the message does not count as an invitation if it is for a member id that this host has
+        // given up, or for this host's id as an initial member when the original data folder was
+        // lost.
         let is_invitation = sender.version < Version::TWO
             && !self.records.has_left(member_identity)
             && (self.records.founders.0.is_empty()

@@ -21,7 +21,8 @@ use crate::error::Error;
 #[derive(Default)]
 pub(super) struct Skips {
     /// The numbers of the commands that an operator has skipped, sorted. The list is made durable
-    /// before it is sent to other members. Numbers are removed from it only by a quorum recovery.
+    /// before it is sent to other members. Numbers are removed from it only after recovery from a
+    /// lost quorum.
     commands: Vec<u64>,
     /// The members that have sent their lists of skipped commands, and whether each list matches
     /// this member's list.
@@ -45,7 +46,7 @@ impl Skips {
         self.compared.contains(&(member, false))
     }
 
-    /// Adds commands to the list of skipped commands, durably.
+    /// Durably adds command indexes to the list of failing commands that an operator chose to skip.
     pub(super) fn add(
         &mut self,
         more: &[u64],

@@ -45,7 +45,7 @@ impl Stopped {
         Report { nonce, machine_version, applied, is_stopped: true, digest: None, history }
     }
 
-    /// Handles another member's list of skipped commands.
+    /// Handles another member's list of the failing commands that an operator chose to skip.
     pub(super) fn on_skips(
         &mut self,
         sender: Endpoint,

@@ -107,7 +107,7 @@ mod tests {
         assert!(!lag.keeps_up());
         lag.update(Index(3), Index(3), 3 * tick, 3 * tick);
         lag.update_in_doubt(Index(3), Index(3), 4 * tick, 3 * tick);
-        assert!(lag.keeps_up(), "an election alone must not make a member unready");
+        assert!(lag.keeps_up(), "an election alone must not make a member count as behind");
     }
 
     #[test]

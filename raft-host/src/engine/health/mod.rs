@@ -11,7 +11,7 @@ pub(crate) use lag::Lag;
 /// A disk is slow if fewer than this many syncs fit into an election timeout.
 const SYNCS_PER_ELECTION: u32 = 3;
 
-/// The facts from which a member's health is derived.
+/// The observations about a member that are used to rate its health.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Observation {
     /// Whether the member's host is running but has lost the member's data, for example because its
@@ -98,7 +98,8 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(1);
 
-    /// A running member with this sync latency and this apply delay.
+    /// Returns a running member whose disk syncs take `sync_millis`, and whose committed entries
+    /// wait `wait_millis` to be applied.
     fn member(sync_millis: u64, wait_millis: u64) -> Observation {
         let (mut lag, wait) = (Lag::default(), Duration::from_millis(wait_millis));
         for (latest, now) in [(0, Duration::ZERO), (9, Duration::ZERO), (9, wait)] {

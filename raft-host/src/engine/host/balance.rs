@@ -1,5 +1,5 @@
 //! Spreads leaders over the live hosts. Each host reports in its pings how many groups it leads,
-//! and hands some over to hosts that lead at least two fewer.
+//! and transfers leadership of some groups to hosts that lead at least two groups fewer.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -12,7 +12,7 @@ use crate::engine::ids::{Caller, GroupId};
 /// much extra time, beyond that deadline, to persist their state.
 const PERSIST_GRACE: Duration = Duration::from_millis(500);
 
-/// A call that waits until the host can be closed.
+/// The application's pending call to close the host.
 pub(super) struct Closing {
     caller: Caller,
     deadline: Duration,

@@ -26,8 +26,9 @@ struct Slot {
 
 #[derive(Default)]
 pub(super) struct Groups {
-    /// The slots of all groups. They are boxed, because a hash map has much unused capacity. The
-    /// map's iteration order is arbitrary, so no decision may depend on that order.
+    /// Each group with its scheduling state. The values are boxed, because a hash map has much
+    /// unused capacity. The map's iteration order is arbitrary, so no decision may depend on that
+    /// order.
     all: IdMap<GroupId, Box<Slot>>,
     /// The groups that the engine processes in the current turn of its event loop.
     active: Vec<GroupId>,
@@ -36,7 +37,7 @@ pub(super) struct Groups {
     ticked: BTreeSet<GroupId>,
     to_tick: Vec<GroupId>,
     alarms: BTreeSet<(Duration, GroupId)>,
-    /// Whether an active group has work that can run immediately.
+    /// Whether a group in `active` has work that can run immediately.
     has_work: bool,
 }
 
@@ -122,8 +123,8 @@ impl Groups {
         }
     }
 
-    /// For each active group, records whether it needs ticks and when its next alarm is due.
-    /// Removes the groups that have finished closing.
+    /// For each group that ran in this iteration of the event loop, records whether it needs ticks
+    /// and when it must next be woken. Removes the groups that have finished closing.
     pub(super) fn end_turn(&mut self, context: &mut Context) {
         self.has_work = false;
         self.active.retain(|&id| {

@@ -48,7 +48,8 @@ impl Engine {
         self.inputs.done = results;
     }
 
-    /// Submits jobs and handles their results, until no job completes synchronously.
+    /// Passes the queued jobs (state machine calls and file I/O) to `env`, and handles their
+    /// results. Repeats until no job completes synchronously.
     pub(super) fn run_jobs(&mut self, env: &mut dyn Environment) {
         loop {
             self.take_results(env);
@@ -143,8 +144,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Durably records the peer's `Incarnation` (which start of its process this is), and then
-    /// sends the peer `Welcome`.
+    /// Durably records the peer's `Incarnation`, which identifies the current run of its process.
+    /// Then sends `Welcome`, which tells the peer that this host accepts its frames.
     fn welcome(
         &mut self,
         connection: ConnectionId,
@@ -308,7 +309,7 @@ impl Engine {
                     _ => None,
                 };
                 self.on_chunk_written(stream, result, env);
-                // Delete the received snapshot file unless the log has adopted it. The file is
+                // Delete the received snapshot file unless the log now references it. The file is
                 // unused if the transfer was cancelled, or if the Raft node ignored the snapshot
                 // because it is outdated or the node already has its entries.
                 written.iter().for_each(|it| self.context.disk.discard_snapshot(group, it));

@@ -42,7 +42,8 @@ use groups::Groups;
 
 /// The longest name of a cluster, in bytes.
 const MAX_CLUSTER_BYTES: usize = 255;
-/// The upper limit for the size of the request id table, which is stored in the snapshot header.
+/// The largest allowed `max_request_bytes`. That option limits the table of request ids, which
+/// deduplicates commands and is stored in the snapshot header.
 const MAX_REQUEST_BYTES: u64 = 1 << 30;
 
 /// The logic of a host, without sockets, threads or a clock.
@@ -259,7 +260,7 @@ impl Engine {
         self.inputs.closed.push((ConnectionId(connection), reason.to_owned()));
     }
 
-    /// Reports the result of a job.
+    /// Reports the result of a job that the engine gave its `Environment` to run.
     pub fn on_done(&mut self, done: Done) {
         self.inputs.done.push(done);
     }

@@ -17,8 +17,8 @@ use crate::engine::machine::read::{Query, Reader};
 use crate::error::{Error, ErrorKind};
 use crate::state_machine::StateMachine;
 
-/// The maximum number of pending watches in a group. The same limit applies separately to the
-/// group's other calls that wait for a condition.
+/// The maximum number of pending watches (waits for a newer applied index) in a group. The same
+/// limit applies separately to the group's other calls that wait for a condition.
 const MAX_WAITS: usize = 65_536;
 
 /// The fields that all calls share.
@@ -70,8 +70,7 @@ impl Engine {
         self.stopped.as_ref().map_or(Ok(()), |reason| Err(Error::stopped(reason.clone())))
     }
 
-    // This function is inlined to avoid copying the request. So are the functions that it calls for
-    // writes and reads.
+    // To avoid copying the request, this function and its helpers for writes and reads are inlined.
     #[inline(always)]
     fn on_request(&mut self, call: Call, what: Ask) -> Result<(), Error> {
         match what {

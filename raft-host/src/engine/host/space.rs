@@ -1,4 +1,5 @@
-//! Frees disk space: measures the disk usage, and compacts or snapshots groups as `budget` decides.
+//! Frees disk space: measures the disk usage, and compacts or snapshots the groups that the
+//! `budget` module selects.
 
 use raftcore::Storage;
 use raftcore_log::Usage;

@@ -41,8 +41,8 @@ impl Engine {
         for stage in Self::STAGES {
             stage(self, env);
             self.run_jobs(env);
-            // Publish the status before the results, so that a caller sees its own command as
-            // applied in the status.
+            // Publish the status before delivering the results of calls, so that a caller sees its
+            // own command as applied in the status.
             self.context.out.copy_shared_status(env);
             self.exchange(env);
         }

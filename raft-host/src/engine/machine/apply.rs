@@ -1,6 +1,6 @@
-//! Applies entries to the state machine: commands, sessions, request ids and timers. This code runs
-//! in a job. When the job has finished, the module `group::running::apply` updates the member with
-//! the job's results.
+//! Applies committed entries to the state machine, including its timer events, and deduplicates
+//! commands by session or request id. This code runs outside the engine, as a `Job`. When the job
+//! has finished, the module `group::running::apply` updates the member with the job's results.
 
 use std::time::Duration;
 
@@ -18,9 +18,9 @@ use crate::engine::state::sessions::{Known, Outcome, Sessions};
 use crate::error::{Error, ErrorKind};
 use crate::state_machine::{ApplyError, At, StateMachine};
 
-/// The input and output of an apply job. The input is the committed entries, and the output is the
-/// results of their commands. It also holds the host's replicated state that commands can change,
-/// such as sessions and request ids.
+/// The committed entries that one job applies to the state machine, and the results of their
+/// commands. This struct also holds the host's replicated state that commands can change, such as
+/// sessions and request ids.
 pub(crate) struct Application {
     pub(crate) batches: Vec<StorageApply>,
     /// Entries up to this index are skipped, because a restored snapshot already contains them.
@@ -42,7 +42,7 @@ pub(crate) struct Application {
     /// One result per command, up to the first failure. A membership request has an empty result.
     pub(crate) results: Vec<Answer>,
     pub(crate) has_member_requests: bool,
-    /// Set if the apply job stopped at an entry that requests a state digest. Holds the entry's
+    /// Set if applying stopped at an entry that requests a state digest. Holds the entry's
     /// index, and the nonces of the `verify` calls that asked for the digest.
     pub(crate) to_digest: Option<(Index, Vec<u64>)>,
     /// The index of the entry that could not be applied, and the cause.
@@ -50,8 +50,8 @@ pub(crate) struct Application {
 }
 
 impl Application {
-    /// Creates the input of an apply job. The job takes the sessions and request ids out of
-    /// `state`, and [`give_back`](Self::give_back) puts them back afterwards.
+    /// Creates the input of a job that applies `batches`. The job takes the sessions and request
+    /// ids out of `state`, and [`give_back`](Self::give_back) puts them back afterwards.
     pub(crate) fn new(batches: Vec<StorageApply>, after: Index, state: &mut State) -> Self {
         Self {
             batches,

@@ -21,7 +21,8 @@ impl Write for Hasher {
     }
 }
 
-/// Hashes the state machine's own digest if it has one, and otherwise the output of `save`.
+/// Hashes the state machine's own digest if it has one, and otherwise the snapshot bytes that its
+/// `save` method writes.
 pub(super) fn of(machine: &dyn StateMachine) -> io::Result<u128> {
     let suite = TLS13_AES_128_GCM_SHA256.tls13().ok_or(io::ErrorKind::Unsupported)?;
     let mut hasher = Hasher(suite.common.hash_provider.start());

@@ -1,6 +1,6 @@
-//! The application's state machine, and the tasks that call it. Each task runs as a job that takes
-//! ownership of the state machine. So the engine never blocks on the state machine, and only one of
-//! the state machine's methods runs at a time.
+//! The application's state machine, and the tasks that call it. Each task runs outside the engine,
+//! as a `Job` that takes ownership of the state machine. So the engine never blocks on the state
+//! machine, and only one of the state machine's methods runs at a time.
 
 pub(crate) mod apply;
 mod digest;
@@ -25,7 +25,7 @@ pub(crate) struct Machine {
     versions: Versions,
     /// The result of the state machine's `machine_version` method, once it has been called.
     pub(crate) supported: u32,
-    /// The result of `next_deadline` for the current state.
+    /// When the state machine's next timer is due, as returned by its `next_deadline` method.
     pub(crate) deadline: Option<Duration>,
     /// The result of the state machine's `persisted` method, kept until the member starts. `None`
     /// if the state machine has persisted nothing.

@@ -1,5 +1,5 @@
-//! Traces a repeated crash to a command. When the host restarts after a crash, it records in the
-//! replay file which commands it is applying.
+//! Traces a repeated crash to a command. When the host restarts after a crash, it keeps a file, the
+//! replay file, that lists the commands being applied.
 
 use std::sync::Arc;
 
@@ -13,11 +13,11 @@ use crate::replay::{ReplayFile, Span};
 /// is committed.
 const RECENT_ENTRIES: u64 = 16;
 
-/// Writes to the replay file what an apply job is about to apply, while a host catches up after a
-/// crash. If the process crashes again, the file points to the cause. At first, each command is
-/// applied alone and gets its own record. That is slow, so the host does it only for a limited
-/// number of commands. From then on, one record covers a whole range of entries. An entry that is
-/// suspected of an earlier crash always gets one record per command.
+/// Records in a file (`ReplayFile`) which commands are about to be applied, while a host catches up
+/// after a crash. If the process crashes again, the file points to the cause. At first, each
+/// command is applied alone and gets its own record. That is slow, so the host does it only for a
+/// limited number of commands. From then on, one record covers a whole range of entries. An entry
+/// that is suspected of an earlier crash always gets one record per command.
 pub(crate) struct Notes {
     replay: Arc<ReplayFile>,
     group: u64,

@@ -1,5 +1,5 @@
-//! Executes read requests. A job takes a batch of them, and runs them on the state machine one by
-//! one.
+//! Executes read requests. The engine hands a batch of reads to a `Job`, which runs them on the
+//! state machine one by one.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -15,8 +15,8 @@ use crate::state_machine::StateMachine;
 pub enum Reader {
     /// Calls the state machine's `read` method with this query.
     Query(Vec<u8>),
-    /// The read job calls this closure, which wraps the application's read function. The closure
-    /// passes its value to the caller by itself, so the job returns no bytes.
+    /// Calls this closure, which wraps the application's read function. The closure passes its
+    /// value to the caller by itself, so the read returns no bytes.
     Function(Box<dyn FnOnce() + Send>),
     /// The result is the index of the last applied command.
     Index,
@@ -36,7 +36,7 @@ pub(crate) struct Query {
     pub(crate) deadline: Duration,
 }
 
-/// A batch of reads. A job runs the reads one by one, while the engine keeps access to the batch.
+/// A batch of reads. A `Job` runs the reads one by one, while the engine keeps access to the batch.
 /// During a slow read, the engine can therefore deliver the results of finished reads, and time out
 /// the reads that still wait.
 #[derive(Clone, Debug)]

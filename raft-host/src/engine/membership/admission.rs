@@ -2,8 +2,8 @@
 //!
 //! **A host may act as a member of a group only if its data folder records how the host joined: by
 //! creating (founding) the group, or through an invitation, a restore or a recovery. If a peer has
-//! seen a later state of that folder, the folder is outdated. The host must stop as soon as a peer
-//! shows this.**
+//! seen a later state of that folder, the folder is outdated. The host must stop as soon as it
+//! learns this from a peer.**
 //!
 //! A member identity consists of a member id and the identity of the group. A restore or a recovery
 //! writes it straight into the data folder. Creating or joining a group takes two steps. First the
@@ -56,10 +56,9 @@ impl GroupRecords {
         }
     }
 
-    /// Whether this data folder is finished with `member_identity`. That is so if the folder held
-    /// this member, and the member has left. It is also so if the folder held a later member of the
-    /// group that has left. Member ids only increase. For example, once member 7 has left this
-    /// folder, member 5 is obsolete too.
+    /// Whether `member_identity` is obsolete for this data folder. It is if a member with the same
+    /// or a higher id ran on this folder and then left the group. Member ids only increase. For
+    /// example, once member 7 has left this folder, member 5 is obsolete too.
     pub(crate) fn has_left(&self, member_identity: MemberIdentity) -> bool {
         self.tombstones.iter().any(|old| old.is_at_least(member_identity))
     }
@@ -75,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_invitation_does_not_restore_an_older_member_number() {
+    fn a_stale_invitation_to_join_does_not_bring_back_an_older_member_id() {
         let mut records =
             GroupRecords { tombstones: vec![member_identity(3, 1)], ..GroupRecords::default() };
         let invitations = [

@@ -18,17 +18,16 @@ use crate::status::Health;
 pub(crate) struct Facts {
     pub(crate) health: Health,
     /// Whether the member has recently proved that it is alive. It must be running, and must have
-    /// stored the latest log entry about membership. That entry either holds a request, such as an
-    /// `add_member` call, or a step that carries one out.
+    /// stored the latest log entry about membership. That entry is either a request, such as an
+    /// `add_member` call, or one of the changes that the leader makes to fulfil a request.
     pub(crate) has_last_step: bool,
     /// Whether the member's host is connected and still has the member's data. A member is tied to
     /// one data folder. This is false if the host has come back with a different folder, for
     /// example after losing its disk.
     pub(crate) is_connected: bool,
-    /// What the leader needs to know to raise the group's format version. The second value is the
-    /// latest version that the member's host supports. The first is the id of the member's data
-    /// folder. An initial member may have no folder id in the member table yet. Raising the version
-    /// then records this one.
+    /// The id of the member's data folder, and the latest format version that its host supports.
+    /// The leader needs both to raise the group's format version, because that step also records
+    /// any initial member's folder id that the member table still lacks.
     pub(crate) supports: Option<(FolderId, Version)>,
     /// The id of the data folder with which the member's host accepted an invitation to join.
     /// `None` if the host has not accepted one.
@@ -152,7 +151,9 @@ impl Situation<'_> {
         }
         let host = leaving.host;
         if down.is_empty() {
-            return Err(format!("host {host} is the only voter: wait until another host votes"));
+            return Err(format!(
+                "host {host} is the only voter: wait until another host is a voter"
+            ));
         }
         let down: Vec<u64> = down.iter().map(|member| member.host.0).collect();
         Err(format!(

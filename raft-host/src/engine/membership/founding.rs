@@ -81,8 +81,7 @@ impl fmt::Display for Objection {
 impl Objection {
     /// Builds the objection for the case where `host` tries to create a group that already exists.
     /// `reporter` is the host that said so. `membership_state` is what `reporter` knows about
-    /// `host`. It may list `host` as a member, although `host` found no such record in its own data
-    /// folder.
+    /// `host`. `reporter` may list `host` as a member, although `host`'s own data folder does not.
     const fn of_started_group(
         membership_state: MembershipState,
         reporter: HostId,
@@ -280,9 +279,9 @@ impl Founding {
     }
 }
 
-/// Works out whether `asker` belongs to the group, for the response to its question about the
-/// group. `members` is this host's copy of the member table. That copy may be stale or still empty,
-/// so the list of initial members (`founders`) is consulted too.
+/// Works out whether `asker` belongs to the group, so that this host can answer `asker`'s query for
+/// the group's state. `members` is this host's copy of the member table. That copy may be stale or
+/// still empty, so the list of initial members (`founders`) is consulted too.
 pub(crate) fn membership_state(
     asker: Endpoint,
     members: &Members,
@@ -386,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn a_founder_waits_while_another_host_includes_it_in_different_founders() {
+    fn a_host_does_not_create_a_group_while_it_is_on_a_peers_different_member_list() {
         let mut one = founder(1, 1, &[1]);
         talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
         assert_eq!(one.1.member_identity(), None);

@@ -3,8 +3,8 @@
 //! A host should join only the cluster that its `members` option points to. But another cluster's
 //! leader may invite it too, through a stale or mistyped address. Two clusters can use the same
 //! group id, but their groups have different identities. So the invited host asks the hosts in
-//! `members` for the identity of their group. It refuses if none of them names the inviter's
-//! identity, and one of them belongs to another group or is creating one.
+//! `members` for the identity of their group. It refuses the invitation if no response matches the
+//! inviter's group, and some host belongs to, or is creating, a different group.
 
 use crate::engine::ids::{GroupIdentity, HostId};
 

@@ -102,7 +102,7 @@ impl Connection {
         }
     }
 
-    /// The peer's endpoint, if this connection can carry the frames of Raft groups.
+    /// The peer's host id and data folder id, if Raft groups can send on this connection.
     pub(super) const fn carries_groups(&self) -> Option<Endpoint> {
         match &self.phase {
             Phase::Open(remote) if !self.is_for_snapshot => Some(remote.endpoint()),

@@ -50,7 +50,7 @@ pub(crate) struct Link {
     pub(crate) clock_offset: Option<i128>,
     /// Whether nothing was received from the peer for an election timeout.
     pub(crate) is_silent: bool,
-    /// How many groups the peer leads, if it balances leaders.
+    /// How many groups the peer leads, if it takes part in spreading leaders evenly over hosts.
     pub(crate) leads: Option<u64>,
 }
 
@@ -212,7 +212,7 @@ impl Directory {
         links.iter_mut().find(|link| link.folder == endpoint.folder)
     }
 
-    /// The connection state of a route, if the route is connected.
+    /// The state of the connection to the peer that `route` names, if that peer is connected.
     pub(crate) fn connected(&self, route: Route) -> Option<&Link> {
         self.link(route).filter(|link| link.connection.is_some())
     }
@@ -283,9 +283,9 @@ impl Directory {
     }
 
     /// Returns a connection over which `route.host` could join the group as a new member. If set,
-    /// `route.folder` is the data folder of that host's existing member. A host that still uses
-    /// that folder is already a member, so such connections are left out. Prefers the connection to
-    /// `address`, and otherwise the most recently opened connection.
+    /// `route.folder` is the data folder of the group's existing member on that host. A connection
+    /// to a host that still uses this folder is skipped, because that host is already a member.
+    /// Prefers the connection to `address`, and otherwise the most recently opened connection.
     pub(crate) fn joining_link(&self, route: Route, address: Option<&str>) -> Option<&Link> {
         let peer = self.peers.get(&route.host)?;
         let at_address = peer.addresses.iter().find(|known| Some(&*known.text) == address);

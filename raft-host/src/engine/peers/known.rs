@@ -88,8 +88,8 @@ impl Known {
         self.has_new_run
     }
 
-    /// Calls `write` for each host whose list of known incarnations has changed since the last
-    /// call, and passes it that list.
+    /// Calls `write` for each host whose list of `Incarnation` records (one per data folder) has
+    /// changed since the last call, and passes it that list.
     pub(crate) fn write_changed<E>(
         &mut self,
         mut write: impl FnMut(HostId, &[Incarnation]) -> Result<(), E>,

@@ -193,12 +193,12 @@ impl Peers {
         let used = self.directory.link(endpoint.into()).and_then(|link| link.connection);
         let Some(used) = used.filter(|used| *used != id) else { return false };
         let has_lasted = |other: &Connection| now > other.created + self.silence_limit();
-        // Normally a spare connection is closed once the connection in use has lasted a while. That
-        // rule fails for a peer that keeps going silent. Each silence causes a new dial, so the
-        // connection in use is always young, and spare ones pile up. So also close `connection` if
-        // a newer spare connection has lasted a while. The two hosts may disagree on the order of
-        // connections that opened at about the same time. So "newer" means newer by more than an
-        // election timeout.
+        // This host sends on one connection per peer, and the others are spare. Normally they are
+        // closed once the connection in use has lasted a while. That rule fails for a peer that
+        // keeps going silent. Each silence causes a new dial, so the connection in use is always
+        // young, and spare ones pile up. So also close `connection` if a newer spare connection has
+        // lasted a while. The two hosts may disagree on the order of connections that opened at
+        // about the same time. So "newer" means newer by more than an election timeout.
         let has_replaced_it = |(other_id, other): (&ConnectionId, &Connection)| {
             *other_id != used
                 && other.carries_groups() == Some(endpoint)
@@ -268,13 +268,14 @@ impl Peers {
         self.known.on_synced();
     }
 
-    /// Whether a route is connected, and has fewer than `limit` unsent bytes.
+    /// Whether the peer that `route` names is connected, and its send buffer holds fewer than
+    /// `limit` unsent bytes.
     pub(crate) fn has_room(&self, route: Route, limit: usize) -> bool {
         let id = self.directory.link(route).and_then(|link| link.connection);
         id.and_then(|id| self.connections.get(&id)).is_some_and(|it| it.output.len() < limit)
     }
 
-    /// The buffer for frames on a route, if it is connected.
+    /// The send buffer for the peer that `route` names, if that peer is connected.
     fn output(&mut self, route: Route) -> Option<&mut BytesMut> {
         let link = self.directory.link(route)?;
         let connection = self.connections.get_mut(&link.connection?)?;
@@ -284,14 +285,14 @@ impl Peers {
         Some(&mut connection.output)
     }
 
-    /// Sends a Raft message, if the route is connected.
+    /// Sends a Raft message, if the peer that `route` names is connected.
     pub(crate) fn send_raft(&mut self, route: Route, tag: GroupTag, message: &Message) {
         if let Some(output) = self.output(route) {
             frame::put_raft(output, tag, message);
         }
     }
 
-    /// Sends a frame, if the route is connected.
+    /// Sends a frame, if the peer that `route` names is connected.
     pub(crate) fn send(&mut self, route: impl Into<Route>, frame: &Frame) {
         if let Some(output) = self.output(route.into()) {
             frame.put(output);

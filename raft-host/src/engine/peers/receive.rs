@@ -202,7 +202,7 @@ impl Peers {
         superseded.map(|(&id, _)| id).collect()
     }
 
-    /// Completes the handshake. Frames for the endpoint are sent on this connection from now on.
+    /// Completes the handshake. Frames for the peer are sent on this connection from now on.
     fn open(&mut self, id: ConnectionId, remote: Remote, clocks: Clocks, out: &mut Outbox) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         connection.phase = Phase::Open(remote);

@@ -33,7 +33,8 @@ pub(crate) enum Pressure {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Candidate {
     pub(crate) group: GroupId,
-    /// The bytes applied since the group's last snapshot, and the size of that snapshot.
+    /// `log_bytes` is the size of the entries applied since the group's last snapshot.
+    /// `snapshot_bytes` is the size of that snapshot.
     pub(crate) log_bytes: u64,
     pub(crate) snapshot_bytes: u64,
 }
@@ -68,8 +69,8 @@ pub(crate) fn spare_files(usage: &Usage, options: &Options) -> usize {
 /// Returns the groups that should drop the log entries that their snapshot covers. If disk space is
 /// short, every group with such entries should. Otherwise some are kept, because a slightly lagging
 /// member can catch up from them without a snapshot transfer. The group with the most bytes of
-/// covered entries always keeps them. The other groups keep theirs until these add up to more than
-/// half of `snapshot_bytes`.
+/// covered entries always keeps them. The other groups keep their covered entries until their
+/// combined size is more than half of `snapshot_bytes`.
 pub(crate) fn to_compact(usage: &Usage, pressure: Pressure, options: &Options) -> Vec<GroupId> {
     let mut groups: Vec<_> = usage.groups.iter().filter(|group| group.covered > 0).collect();
     if pressure == Pressure::None {

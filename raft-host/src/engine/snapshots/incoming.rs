@@ -22,11 +22,12 @@ const MAX_STREAMS: usize = 16;
 /// A snapshot that is being received, or waits for its sender to connect again.
 #[derive(Debug)]
 struct Stream {
-    /// The connection on which the transfer started. Jobs use it as the transfer's id.
+    /// The connection on which the transfer started. The background jobs that write the chunks use
+    /// it as the transfer's id.
     id: ConnectionId,
     arrival: Arrival,
     position: Position,
-    /// The writer of the snapshot file. `None` while a job owns it.
+    /// The writer of the snapshot file. `None` while a background job is writing a chunk.
     writer: Option<SnapshotWriter>,
     bytes: u64,
     received: u64,
@@ -213,12 +214,12 @@ impl Incoming {
         Ok(())
     }
 
-    /// The group whose snapshot the transfer with this id carries.
+    /// The group whose snapshot is being received in transfer `id`.
     pub(crate) fn group_of(&self, id: ConnectionId) -> Option<GroupId> {
         self.streams.iter().find(|(_, stream)| stream.id == id).map(|(&group, _)| group)
     }
 
-    /// Called when a job has written a chunk for this group.
+    /// Called when a background job has written a chunk of this group's snapshot to disk.
     pub(crate) fn on_written(
         &mut self,
         group: GroupId,

@@ -43,7 +43,7 @@ pub(crate) struct Stream {
     /// The Raft message, without the snapshot data.
     message: Bytes,
     bytes: u64,
-    /// The reader of the snapshot file. `None` while a job owns it.
+    /// The reader of the snapshot file. `None` while a background job is reading a chunk.
     reader: Option<SnapshotReader>,
     is_announced: bool,
     /// The offset of the chunk that the receiver has asked for.

@@ -17,7 +17,7 @@ pub(crate) const ENTRY_BYTES: u64 = 32;
 enum Condition {
     #[default]
     Trusted,
-    /// A job is verifying the file.
+    /// The file is being checked for corruption in the background.
     InCheck,
     Unreadable,
 }
@@ -217,8 +217,8 @@ impl Schedule {
         self.held.iter().map(|hold| hold.from).fold(before, Index::min)
     }
 
-    /// Returns the index after which members that are catching up still need the log. This covers
-    /// members that were sent a snapshot, and members in normal replication.
+    /// Returns the index after which log entries must be kept, so that lagging members can catch
+    /// up. This covers members that were sent a snapshot, and members in normal replication.
     pub(crate) fn needed_after(&self, peers: &[PeerStatus]) -> Option<Index> {
         let from = |hold: &Hold| Some(hold.peer(peers)?.progress.match_index().max(hold.from));
         let progress = peers.iter().map(|peer| &peer.progress);

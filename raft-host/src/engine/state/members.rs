@@ -23,8 +23,8 @@ pub(crate) struct Member {
     /// `Some` while the member's removal is pending. The number orders the pending removals by when
     /// they were requested.
     pub(crate) leaving: Option<u64>,
-    /// Whether the member was a voter in the last configuration that was marked as final. Usually a
-    /// `Decision::Settle` entry does that marking.
+    /// Whether the member was a voter when the last membership change finished. The leader usually
+    /// marks a change as finished with a `Decision::Settle` log entry.
     pub(crate) is_settled_voter: bool,
     /// Whether the leader may replace this member if the member has lost its data folder. Set when
     /// `add_member` is called for a host that is already a member.
@@ -110,7 +110,7 @@ impl Members {
         self.all.iter().find(|member| member.host == host && member.leaving.is_none())
     }
 
-    /// Whether this number was assigned to a member that has since been removed.
+    /// Whether `id` was assigned to a member that has since been removed.
     pub(crate) fn was_removed(&self, id: MemberId) -> bool {
         id.0 < self.next && self.get(id).is_none()
     }
@@ -179,8 +179,8 @@ impl Members {
 
     /// Marks a host for removal, and returns its member number (Raft node id). From format version
     /// 2 on, the call also succeeds if the host is already marked. A host can have several numbers:
-    /// it gets a new one if it is added again during its removal. Only the oldest of these members
-    /// can vote. So from version 2 on, the call returns the lowest number.
+    /// it gets a new one if it is added again during its removal. Only the member with the lowest
+    /// number can vote. So from version 2 on, the call returns the lowest number.
     pub(crate) fn remove(
         &mut self,
         version: Version,
@@ -335,10 +335,11 @@ impl Members {
     /// Whether the group's status lists this member as a voter.
     ///
     /// During a membership change, some members use the old voter set and others use the new one.
-    /// The sets differ by one voter, so exactly one has an even size. `Group::status` lists that
-    /// one, because its majorities are enough for both sets. For example, take sets of 3, 4 and 5
-    /// voters, each contained in the next. Any 3 of the 4 include 2 of the 3, and are also 3 of
-    /// the 5. So a majority of the listed voters can elect a leader under either set.
+    /// The sets differ by one voter, so exactly one has an even size. `Group::status` lists the
+    /// even-sized set, because any majority of it contains a majority of both sets. For example,
+    /// take sets of 3, 4 and 5 voters, each contained in the next. Any 3 of the 4 include 2 of the
+    /// 3, and are also 3 of the 5. So a majority of the listed voters can elect a leader under
+    /// either set.
     pub(crate) fn is_shown_as_voter(&self, member: &Member, configuration: &Membership) -> bool {
         let settled = self.iter().filter(|member| member.is_settled_voter).count();
         let is_changing = settled.abs_diff(configuration.voters().len()) == 1;

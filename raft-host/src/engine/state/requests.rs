@@ -1,8 +1,8 @@
 //! Request ids: a command that a client repeats under the same id is applied once.
 //!
-//! Each command with a request id includes two of the proposer's options: how long to remember the
-//! id, and the size limit of the table of ids. All members use the values in the command, so they
-//! make the same decisions even if their own options differ.
+//! Each command with a request id carries two settings of the host that proposed it: how long to
+//! remember the id, and the size limit of the table of ids. All members use the values in the
+//! command, so they make the same decisions even if their own options differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

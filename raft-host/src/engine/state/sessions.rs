@@ -1,7 +1,8 @@
 //! Sessions: a command that a client repeats is applied once.
 //!
-//! A session keeps the results of its commands until the client acknowledges them. A session that
-//! is unused for many entries expires, at the same entry on all members.
+//! A session keeps the results of its commands until the client acknowledges them. A session
+//! expires once the log has grown by many entries since its last use. All members expire it at the
+//! same index.
 
 use std::collections::BTreeMap;
 

@@ -60,8 +60,8 @@ impl Published {
 impl Drop for Published {
     fn drop(&mut self) {
         remove_socket(&self.contact);
-        // Remove the contact file only if this host wrote it. After an engine failure, another host
-        // may have taken over the data folder.
+        // Remove the file that names the control socket only if this host wrote it. After an engine
+        // failure, another host may have taken over the data folder.
         if Contact::read(&self.folder).is_ok_and(|it| it.as_ref() == Some(&self.contact)) {
             let _ = fs::remove_file(self.folder.join(FILE));
         }

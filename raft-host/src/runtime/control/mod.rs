@@ -89,7 +89,8 @@ impl Server {
         for socket in self.sessions.iter().filter_map(|(_, socket)| socket.upgrade()) {
             let _ = socket.shutdown(Shutdown::Both);
         }
-        // Ignore a session's panic: the panic hook has already reported it.
+        // Ignore a panic in a thread that served a CLI client: the panic hook has already reported
+        // it.
         self.sessions.into_iter().for_each(|(thread, _)| drop(thread.join()));
     }
 
@@ -152,8 +153,8 @@ impl Server {
         if self.sessions.len() < MAX_SESSIONS {
             let (own, link) = (Arc::clone(&socket), Arc::clone(link));
             let builder = thread::Builder::new().name("raftcore-tool".to_owned());
-            // Ignore a session's I/O error. It means that the client has disconnected or is too
-            // slow, so the client cannot be told about it.
+            // Ignore an I/O error while serving the client. It means that the client has
+            // disconnected or is too slow, so the client cannot be told about it.
             if let Ok(thread) = builder.spawn(move || drop(session::run(&own, &link))) {
                 return self.sessions.push((thread, Arc::downgrade(&socket)));
             }

@@ -21,7 +21,7 @@ use crate::verification::Verification;
 
 /// A client that neither sends nor reads for this long is closed.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
-/// How often a session that waits for the host checks whether its client is still connected.
+/// How often to check that the CLI client is still connected, while its request is pending.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 pub(super) fn run(socket: &Arc<Socket>, link: &Arc<Link>) -> io::Result<()> {
@@ -133,7 +133,8 @@ fn verification(found: Verification) -> Vec<u8> {
     json::object(&[("index", &found.index), ("differing", &differing), ("silent", &silent)]).into()
 }
 
-/// Sends a backup's bytes to the CLI. The session writes nothing else until the backup has ended.
+/// Sends a backup's bytes to the CLI. Nothing else is written to the socket until the backup has
+/// ended.
 struct DataWriter(Arc<Socket>);
 
 impl Write for DataWriter {

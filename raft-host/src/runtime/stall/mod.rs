@@ -1,6 +1,6 @@
 //! Detects a stalled engine. A stalled engine cannot report its own stall, so the watchdog thread
-//! does. It updates the group statuses, issues a warning, and notifies the calls that watch
-//! leadership, which stops the application's leader-only tasks.
+//! does. It updates the group statuses, issues a warning, and completes pending `watch_leadership`
+//! calls. That stops the application's leader-only tasks.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -80,7 +80,7 @@ fn a_host_whose_disk_hangs_is_neither_ready_nor_leader_until_it_recovers() {
 }
 
 #[test]
-fn a_leader_task_ends_while_the_disk_hangs_and_starts_again_in_a_later_term() {
+fn a_leader_only_task_ends_while_the_disk_hangs_and_starts_again_in_a_later_term() {
     let disk = SimDisk::new(1);
     let (_host, group, _) = only_voter(&disk);
     let ((sender, started), leader) = (channel(), group.clone());
@@ -94,7 +94,7 @@ fn a_leader_task_ends_while_the_disk_hangs_and_starts_again_in_a_later_term() {
 }
 
 #[test]
-fn a_stall_ends_only_after_the_engine_advances_twice_in_quick_succession() {
+fn a_stalled_event_loop_counts_as_recovered_only_after_advancing_twice_in_a_short_time() {
     let mut stall = Stall::new(Duration::from_secs(1));
     let seen = [1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 4].map(|turns| {
         stall.observe(turns);

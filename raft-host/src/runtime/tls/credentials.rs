@@ -1,4 +1,5 @@
-//! Builds the rustls configurations from the authority, certificate and key files.
+//! Builds the rustls configurations from the files with the CA certificates, the host's certificate
+//! and its key.
 
 use std::fs::File;
 use std::io::Read;
@@ -23,7 +24,7 @@ fn in_file(path: &Path, cause: &str) -> String {
     format!("{}: {cause}", path.display())
 }
 
-/// The bytes of the authority, certificate and key files.
+/// The bytes of the certificate authority (CA), certificate and key files.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Contents {
     authority: Vec<u8>,

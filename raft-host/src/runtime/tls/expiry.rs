@@ -10,7 +10,7 @@ const UTC_TIME: u8 = 0x17;
 const GENERALIZED_TIME: u8 = 0x18;
 const SECONDS_PER_DAY: i64 = 86_400;
 
-/// The earliest expiry in the certificate file and in the authority file, as Unix time in seconds.
+/// The earliest expiry in the host's certificate file and in the CA file, as Unix time in seconds.
 /// `None` without TLS, or if no date in the file can be parsed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::runtime) struct Expiry {

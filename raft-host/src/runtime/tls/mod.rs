@@ -23,9 +23,9 @@ use credentials::{Contents, Credentials};
 pub(super) use expiry::Expiry;
 pub(super) use explain::refusal;
 
-/// The authority, certificate and key files for TLS, in PEM or DER form. A host checks its own
-/// certificate when it opens. It reads the files again for new connections, so that renewed
-/// certificates take effect without a restart.
+/// The TLS files, in PEM or DER form: the trusted CA certificates, this host's certificate and its
+/// key. A host checks its own certificate when it opens. It reads the files again for new
+/// connections, so that renewed certificates take effect without a restart.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Tls {
     /// The file with the certificates of the certificate authority (CA) that all hosts trust. The
@@ -53,7 +53,7 @@ pub(super) struct Identity {
 
 impl Identity {
     /// Reads this host's TLS files. The names in `addresses`, the host's own addresses, are kept so
-    /// that `defect` can check the certificate against them.
+    /// that the method `defect` can check the certificate against them.
     pub(super) fn load(files: &Tls, addresses: &[&str]) -> Result<Self, Error> {
         let files = Tls {
             authority: paths::file(&files.authority)?,

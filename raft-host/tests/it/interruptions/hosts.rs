@@ -17,7 +17,7 @@ pub(super) const GROUPS: [u64; 3] = [1, 2, 3];
 
 pub(super) type Disks = BTreeMap<u64, SimDisk>;
 
-/// A state machine that stores its commands, and fails on "fail".
+/// A state machine that stores its commands, and fails to apply the command "fail".
 #[derive(Default)]
 struct List(String);
 
@@ -131,8 +131,8 @@ impl Hosts {
         *self.engines.sides.iter().find(|(_, side)| has_failed(side)).unwrap().0
     }
 
-    /// Adds to `group` every host that is not yet a member. The calls are made on the host
-    /// `member`.
+    /// Adds to `group` every host that is not yet a member. `member` is the id of the host that
+    /// requests the additions.
     pub(super) fn add_all(&mut self, member: u64, group: u64) {
         self.read(member, group);
         for host in self.engines.disks.keys().copied().collect::<Vec<_>>() {

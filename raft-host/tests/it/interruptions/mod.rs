@@ -54,7 +54,7 @@ fn restore(backups: &[Vec<u8>], disks: &Disks, founders: u64) -> Result<(), Erro
 }
 
 #[test]
-fn an_interrupted_restore_of_several_groups_can_be_retried() {
+fn an_interrupted_restore_of_several_groups_from_backups_can_be_retried() {
     let backups = backups();
     for founders in [1, 2] {
         let disks = (1..=founders).map(|host| (host, SimDisk::new(host))).collect();

@@ -54,7 +54,7 @@ fn assert_not_half(before: &View, found: &View, after: &View) {
     let is_refused = (0..GROUPS.len()).all(|place| found[place].is_none() || is_unchanged(place));
     assert!(
         found == before || found == after || is_refused,
-        "a host starts on half of the operation:\n{before:?} before\n{found:?}\n{after:?} after"
+        "a host sees a half-finished operation:\n{before:?} before\n{found:?}\n{after:?} after"
     );
 }
 

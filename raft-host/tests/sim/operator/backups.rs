@@ -20,9 +20,9 @@ use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 #[derive(Clone, Debug)]
 pub(crate) struct BackupCall {
     pub(crate) group: usize,
-    /// `floor` and `sessions` describe the moment when the backup started. The backup must include
-    /// every command that had completed by then. `floor` marks that point in the group's history
-    /// (see `History::floor`). `sessions` lists the client sessions that were open.
+    /// `floor` is the position in the group's history of the latest call that had completed when
+    /// the backup started. The backup must include every command up to there. `sessions` lists the
+    /// client sessions that were open at that time.
     floor: u64,
     sessions: Vec<u64>,
     stage: Stage,
@@ -63,7 +63,7 @@ impl Simulator {
     }
 
     /// A backup takes several calls. Starts the next call of each backup whose previous call
-    /// succeeded in the host's latest engine iteration.
+    /// succeeded in the latest iteration of the host's event loop.
     pub(super) fn continue_backups(&mut self, host: usize) {
         for call in std::mem::take(&mut self.clients.backup_steps) {
             let stage = match &call.stage {

@@ -24,7 +24,7 @@ impl Simulator {
             .or_else(|| state.status(group)?.stopped.as_deref().filter(|_| !state.is_closed[group]))
     }
 
-    /// Records the events and call results from the last iteration of a host's engine.
+    /// Records the events and call results from the last iteration of a host's event loop.
     pub(crate) fn observe(&mut self, host: usize) {
         for group in 0..GROUPS {
             self.check_own_history(host, group);
@@ -66,9 +66,9 @@ impl Simulator {
         }
     }
 
-    /// Checks two rules. Once a data folder has been refused as an old copy, it must stay refused.
-    /// Once a member has been removed or has lost its data, its host must not use that member id
-    /// again.
+    /// Checks two rules. Once peers have refused a host because its data folder is an outdated
+    /// copy, the host must not run on that folder again, unless a quorum recovery accepts it. Once
+    /// a member has been removed or has lost its data, its host must not use that member id again.
     fn check_own_history(&mut self, host: usize, group: usize) {
         let is_refused = self.engine_stop(host).is_some_and(|reason| reason.contains("older copy"));
         let state = &mut self.hosts[host];
@@ -129,9 +129,9 @@ impl Simulator {
         let is_whole_host = self.engine_stop(host).is_some();
         let may_refuse = &state.folder.may_refuse;
         let is_mistake = may_refuse[group] || is_whole_host && may_refuse.contains(&true);
-        // A removed host is expected to stop. Its error may mention the removal. It may also
-        // mention the state machine's database, because a host that is added again cannot reuse the
-        // database from before its removal.
+        // A removed host is expected to stop. Its error mentions either the removal or the state
+        // machine's database: a host that is added again cannot reuse the database from before its
+        // removal.
         let is_removal = host < HOSTS
             && self.rosters[group].may_have_left(host)
             && (reason.contains("remov") || state.databases.is_some() && is_about_database(reason));
@@ -178,7 +178,7 @@ impl Simulator {
         let is_unusable = folder.copy.is_some()
             || folder.has_lost_databases && stopped.iter().any(|&group| folder.may_refuse[group]);
         // While faults are active, wipe the data folder only occasionally. This imitates a
-        // supervisor that restarts a refused host many times before a person intervenes.
+        // supervisor that restarts a failing host many times before a person intervenes.
         if is_unusable && (!self.has_faults || self.random.percent(25)) {
             self.wipe(host);
             return;

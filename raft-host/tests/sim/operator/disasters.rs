@@ -80,8 +80,8 @@ impl Simulator {
         }
     }
 
-    /// Takes one random step towards a disaster (the loss of several hosts). The step either
-    /// prepares the disaster or triggers it.
+    /// Takes a random action that either prepares or triggers a disaster (the loss of several
+    /// hosts).
     pub(super) fn approach_disaster(&mut self) {
         if self.operator.used.contains(&Feature::Recover) {
             return;
@@ -203,9 +203,9 @@ impl Simulator {
     }
 
     /// Whether the operator may use this host's data folder in a quorum recovery. An outdated copy
-    /// looks like a current folder until a peer refuses it. The folder then stores the refusal, so
-    /// the recovery can see that it is outdated. The operator therefore uses an outdated copy only
-    /// after such a refusal (rule 2 in `limits.rs`).
+    /// of a folder may be used only after a peer has refused it and the folder has recorded that.
+    /// Until then, the recovery could not tell the copy from a current folder (rule 2 in
+    /// `limits.rs`).
     fn is_usable(&self, host: usize) -> bool {
         let state = &self.hosts[host].folder;
         let copy = Arc::new(self.world.hosts[host].disk.copy());

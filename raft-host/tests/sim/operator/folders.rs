@@ -32,10 +32,9 @@ pub(crate) struct FolderState {
     pub(crate) may_refuse: [bool; GROUPS],
     /// Whether the host's state machine databases were emptied while its data folder was kept.
     pub(crate) has_lost_databases: bool,
-    /// For each group: (member id, flag) for this host's last removal. A removed host first reports
-    /// that it has stopped, which records its member id here. Later it may run with member id 0, as
-    /// a host outside the group. That sets the flag. From then on, the host must never use the
-    /// recorded id again.
+    /// For each group: the member id that this host had when it last stopped after a removal, and
+    /// whether it has since run as a non-member (member id 0). Once it has, it must never use the
+    /// old id again.
     pub(crate) left: [(u64, bool); GROUPS],
     /// For each group: the member ids under which this host has run, but whose votes and entries
     /// are missing from its current data folder. The host must not act as one of these members
@@ -45,8 +44,8 @@ pub(crate) struct FolderState {
     /// recovery did not delete. The host's application must delete that copy before it opens the
     /// group again.
     pub(crate) must_delete: [bool; GROUPS],
-    /// Whether the host was refused because its data folder is an old copy. A refusal counts only
-    /// if the host's disk was working at the time.
+    /// Whether a peer has refused the host because its data folder is an old copy. A refusal counts
+    /// only if the host's disk was working at the time.
     pub(crate) was_refused: bool,
     pub(crate) copy: Option<OldCopy>,
 }
@@ -62,9 +61,9 @@ pub(crate) struct OldCopy {
     /// not tell that its data folder is outdated, and would accept it.
     pub(super) is_confined: bool,
     since: u64,
-    /// How long the host on this old copy of its data folder has been connected to a healthy peer
-    /// that should have refused it. That is a peer that saw a later state of the folder. Reset to
-    /// zero whenever no such peer is connected.
+    /// How long the host has been connected to a healthy peer in `witnesses` without being refused,
+    /// although that peer knows that the data folder is outdated. Reset to zero whenever no such
+    /// peer is connected.
     unrefused_for: u64,
 }
 
@@ -169,8 +168,8 @@ impl Simulator {
     }
 
     /// Chooses a random old copy of the host's data folder for a rollback, within the rules in
-    /// `limits.rs`. A witness is a host that can recognise a copy as outdated. `with_witness`
-    /// allows copies that have a witness. `without` allows copies that have none.
+    /// `limits.rs`. A witness is a host that can recognise a copy as outdated. The flags
+    /// `with_witness` and `without` allow copies with and without a witness, respectively.
     fn choose_backup(&mut self, host: usize, with_witness: bool, without: bool) -> Option<usize> {
         let versions = self.rosters.each_ref().map(|roster| roster.version);
         let is_usable = |backup: &Backup| {
@@ -227,8 +226,8 @@ impl Simulator {
         self.replace_by_backup(host, backup);
     }
 
-    /// Rolls a host back to an old copy of its data folder that other hosts will refuse. Returns
-    /// whether there was such a copy.
+    /// Replaces a host's data folder with an old copy that other hosts can recognise as outdated.
+    /// Returns whether there was such a copy.
     pub(super) fn put_back_with_witness(&mut self, host: usize) -> bool {
         let backup = self.choose_backup(host, true, false);
         self.replace_by_backup(host, backup)

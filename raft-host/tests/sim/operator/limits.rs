@@ -19,10 +19,10 @@
 //!      reached the members. A leader sends entries before it stores them. So even a restarted
 //!      leader can lack entries that it has sent. Without the pause, the members could mistake the
 //!      clone for such a restart.
-//!    * A wiped founder does not know that its group exists, and could create it again. If it is
-//!      the only founder, it starts only while another member dials it. If all founders are wiped,
-//!      they cannot tell each other either. The simulator then starts one as a joining host, which
-//!      never creates a group.
+//!    * A wiped founder does not know that its group exists, and could create it again. A sole
+//!      founder therefore starts only while another member is trying to connect to it. If several
+//!      founders are all wiped, none of them can tell the others about the group. The simulator
+//!      then starts one as a joining host, which never creates a group.
 //! 3. **Only a minority of the voters has a wrong clock.** Otherwise the only guarantee for a
 //!    command's timestamp, `at.time`, is that it never decreases. The timestamp may lag until a
 //!    majority with correct clocks is connected.
@@ -39,11 +39,12 @@ use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 /// long after the copy was made. See rule 2 in the module documentation.
 pub(super) const WITNESS_TIMEOUTS: u64 = 4;
 
-/// Returns (intact, lost), to decide whether a majority of the voters keeps its data folders. The
-/// counts are pessimistic, because pending membership changes may or may not take effect. `intact`
-/// counts the voters that keep their folders and are not being removed. `lost` counts every member
-/// without its folder, even a learner, which could become a voter. The hosts in the bit set
-/// `losing` count as lost. The host `leaving` counts as being removed.
+/// Counts the members with and without their data folders, as `(intact, lost)`, for the check that
+/// a majority of the voters keeps its data. The counts are pessimistic, because pending membership
+/// changes may or may not take effect. `intact` counts the voters that keep their folders and are
+/// not being removed. `lost` counts every member without its folder, even a learner, which could
+/// become a voter. The hosts in the bit set `losing` count as lost. The host `leaving` counts as
+/// being removed.
 fn worst_case(roster: &Roster, losing: usize, leaving: Option<usize>) -> (usize, usize) {
     let (mut intact, mut lost) = (0, 0);
     for member in roster.members() {
@@ -125,7 +126,8 @@ impl Simulator {
     }
 
     /// Whether all members other than `host` have applied a write that began after the time
-    /// `since`. Needed for rule 2 in the module documentation.
+    /// `since`. If so, they have all the committed entries that `host` lost at that time (rule 2 in
+    /// the module documentation).
     pub(super) fn have_others_moved_on(&self, host: usize, since: u64) -> bool {
         let after = since + self.plan.call_timeout() + MAX_LATENESS;
         self.rosters.iter().zip(&self.progress).all(|(roster, progress)| {
@@ -135,8 +137,8 @@ impl Simulator {
         })
     }
 
-    /// Whether all members are healthy and connected. A running host may be cloned only then: see
-    /// rule 2 in the module documentation.
+    /// Whether all members are healthy and connected. Only then may a second process start on a
+    /// copy of a running host's data folder: see rule 2 in the module documentation.
     pub(super) fn is_calm(&self) -> bool {
         let members = || self.rosters.iter().flat_map(Roster::members).map(place);
         self.world.network.firewalled.is_none()
@@ -144,10 +146,11 @@ impl Simulator {
             && members().all(|host| self.is_healthy(host))
     }
 
-    /// Pauses `host` for one election timeout if it leads a group. Called when `host` is cloned. A
-    /// running leader would keep sending entries that the clone lacks. A restarted leader can lack
-    /// sent entries too, so the members could mistake the clone for a restart. The pause lets the
-    /// clone reach them first (rule 2 in the module documentation).
+    /// Pauses `host` for one election timeout if it leads a group. Called when a clone of `host`
+    /// starts on a copy of its data folder. A running leader would keep sending entries that the
+    /// clone lacks. The members could then mistake the clone for a leader that restarted before it
+    /// stored those entries. The pause lets the clone reach them first (rule 2 in the module
+    /// documentation).
     pub(super) fn hold_leader_for_clone(&mut self, host: usize) {
         let state = &self.hosts[host];
         let leads = |group| state.status(group).is_some_and(|it| it.leader == Some(state.id));
@@ -198,8 +201,8 @@ impl Simulator {
         true
     }
 
-    /// Records in each group's history whether the group's time can still be trusted. It can if
-    /// only a minority of the voters has a wrong clock (condition 3 in this module's
+    /// Records in each group's history whether the commands' timestamps can still be trusted. They
+    /// can if only a minority of the voters has a wrong clock (condition 3 in this module's
     /// documentation). Call this whenever a clock or the membership may have changed.
     pub(super) fn note_wrong_clocks(&mut self) {
         let Some(wrong) = (0..CLONE).find(|&host| self.hosts[host].clock_error != 0) else {

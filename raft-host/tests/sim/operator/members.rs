@@ -29,8 +29,8 @@ enum What {
     Add {
         address: u64,
     },
-    /// Removes a host. A host gets a new member id, or number, each time it joins. `numbers` holds
-    /// the ids listed for this host when the `remove_member` call started.
+    /// Removes a host. `numbers` holds the member ids listed for this host when the `remove_member`
+    /// call started. A host gets a new member id each time it joins.
     Remove {
         numbers: Vec<u64>,
         then: Then,
@@ -225,9 +225,8 @@ impl Simulator {
     /// previous voters' hosts.
     pub(super) fn on_voters_changed(&mut self, group: usize, before: usize) {
         // The check below fails if a membership change costs the group its quorum. The leader can
-        // prevent that only if it knows which hosts are off. A successful write shows that a leader
-        // was working at that time. So count a host as off only if it went off well before the last
-        // successful write.
+        // prevent that only if it had time to notice which hosts are off. So count only hosts that
+        // went off well before the last successful write, when a leader was certainly working.
         let last_write = self.progress[group].last_success.iter().map(|times| times[0]).max();
         let notice = self.plan.call_timeout() + self.plan.timeout + MAX_LATENESS;
         let is_off = |&host: &usize| {

@@ -117,8 +117,8 @@ impl Simulator {
         }
     }
 
-    /// Waits until the groups have been bootstrapped and have switched to the newest format
-    /// version.
+    /// Waits until the groups have been bootstrapped and have switched to the newest version of
+    /// raftcore's data format.
     fn found(&mut self) {
         self.quiet_until = if self.random.percent(50) { u64::MAX } else { 0 };
         let has_copies = self.plan.has(Feature::OldCopy) || self.plan.has(Feature::Recover);

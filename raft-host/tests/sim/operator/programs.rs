@@ -27,9 +27,8 @@ impl Simulator {
         }
     }
 
-    /// Tries to add a host that supports only state machine version 1 to a group at version 2. The
-    /// group must be upgraded before such a host is too old for it. So if the group is still at
-    /// version 1, this only requests the upgrade.
+    /// Tries to add a host that supports only state machine version 1 to a group at version 2. If
+    /// the group is still at version 1, requests the group's upgrade instead.
     pub(super) fn add_old_program(&mut self, group: usize, host: usize) {
         if self.rosters[group].machine_version < 2 {
             self.ask_for_upgrade(group, host);
@@ -100,8 +99,8 @@ impl Simulator {
             let status = self.hosts[host].status(group);
             let failed = status
                 .and_then(|it| it.failed_command.filter(|n| !it.skipped_commands.contains(n)));
-            // If a host runs on an old copy of its data folder, its engine stops once the other
-            // hosts refuse it. It then accepts no calls, not even `skip_command`.
+            // If a host runs on an old copy of its data folder, it stops all its groups once the
+            // other hosts refuse it. The host then accepts no calls, not even `skip_command`.
             let takes_calls = self.world.is_up(host) && self.engine_stop(host).is_none();
             if let Some(command) = failed.filter(|_| takes_calls) {
                 trace!(self, "operator: skips command {command} on {}", self.hosts[host]);

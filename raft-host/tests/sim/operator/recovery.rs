@@ -124,7 +124,7 @@ impl Simulator {
     }
 
     /// Runs the quorum recovery separately on each surviving host's data folder. Each recovery call
-    /// gets the inspection reports of all surviving hosts.
+    /// gets the reports that describe the data folders of all surviving hosts.
     fn recover_apart(&mut self, hosts: usize) -> Vec<Continued> {
         let inspect = |host| done(inspect_survivor_on(&self.open_folder(host)));
         let reports: Vec<String> = hosts_in(hosts).map(inspect).collect();
@@ -268,9 +268,9 @@ impl Simulator {
     }
 
     /// Makes the simulator treat the host's data folder as current, if the recovery has accepted
-    /// it. An outdated copy enters a recovery only with a stored refusal from a peer (see
-    /// `is_usable`). So if the folder has no refusal now, it was either never outdated or has been
-    /// accepted.
+    /// it. An outdated copy is used in a recovery only if it holds a record that a peer refused it
+    /// (see `is_usable`). A folder without that record was therefore never outdated, or the
+    /// recovery has accepted it.
     fn accept_old_copy(&mut self, host: usize) {
         let (_, refusal) =
             repair::owner(&self.open_folder(host)).expect("the host's log should be intact");

@@ -107,9 +107,9 @@ impl Simulator {
         } else {
             // Restore the second group with an extra member that is not listed in
             // `Options::members`. Some initial members start with empty data folders. The extra
-            // member may contact one of them before it is invited to join. That host learns that
-            // the group already exists, but has no data for it. It may then stop its own replica,
-            // and the simulation allows this.
+            // member may contact such a host before the leader has invited that host to join. The
+            // host then learns that the group exists, but has no data for it, so it is allowed to
+            // stop its replica.
             let empty_founders = &mut new.hosts[1..founders];
             empty_founders.iter_mut().for_each(|host| host.folder.may_refuse[1] = true);
             for (more, file) in files.into_iter().enumerate() {

@@ -150,8 +150,8 @@ impl Simulator {
             self.switch_on(foreign_host);
         }
         // Make the first cluster add `host`, whose address now belongs to a host of the second
-        // cluster. That other host may then receive the invitation to join while it is still
-        // bootstrapping its own groups.
+        // cluster. The second cluster's host may then receive the invitation to join while it is
+        // still bootstrapping its own groups.
         if self.plan.has(Feature::Add) {
             self.later(2, move |this| this.add_member(0, host));
         }
@@ -166,8 +166,8 @@ impl Simulator {
             let answers = self.histories.of(FOREIGN_HOSTS.start, group).answers;
             // The second cluster must have answered calls, unless the host that borrowed the
             // address has stopped. Such a stop is correct if the clusters have no names to tell
-            // them apart. The first cluster keeps dialing the address. The borrower must then
-            // assume that it may be a member there, with a lost disk.
+            // them apart. The first cluster keeps dialing the address, so the host must assume that
+            // it may be a member of that cluster that has lost its disk.
             let is_refused = self.stop_reason(FOREIGN_HOSTS.start, group).is_some();
             check!(
                 answers > 20 || is_refused,

@@ -22,7 +22,7 @@ use crate::engine::ids::MemberId;
 use crate::engine::machine::apply::Application;
 use crate::error::{Error, ErrorKind};
 
-/// The results of an apply job ([`Application`]) that have not been delivered to callers yet.
+/// The command results from one applied batch ([`Application`]) that callers have not received yet.
 struct Results {
     rest: std::vec::IntoIter<Answer>,
     has_member_requests: bool,
@@ -41,7 +41,7 @@ fn apply_budget(context: &Context) -> Duration {
 }
 
 impl Running {
-    /// Called when a job has applied these entries to the state machine.
+    /// Called after these entries were applied to the state machine.
     pub(super) fn on_applied(
         &mut self,
         mut application: Application,
@@ -212,9 +212,9 @@ impl Running {
         Ok(changes_members)
     }
 
-    /// Completes the call that proposed a command. From format version 2, applying a removal
-    /// request only starts the removal. That call keeps waiting until the member is gone from the
-    /// member table, or the leader refuses.
+    /// Completes the call that proposed a command. In format version 2 and later, applying a
+    /// request to remove a member only starts the removal. That call keeps waiting until the member
+    /// is gone from the member table, or the leader refuses the removal.
     fn answer(&mut self, proposal: &Proposal, result: Answer, context: &mut Context) {
         if proposal.kind == Kind::Timer {
             self.on_timer_applied(context);

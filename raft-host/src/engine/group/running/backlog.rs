@@ -54,8 +54,9 @@ impl Backlog {
 
 impl Running {
     /// Checks whether the entries that are stored but not yet applied exceed their size limit. The
-    /// entries of all groups on the host count towards the limit. If it is exceeded, this group is
-    /// paused only if its own state machine is lagging.
+    /// entries of all groups on the host count towards the limit. If it is exceeded, replication to
+    /// this member is paused only if its own state machine is lagging. For a leader, see
+    /// `is_overloaded`.
     pub(super) fn tick_backlog(&mut self, context: &mut Context) {
         let applied = self.applied.position.index;
         if applied >= self.node.last_position().index {

@@ -30,7 +30,7 @@ impl Running {
     }
 
     /// Responds to an `AppliedQuery` with this member's applied index. Does not respond if this
-    /// member is shutting down or is not ready (keeping up with the log).
+    /// member is shutting down or is not ready, for example because it lags or its disk is full.
     pub(super) fn on_applied_query(&self, sender: Endpoint, asked: u64, context: &mut Context) {
         if !self.is_closing && !context.is_closing && self.own_health(context).is_ready() {
             let index = self.applied.position.index.0;

@@ -1,5 +1,5 @@
-//! The timer that a state machine sets with `next_deadline`. The leader appends an entry when the
-//! group's time reaches the deadline.
+//! The timer that a state machine sets with `next_deadline`. When the clock that timestamps the
+//! group's commands reaches the deadline, the leader appends a log entry that fires the timer.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use crate::engine::formats::command::Kind;
 /// deadline is a wall clock time, and the wall clocks may be adjusted during the wait.
 const MAX_ALARM: Duration = Duration::from_secs(60);
 
-/// The host issues a warning if the state machine's deadline is still unchanged after this many
-/// timer entries were applied.
+/// The host issues a warning if the state machine's deadline is still unchanged after this many log
+/// entries that fire its timer were applied.
 const STUCK_ATTEMPTS: u32 = 10;
 
 #[derive(Default)]
@@ -54,8 +54,8 @@ impl Running {
         }
     }
 
-    /// Proposes a timer entry if the state machine's deadline has passed, and otherwise schedules
-    /// the next check.
+    /// Proposes a log entry that fires the state machine's timer if its deadline has passed, and
+    /// otherwise schedules the next check.
     pub(super) fn check_deadline(&mut self, context: &mut Context) {
         self.deadline_timer.alarm = None;
         let is_due_here = self.leading_term() > 0 && self.calls.proposals.has_version_two;

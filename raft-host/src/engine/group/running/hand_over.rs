@@ -73,8 +73,8 @@ impl Running {
 
     /// Transfers leadership if this leader stays unhealthy while another voter is healthier. A slow
     /// command can make all members unhealthy, and one of them may finish it slightly earlier. A
-    /// transfer to that member would be useless. So a healthier voter must have existed for a
-    /// substantial part of the time that the leader has been unhealthy.
+    /// transfer to that member would be useless. So the transfer starts only if some voter has been
+    /// healthier for a substantial part of the time that the leader has been unhealthy.
     fn hand_over_if_unwell(&mut self, context: &mut Context) {
         let (now, timeout, health) =
             (context.now(), context.election_timeout(), self.own_health(context));
@@ -97,7 +97,7 @@ impl Running {
                 Health::DiskFull => "its disk is full",
                 Health::SlowDisk => "its disk is slow",
                 Health::Healthy => "it reaches too few voters that accept entries",
-                _ => "committed entries wait for its state machine to apply them",
+                _ => "its state machine is behind in applying committed entries",
             };
             context.warn(
                 self.tag.group,

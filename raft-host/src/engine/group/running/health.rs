@@ -24,8 +24,8 @@ pub(super) struct OwnHealth {
     /// How far applying lags behind the commit index. `None` until the member has had a leader for
     /// a tick.
     lag: Option<Lag>,
-    /// `reported` is the last health report. `is_report_due` is whether a report must be sent with
-    /// the next heartbeat response.
+    /// `reported` is this member's last health report to the leader. `is_report_due` is whether a
+    /// report must be sent with the next heartbeat response.
     reported: HealthReport,
     is_report_due: bool,
     /// Until this time the disk counts as full for this group, because a snapshot did not fit.
@@ -266,7 +266,7 @@ impl Running {
         }
     }
 
-    /// On the leader: the current facts from which a member's health is derived.
+    /// On the leader: collects the observations about a member that are used to rate its health.
     pub(super) fn observe(&self, member: &Member, context: &Context) -> Observation {
         if member.id == self.own {
             return self.observe_self(context);

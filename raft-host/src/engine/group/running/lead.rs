@@ -1,6 +1,6 @@
-//! The leader's duties. The leader monitors the members, and executes the membership steps that
-//! `membership::changes` plans. It also computes the time for command timestamps: the latest time
-//! that the clocks of a majority of the voters have reached.
+//! The leader's duties. The leader monitors the members, and carries out membership changes in the
+//! steps that `membership::changes` plans. It also computes the time for command timestamps: the
+//! latest time that the clocks of a majority of the voters have reached.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -134,8 +134,8 @@ impl Running {
             self.with_situation(&status, context, |situation| situation.next_step())
         } else if status.last_index == applied.index.next() {
             // This member has just become leader, and its empty entry is the only unapplied one.
-            // Raise the format version without waiting for that entry to be applied. A new group
-            // then uses the new version from its first command on.
+            // Raise the group's data format version without waiting for that entry to be applied. A
+            // new group then uses the new version from its first command on.
             self.with_situation(&status, context, |situation| situation.raise_version())
         } else {
             None
@@ -234,8 +234,8 @@ impl Running {
         }
     }
 
-    /// Proposes one step of a membership change. If the Raft node rejects it, the next tick plans
-    /// again.
+    /// Proposes one step of a membership change. If the Raft node rejects it, the leader chooses a
+    /// step again on the next tick.
     fn take(&mut self, step: Step, context: &mut Context) {
         let is_appended = match step {
             Step::HandOver => return self.hand_over(context),

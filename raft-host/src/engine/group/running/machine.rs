@@ -17,7 +17,7 @@ use crate::engine::machine::{Machine, Output, Task, Versions};
 
 #[derive(Default)]
 pub(super) struct MachineWork {
-    /// When the last apply job started.
+    /// When the state machine last started to apply a batch of entries.
     pub(super) apply_began: Duration,
     pub(super) is_restoring: bool,
     /// Whether the state machine's last task ran client reads. Used to alternate between batches of
@@ -58,8 +58,8 @@ impl MachineWork {
 }
 
 impl Running {
-    /// Completes the reads that need no state machine, and starts the next task if the state
-    /// machine is idle.
+    /// Completes the reads that need no state machine. If the state machine is idle, gives it its
+    /// next task, such as applying entries or running reads.
     pub(crate) fn use_machine(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.restore_new_snapshot(context)?;
         self.report_members(context);
@@ -186,7 +186,7 @@ impl Running {
         Ok(())
     }
 
-    /// Requests a `persist` as soon as the state machine is idle.
+    /// Schedules a call of the state machine's `persist` method for as soon as it is idle.
     pub(crate) const fn request_persist(&mut self) {
         self.work.persist_at = Some(Duration::ZERO);
     }
@@ -199,7 +199,8 @@ impl Running {
         self.work.is_halted
     }
 
-    /// Stops calling the state machine. Returns whether its final `persist` is done.
+    /// Stops calling the state machine. Returns whether the final call of its `persist` method is
+    /// done.
     pub(in crate::engine::group) fn halt(&mut self) -> bool {
         if !std::mem::replace(&mut self.work.is_halted, true) {
             self.request_persist();

@@ -10,20 +10,20 @@
 //! | `machine` | the next task of the state machine |
 //! | `paging` | committed entries that wait for memory |
 //! | `apply` | applying committed entries |
-//! | `deadline_timer` | the state machine's deadline |
-//! | `lead` | the leader's membership steps and the agreed time |
-//! | `hand_over` | when a leader hands over, and to whom |
-//! | `resign` | ending a term whose leader task has ended |
-//! | `invitations` | inviting the hosts of new and lost members |
-//! | `rejoin` | assuming a new member number after a removal that this member has missed |
+//! | `deadline_timer` | the timer that a state machine can set |
+//! | `lead` | how the leader changes the membership and timestamps commands |
+//! | `hand_over` | when a leader transfers leadership, and to whom |
+//! | `resign` | ending the term when the application's leader-only task has stopped |
+//! | `invitations` | inviting hosts that are new or have lost their data to join the group |
+//! | `rejoin` | taking a new Raft node id after being removed and added again while unreachable |
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
-//! | `rest` | resting and waking |
+//! | `rest` | stopping and resuming the ticks of an idle group |
 //! | `health` | a member's own health, and the leader's view of all members |
 //! | `backlog` | the bound for entries that wait for the state machine |
-//! | `confirmations` | asking the other voters whether they are ready |
-//! | `repairs` | upgrading, verifying and skipping |
-//! | `replay` | recording the applied commands after a crash |
+//! | `confirmations` | asking the other voters how far they have applied the log |
+//! | `repairs` | upgrading the state machine, comparing states and skipping failing commands |
+//! | `replay` | finding out after a crash whether a command caused it |
 //! | `report` | status and events |
 //! | `waits` | calls that wait for a condition of the group |
 
@@ -89,7 +89,7 @@ pub(crate) struct Running {
     tag: GroupTag,
     /// The member number (Raft node id) that this host has in the group.
     own: MemberId,
-    /// Index of the last entry that a quorum recovery appended to the log in this data folder. The
+    /// Index of the last entry that was appended to this log to recover from a lost quorum. The
     /// member table is valid only once that entry is applied.
     recovered_at: Index,
     storage: GroupStorage,
@@ -99,7 +99,7 @@ pub(crate) struct Running {
     /// The state that only a leader needs. `None` unless this host leads the group.
     leadership: Option<Box<Leadership>>,
     resignation: Option<Box<Resignation>>,
-    /// The state machine. `None` while a job owns it.
+    /// The state machine. `None` while it is lent to a job, for example to apply entries.
     machine: Option<Machine>,
     work: MachineWork,
     applied: Applied,
@@ -139,15 +139,15 @@ struct Applied {
     clock: GroupClock,
 }
 
-/// Fallback routes to members. They are used while the replicated member table does not yet hold
-/// the id of a member's data folder.
+/// Fallback routes, which say on which host and data folder a member runs. They are used while the
+/// replicated member table does not yet hold the id of a member's data folder.
 struct Routes {
     founders: Founders,
     /// Members that are not in this host's member table yet, but have already sent it messages.
     /// This happens when this host has not yet applied the entry that adds a member. Each pair
     /// holds the member's id and the route on which its messages arrived.
     newer: Vec<(MemberId, Route)>,
-    /// The other members, as registered in the peer directory.
+    /// Keeps the other members registered in the host's table of peers, so that it dials them.
     listed: Vec<Listing>,
     /// The addresses of the initial members, if the application passed a member list for this
     /// particular group. An address is dropped once the member table has an address for that host,
@@ -200,13 +200,13 @@ impl Running {
     }
 
     pub(super) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
-        // Calls time out during ticks. A group that is being ticked therefore needs no alarm for
-        // its calls' deadlines. Any other group needs an alarm at the earliest deadline, so that it
-        // is ticked again.
+        // Calls time out during ticks. A group that is being ticked therefore needs no wake-up for
+        // its calls' deadlines. Any other group needs a wake-up at the earliest deadline, so that
+        // it is ticked again.
         let first_deadline = if is_ticked { None } else { self.calls.first_deadline() };
-        // Leave out two more alarms when something else will do their work. If the group gets
-        // ticks, a tick sends the heartbeats that are due at `next_probe`. If a job is using the
-        // state machine, `persist_at` is checked when that job finishes.
+        // `next_probe` and `persist_at` do not always need a wake-up of their own. If the group
+        // gets ticks, a tick sends the heartbeats that are due at `next_probe`. If a job is using
+        // the state machine, `persist_at` is checked when that job finishes.
         let next_probe = self.rest.next_probe.filter(|_| !is_ticked);
         let persist = self.work.persist_at.filter(|_| self.machine.is_some());
         [self.deadline_timer.alarm, persist, first_deadline, next_probe].into_iter().flatten().min()

@@ -41,9 +41,9 @@ impl Running {
         }
     }
 
-    /// Whether the state machine is idle and needs only the next page of committed entries to
-    /// continue. A state machine that is serving client reads counts as idle, so that a steady
-    /// stream of reads cannot keep the page from being loaded.
+    /// Whether the state machine is idle and needs only the next page (size-limited batch) of
+    /// committed entries to continue. A state machine that is serving client reads counts as idle,
+    /// so that a steady stream of reads cannot keep the page from being loaded.
     fn wants_page(&self) -> bool {
         (self.machine.is_some() || self.calls.reads.has_batch())
             && self.paging.bytes == 0

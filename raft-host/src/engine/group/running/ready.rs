@@ -74,7 +74,7 @@ impl Running {
         Ok(())
     }
 
-    /// Like `drain`, and then sends the commit index to the members.
+    /// Handles all pending Readies, and then sends the commit index to the members.
     pub(crate) fn flush(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.drain(context)?;
         while let Some(notice) = self.replication.commit_notices.pop() {
@@ -163,11 +163,11 @@ impl Running {
         if context.disk.needs_sync() { Ok(()) } else { self.on_synced(context) }
     }
 
-    /// Requests a sync. Each sync normally raises a counter in the data folder, the epoch. Peers
-    /// remember the highest epoch that they have seen, and recognise an old copy by its lower
-    /// epoch. An old copy that runs alone could hide by syncing until its epoch is high enough. So
-    /// the epoch stays unchanged while this member is the only voter and no learner is connected.
-    /// No other host relies on its writes then.
+    /// Requests a disk sync. Each sync normally raises a counter in the data folder, the epoch.
+    /// Peers remember the highest epoch that they have seen, and recognise an old copy of the
+    /// folder by its lower epoch. An old copy that runs alone could escape detection by syncing
+    /// until its epoch is high enough. So the epoch stays unchanged while this member is the only
+    /// voter and no learner is connected. No other host relies on its writes then.
     fn request_sync(&self, context: &mut Context) {
         let is_only_voter = |configuration: &Membership| {
             configuration.voters().iter().all(|voter| MemberId::from(*voter) == self.own)

@@ -97,7 +97,7 @@ impl Running {
         }
     }
 
-    /// Handles a leader's invitation while this host is already a member.
+    /// Handles a leader's invitation to join the group, when this host is already a member.
     fn on_invite(&self, sender: Endpoint, tag: GroupTag, member: MemberId, context: &mut Context) {
         let refusal = if tag != self.tag {
             let reason = format!(

@@ -43,7 +43,7 @@ impl Running {
         Ok(())
     }
 
-    /// Returns the group's stored records if this host can rejoin the group as a new member now.
+    /// Returns the group's stored metadata if this host can rejoin the group as a new member now.
     /// Two conditions must hold. The leader's `message` is addressed to the new member identity
     /// that this host has agreed to take. This host's current member has no work in flight. After a
     /// `None` result, a later message triggers the check again.

@@ -131,8 +131,8 @@ impl Running {
         }
     }
 
-    /// Whether `member` is known to have the same list of skipped commands as this member. If not,
-    /// this function also asks `member` for its list.
+    /// Whether `member` is known to agree with this member on which failing commands to skip. If
+    /// not, this function also asks `member` which commands it skips.
     pub(super) fn agrees_on_skips(
         &self,
         member: MemberId,
@@ -181,7 +181,7 @@ impl Running {
         self.agrees_on_skips(message.to.into(), route, context) || is_first_heartbeat()
     }
 
-    /// Handles another member's list of skipped commands.
+    /// Handles another member's list of the failing commands that an operator chose to skip.
     pub(super) fn on_skips(
         &mut self,
         sender: Endpoint,

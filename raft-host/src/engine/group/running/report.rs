@@ -39,7 +39,7 @@ impl Running {
     /// Builds the status, reusing the allocation of `members`.
     fn status_in(&self, mut members: Vec<MemberStatus>, context: &Context) -> Status {
         let last = self.node.last_position().index;
-        // `Node::status` is expensive, and only a leader's status has progress.
+        // `Node::status` is expensive, and only a leader's status has replication progress.
         let progress = if self.is_leader() { self.node.status().progress } else { Vec::new() };
         let table = self.applied.state.members.iter();
         members.resize_with(table.len(), MemberStatus::default);

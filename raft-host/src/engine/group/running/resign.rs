@@ -18,8 +18,8 @@ use crate::engine::ids::MemberId;
 /// leadership would then change hands constantly. So a member that resigns repeatedly stays the
 /// Raft leader for a while first. The pause doubles each time, up to this limit.
 const MAX_PAUSE_ELECTION_TIMEOUTS: u32 = 30;
-/// The backoff between a leader's resignations is reset after this many election timeouts without a
-/// resignation.
+/// A leader that resigns repeatedly waits longer each time before it ends its term. This backoff is
+/// reset after this many election timeouts without a resignation.
 const FORGET_ELECTION_TIMEOUTS: u32 = 300;
 /// How long a resigning leader waits for each voter to take over leadership, in election timeouts.
 const OFFER_ELECTION_TIMEOUTS: u32 = 2;

@@ -32,8 +32,8 @@ use crate::status::Health;
 /// an awake follower that has received no heartbeat for this many ticks asks the leader for
 /// heartbeats.
 const QUIET_TICKS: u32 = 3;
-/// The stagger, in ticks, between the election timeouts of followers that lose their leader
-/// together.
+/// When the followers of an idle group lose their leader, their election timeouts are set this many
+/// ticks apart, to avoid a split vote.
 const TICKS_BETWEEN_CANDIDATES: u32 = 4;
 /// How often a resting (idle) leader checks whether an absent member has started, in election
 /// timeouts. Absent means that the member's host is connected, but the group is not running there.
@@ -105,9 +105,9 @@ impl Running {
         self.node.soft_state().leader.map(MemberId::from) == Some(member)
     }
 
-    /// Handles a `Wake` frame, which asks this member to stop resting. A follower sends it when it
-    /// has received no heartbeats lately, for example after it has started. A member also sends it
-    /// when it stops, or when it stops leading.
+    /// Handles a `Wake` frame, which asks this member to resume ticking an idle group. A follower
+    /// sends it when it has received no heartbeats lately, for example after it has started. A
+    /// member also sends it when it stops, or when it stops leading.
     pub(super) fn on_wake(&mut self, sender: Endpoint, context: &Context) {
         match self.member_at(sender) {
             Some(_) if self.is_leader() => self.wake(context),
@@ -135,10 +135,10 @@ impl Running {
         }
     }
 
-    /// Decides on each tick of the host whether the group should be resting. A resting group wakes
-    /// up if one of its connections has changed. A leader with nothing to do puts its group to
-    /// rest. Returns true if the group is now resting. The caller then does not pass the tick on to
-    /// the Raft node.
+    /// Decides on each tick of the host whether the group should be resting (idle, not ticked). A
+    /// resting group wakes up if one of its connections has changed. A leader with nothing to do
+    /// puts its group to rest. Returns true if the group is now resting. The caller then does not
+    /// pass the tick on to the Raft node.
     pub(super) fn tick_rest(&mut self, context: &mut Context) -> Result<bool, Failure> {
         match (self.rest.is_resting, self.is_leader()) {
             (true, true) => self.check_followers(context),

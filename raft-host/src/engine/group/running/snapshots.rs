@@ -144,8 +144,8 @@ impl Running {
         self.snapshots.needed_after(&self.node.status().progress)
     }
 
-    /// Starts the job that writes a snapshot: from a point-in-time copy of the state if there is
-    /// one, or else from the state machine.
+    /// Starts the background job that writes a snapshot: from a point-in-time copy of the state if
+    /// there is one, or else from the state machine.
     pub(super) fn save(&mut self, copy: Option<Frozen>, context: &mut Context) {
         self.snapshots.on_begun(self.applied.state.commands);
         let save = Box::new(Save {

@@ -23,8 +23,8 @@ use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
 use crate::engine::snapshots::header::{Mark, Owner};
 
-/// The number of election timeouts for which a restarted member waits for `Welcome` frames. With
-/// that frame, another member accepts the restarted member's data folder.
+/// After a restart, a member sends and receives no Raft messages for up to this many election
+/// timeouts. That gives the other hosts time to check that its data folder is not an outdated copy.
 const MUTED_ELECTION_TIMEOUTS: u32 = 2;
 
 /// The number of ticks between the campaigns of successive founders (initial members) in the first

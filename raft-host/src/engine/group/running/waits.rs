@@ -79,8 +79,8 @@ impl Running {
     }
 
     /// Completes the waiting calls whose condition is met, and sends the requests that the
-    /// remaining calls depend on. A call may need a leadership transfer, or confirmations from the
-    /// other voters.
+    /// remaining calls depend on. A call may need a leadership transfer, or the other voters'
+    /// applied indexes.
     fn pursue_waits(&mut self, context: &mut Context) {
         self.finish_waits(context);
         self.ask_for_transfer(context);
@@ -197,10 +197,11 @@ impl Running {
             self.calls.proposals.forget_late(context.now());
         } else if self.health.keeps_up() && self.backlog.has_commit_advanced {
             // A busy group always has unapplied entries, so the case above may never occur. Use the
-            // age of the commands instead. This member is keeping up: within one election timeout,
-            // it applies all entries that were committed at the start. `Lag` calls that a round. An
-            // entry that just misses one round is applied in the next, so within two election
-            // timeouts. Forget the commands that timed out at least that long ago.
+            // age of the commands instead. This member is keeping up, which `Lag` measures in
+            // rounds. Each round applies all entries that were committed when it began, and takes
+            // at most one election timeout. An entry that just misses one round is applied in the
+            // next, so within two election timeouts. Forget the commands that timed out at least
+            // that long ago.
             let applied_until = context.now().saturating_sub(context.election_timeout() * 2);
             self.calls.proposals.forget_late(applied_until);
         }
@@ -243,7 +244,7 @@ impl Running {
                      member's state machine"
                 }
                 _ if are_followers_unwell => {
-                    "the call timed out: too few voters take entries, because their state \
+                    "the call timed out: too few voters accept entries, because their state \
                      machines are too slow or their disks are full. See each member's `health` \
                      in the leader's status"
                 }
