@@ -66,13 +66,13 @@
  * raftcore_host.h documents, such as a host's warnings. It starts threads only for a host
  * (raftcore_host.h) and for a data folder, which may use a short-lived thread to fill its next log
  * file with zeros. If the process runs out of memory, the failing allocation prints a message to
- * standard error and calls abort(). A single length that is too large to allocate gives
- * RAFTCORE_ERR_TOO_LARGE instead. The calls are not async-signal-safe: let a signal handler write
- * to a file descriptor of your own. After a fork, only one process may keep using a node. If the
- * node uses a data folder, that must be the process that opened the folder. The other process may
- * destroy or ignore the node, and must not poll the node's file descriptor, which both processes
- * share. Fork only while no other thread is inside a call, because that call's lock would stay
- * locked in the child.
+ * standard error and calls abort(). But if one argument is by itself too large to allocate, the
+ * call returns RAFTCORE_ERR_TOO_LARGE. The calls are not async-signal-safe: let a signal handler
+ * write to a file descriptor of your own. After a fork, only one process may keep using a node. If
+ * the node uses a data folder, that must be the process that opened the folder. The other process
+ * may destroy or ignore the node, and must not poll the node's file descriptor, which both
+ * processes share. Fork only while no other thread is inside a call, because that call's lock would
+ * stay locked in the child.
  *
  * OWNERSHIP. A function copies its arguments, unless its comment says otherwise. Results are of two
  * kinds. A Ready and everything it points to belongs to the node. It is valid until it is given
@@ -189,7 +189,7 @@ uint32_t raftcore_version_number(void);
  *   -4xx  the storage: fix the cause and call again
  *   -5xx  the node has stopped permanently: destroy it and restart from the stored state
  *   -6xx  the operating system: see the errno in the error's detail
- *   -7xx  unknown outcome: a host's command may have been applied, or may still be
+ *   -7xx  unknown outcome: a command proposed to a host may have been applied, or may be later
  *   -8xx  the state machine: it rejected a command
  *
  * A failed call leaves the node unchanged, with three exceptions. First, a call that fails with
@@ -314,14 +314,14 @@ typedef int32_t raftcore_status;
 /// The data folder was opened before this process was forked: only the parent process may use it.
 #define RAFTCORE_ERR_FORKED (-419)
 
-/// The node has stopped: its storage returned contradictory data or failed in the middle of a step,
-/// or the library detected an internal error. The stored state is intact: destroy the node and
-/// create a new one from the same storage.
+/// The node has stopped: its storage returned contradictory data or failed in the middle of an
+/// operation, or the library detected an internal error. The stored state is intact: destroy the
+/// node and create a new one from the same storage.
 #define RAFTCORE_ERR_FAULTED (-500)
 /// The call hit a bug in the library. The call's node is faulted (permanently stopped): every later
 /// call on it returns RAFTCORE_ERR_FAULTED. Please report the error message.
 #define RAFTCORE_ERR_PANIC (-501)
-/// A host cannot continue in one of its groups, or in all of them. Remove the cause, and then
+/// An error has stopped one of the host's groups, or all of them. Remove the cause, and then
 /// restart the process.
 #define RAFTCORE_ERR_CANNOT_CONTINUE (-502)
 
@@ -487,9 +487,9 @@ const char *raftcore_status_text(raftcore_status status);
 /// fails another call, calls raftcore_error_set_message, or exits.
 const char *raftcore_last_error(void);
 
-/// Sets the error message of a storage callback. text is copied and can have any length. The call
-/// that invoked the callback then fails with the full message, which raftcore_last_error also
-/// returns. Does nothing if an argument is NULL.
+/// Lets a failing storage callback set its error message. text is copied and can have any length.
+/// The call that invoked the callback then fails with the full message, which raftcore_last_error
+/// also returns. Does nothing if an argument is NULL.
 void raftcore_error_set_message(raftcore_error *error, const char *text);
 
 /* ------------------------------------------------------------------------------------------------
@@ -652,8 +652,8 @@ typedef int32_t raftcore_transition;
 #define RAFTCORE_TRANSITION_AUTO 0
 /// Always uses a joint configuration, which the leader leaves automatically.
 #define RAFTCORE_TRANSITION_JOINT_IMPLICIT 1
-/// Always uses a joint configuration, which the application leaves by proposing a change without
-/// steps.
+/// Always uses a joint configuration, which the application leaves by proposing an empty membership
+/// change (step_count 0).
 #define RAFTCORE_TRANSITION_JOINT_EXPLICIT 2
 
 /// The form in which a membership change is stored in the log.
@@ -661,8 +661,8 @@ typedef int32_t raftcore_conf_change_form;
 /// Chooses the form automatically. V1 is used if the change has just one step, such as adding one
 /// member, and its transition is AUTO. V2 is used for every other change.
 #define RAFTCORE_CONF_CHANGE_FORM_AUTO 0
-/// The one-member form: exactly one step, transition AUTO. Its entry is a
-/// RAFTCORE_ENTRY_CONF_CHANGE.
+/// The one-member form (etcd's ConfChange). It requires exactly one step and
+/// RAFTCORE_TRANSITION_AUTO, and is stored as a RAFTCORE_ENTRY_CONF_CHANGE entry.
 #define RAFTCORE_CONF_CHANGE_FORM_V1 1
 /// The general form, with any number of steps (etcd's ConfChangeV2). It is stored as a
 /// RAFTCORE_ENTRY_CONF_CHANGE_V2 entry.
@@ -782,8 +782,8 @@ void raftcore_snapshot_destroy(raftcore_snapshot *snapshot);
  *
  * A node addresses its messages by member id; the application delivers them. The network may lose,
  * repeat, delay and reorder them. Usually the application sends the encoded bytes (raftpb.Message,
- * the format of etcd's raft) as they are, and passes what arrives to raftcore_node_step. The
- * fields to and kind give the receiver and the kind of the message.
+ * the format of etcd's raft) as they are, and passes what arrives to raftcore_node_step. The field
+ * `to` gives the message's receiver, and `kind` gives its type.
  * --------------------------------------------------------------------------------------------- */
 
 /// The kind of a message. The values are the same as in the wire format. The two STORAGE_ kinds are
@@ -806,7 +806,7 @@ typedef int32_t raftcore_message_kind;
 #define RAFTCORE_MESSAGE_HEARTBEAT 8
 /// The response to a heartbeat.
 #define RAFTCORE_MESSAGE_HEARTBEAT_RESPONSE 9
-/// A request to transfer leadership to the member in the field from.
+/// A request to transfer leadership to the member whose id is in the message's `from` field.
 #define RAFTCORE_MESSAGE_TRANSFER_LEADER 13
 /// Tells the receiver to start an election immediately.
 #define RAFTCORE_MESSAGE_TIMEOUT_NOW 14
@@ -1034,11 +1034,10 @@ typedef struct raftcore_config {
     /// Tells the node how recent the stored membership is. Whenever you store the membership, also
     /// store the index of the last change that you applied or rejected. Pass that index here. At
     /// startup, the node replays the later changes from the log, up to raftcore_config.applied. The
-    /// default is RAFTCORE_INDEX_UNKNOWN. If the membership came from a memory storage's snapshot,
-    /// the node then uses that snapshot's index. If it did not, the node checks the membership
-    /// against the log. The membership must equal the result of all changes up to the applied
-    /// entry. The result at a later committed entry is also accepted. The node refuses to start if
-    /// this check fails.
+    /// default is RAFTCORE_INDEX_UNKNOWN. With that default, the node uses the snapshot's index if
+    /// the membership came from a memory storage's snapshot. Otherwise the node checks the
+    /// membership against the log: it must equal the result of all changes up to the applied entry,
+    /// or up to a later committed entry. The node refuses to start if this check fails.
     uint64_t membership_index;
     /// Whether the node always responds to a request from an earlier term, so that the sender
     /// learns the current term. 0 selects the behaviour of etcd's raft, which ignores some of these
@@ -1052,7 +1051,8 @@ typedef struct raftcore_config {
     uint32_t snapshot_timeout_ticks;
 } raftcore_config;
 
-/// The value of raftcore_config.membership_index for a program that has not stored that index.
+/// The value of raftcore_config.membership_index for a program that has not stored the log index of
+/// its last membership change.
 #define RAFTCORE_INDEX_UNKNOWN UINT64_MAX
 
 /// Fills a configuration with the defaults and a fresh seed. struct_size is
@@ -1105,8 +1105,8 @@ raftcore_status raftcore_storage_set_shared(raftcore_storage *storage,
                                             raftcore_error *error);
 
 /// Appends entries, which must be consecutive. They replace the stored entries from their first
-/// index on. The payloads are copied. RAFTCORE_ERR_GAP when they do not follow the log without a
-/// gap.
+/// index on. The payloads are copied. Fails with RAFTCORE_ERR_GAP if they would leave a gap in the
+/// log.
 raftcore_status raftcore_storage_append(raftcore_storage *storage,
                                         const raftcore_entries *entries,
                                         raftcore_error *error);
@@ -1114,9 +1114,9 @@ raftcore_status raftcore_storage_append(raftcore_storage *storage,
 /// Sets the membership that a newly created node starts with. This function is for applications
 /// that store the membership with their own state and set raftcore_config.applied. The call does
 /// not affect a running node. However, raftcore_storage_create_snapshot uses the membership that
-/// was set. Membership changes stay in the log even if the application rejects them. To keep the
-/// changes rejected so far out of later snapshots, set the node's current membership. A data folder
-/// does not persist this membership: call this function at each start, or see
+/// was set. Membership changes stay in the log even if the application rejects them. Pass the
+/// node's current membership to this function so that later snapshots exclude the changes rejected
+/// so far. A data folder does not persist this membership: call this function at each start, or see
 /// raftcore_storage_write_membership.
 raftcore_status raftcore_storage_set_conf_state(raftcore_storage *storage,
                                                 const raftcore_conf_state *conf_state,
@@ -1205,7 +1205,7 @@ raftcore_status raftcore_storage_snapshot(const raftcore_storage *storage,
  * Custom storage.
  * --------------------------------------------------------------------------------------------- */
 
-/// Reads the stored hard state and membership; all zero in a new storage.
+/// Reads the stored hard state and membership. Both are empty in a new storage.
 typedef raftcore_status (*raftcore_initial_state_fn)(void *user_data,
                                                      raftcore_hard_state *hard_state,
                                                      raftcore_conf_state *conf_state,
@@ -1353,8 +1353,8 @@ typedef struct raftcore_folder_options {
     /// The memory limit for recent entries, in bytes. Older entries are read from disk when a node
     /// needs them. Default 64 MiB.
     uint64_t memory_bytes;
-    /// Receives a log line for each torn write that was truncated after a crash, and when the disk
-    /// is filling up. May be NULL.
+    /// A logging callback. It is called for each torn write that was truncated after a crash, and
+    /// when the disk is filling up. May be NULL.
     raftcore_log_fn log;
     /// Passed to log.
     void *log_user_data;
@@ -1374,7 +1374,7 @@ typedef struct raftcore_folder_state {
     size_t struct_size;
     /// The number of groups in the folder.
     uint64_t groups;
-    /// Batches that were written and synced.
+    /// The number of write batches that were synced to disk.
     uint64_t syncs;
     /// The total size of the batches that were written and synced, in bytes.
     uint64_t bytes_written;
@@ -1400,8 +1400,8 @@ typedef struct raftcore_folder_state {
 ///
 /// After a restart, restore the application's state from raftcore_storage_snapshot, set
 /// raftcore_config.applied to the snapshot's index, and create the node. The node's Readies then
-/// deliver the committed entries after that index. An application that persists its own state
-/// instead sets raftcore_config.applied to the last entry applied to that state: see
+/// deliver the committed entries after that index. If the application persists its own state, set
+/// raftcore_config.applied to the last index applied to that state instead: see
 /// raftcore_storage_write_membership.
 ///
 /// raftcore_storage_open fails with the same errors as raftcore_folder_open.
@@ -1565,19 +1565,21 @@ typedef struct raftcore_snapshot_reader raftcore_snapshot_reader;
 int32_t raftcore_snapshot_is_reference(const raftcore_snapshot *snapshot);
 
 /// Starts writing a snapshot, and writes the address of its writer to out. The storage does not
-/// change until the snapshot is adopted. The argument `about` gives the snapshot's index, term and
-/// membership, and about->data is ignored. If about->term is 0, the term of the entry at
-/// about->index is used. If about->conf_state is NULL, the stored membership is used, with the
-/// later membership changes in the log applied to it. That membership is correct only if the
-/// application has rejected none of those changes. The caller owns the writer and frees it with
-/// raftcore_snapshot_writer_destroy. Fails with RAFTCORE_ERR_NOT_DURABLE when the storage is not in
-/// a data folder, or with RAFTCORE_ERR_DISK_FULL.
+/// change until raftcore_storage_store_snapshot or raftcore_node_persist stores the finished
+/// snapshot. The argument `about` gives the snapshot's index, term and membership, and about->data
+/// is ignored. If about->term is 0, the term of the entry at about->index is used. If
+/// about->conf_state is NULL, the stored membership is used, with the later membership changes in
+/// the log applied to it. That membership is correct only if the application has rejected none of
+/// those changes. The caller owns the writer and frees it with raftcore_snapshot_writer_destroy.
+/// Fails with RAFTCORE_ERR_NOT_DURABLE when the storage is not in a data folder, or with
+/// RAFTCORE_ERR_DISK_FULL.
 raftcore_status raftcore_storage_write_snapshot(raftcore_storage *storage,
                                                 const raftcore_snapshot *about,
                                                 raftcore_snapshot_writer **out,
                                                 raftcore_error *error);
 
-/// Writes the next chunk of the contents. After RAFTCORE_ERR_DISK_FULL the snapshot is unusable.
+/// Writes the next chunk of the snapshot's contents. After RAFTCORE_ERR_DISK_FULL the snapshot is
+/// unusable.
 raftcore_status raftcore_snapshot_writer_write(raftcore_snapshot_writer *writer,
                                                const void *data,
                                                size_t len,
@@ -1614,8 +1616,9 @@ raftcore_status raftcore_storage_open_snapshot(const raftcore_storage *storage,
                                                raftcore_snapshot_reader **out,
                                                raftcore_error *error);
 
-/// Reads the next chunk of the contents into buffer, which has room for size bytes, and writes its
-/// length to len; 0 means the end. Fails with RAFTCORE_ERR_DAMAGED if the contents are corrupt.
+/// Reads the next chunk of the snapshot's contents into buffer, which has room for size bytes, and
+/// writes the chunk's length to len; 0 means the end. Fails with RAFTCORE_ERR_DAMAGED if the
+/// contents are corrupt.
 raftcore_status raftcore_snapshot_reader_read(raftcore_snapshot_reader *reader,
                                               void *buffer,
                                               size_t size,
@@ -1710,7 +1713,7 @@ raftcore_status raftcore_node_tick_quiesced(raftcore_node *node,
 /// leader or may not campaign.
 raftcore_status raftcore_node_campaign(raftcore_node *node, raftcore_error *error);
 
-/// Asks the leader to transfer its leadership to the member whose id is given in the parameter to.
+/// Asks the leader to transfer its leadership to the member whose id is `to`.
 /// A follower forwards the request. The transfer may fail, so check the soft state for the new
 /// leader. Proposals are dropped during the transfer, which lasts one election timeout at most.
 /// Fails with RAFTCORE_ERR_DROPPED when no leader is known. On a leader, fails with
@@ -1722,7 +1725,7 @@ raftcore_status raftcore_node_transfer_leader(raftcore_node *node,
 /// Makes a follower forget its leader. A follower that has recently heard from a leader may refuse
 /// to vote for another node. After this call, it can vote at once. Use it when the application
 /// knows by other means that the leader is gone. Does nothing in other roles. It also does nothing
-/// with lease-based reads, because those reads rely on that refusal.
+/// with lease-based reads, which are safe only because followers refuse such votes.
 raftcore_status raftcore_node_forget_leader(raftcore_node *node, raftcore_error *error);
 
 /// Reports that the last message to a member could not be sent. A leader then sends that member one
@@ -1874,11 +1877,12 @@ raftcore_status raftcore_node_apply_conf_change_entry(raftcore_node *node,
                                                       raftcore_error *error);
 
 /// As raftcore_node_apply_conf_change_entry, but takes a change that the application has decoded
-/// from the entry and may have altered. To reject one step of the change, set that step's node id
-/// to zero. Every member must alter the change in the same way. With asynchronous storage writes,
-/// prefer raftcore_node_apply_conf_change_entry: only the entry's index shows whether a newer
-/// snapshot already contains the change. Unless conf_state is NULL, it receives the new membership.
-/// The caller owns that membership and frees it with raftcore_conf_state_destroy.
+/// from the entry and may have altered. To reject only the part of the change that affects one
+/// member, set that part's node id to zero. Every member must alter the change in the same way.
+/// With asynchronous storage writes, prefer raftcore_node_apply_conf_change_entry: only the entry's
+/// index shows whether a newer snapshot already contains the change. Unless conf_state is NULL, it
+/// receives the new membership. The caller owns that membership and frees it with
+/// raftcore_conf_state_destroy.
 raftcore_status raftcore_node_apply_conf_change(raftcore_node *node,
                                                 const raftcore_conf_change *change,
                                                 raftcore_conf_state **conf_state,
@@ -2028,7 +2032,7 @@ raftcore_status raftcore_node_advance(raftcore_node *node,
 
 /// For bindings only. Finishes one Ready and takes the next in a single call. The Ready passed as
 /// ready is advanced, or released if the node uses asynchronous storage writes. Pass NULL if there
-/// is no Ready to finish. The call writes the address of the next Ready to next, or NULL when there
+/// is no Ready to finish. The call sets *next to the next Ready, or to NULL when there
 /// is nothing to do. If finishing fails, the call returns the error of raftcore_node_advance or
 /// raftcore_node_release, and ready stays outstanding. If only building the next Ready fails, the
 /// call writes NULL to next, and a later call of raftcore_node_ready returns the error.
@@ -2043,9 +2047,9 @@ raftcore_status raftcore_node_next(raftcore_node *node,
 /// As raftcore_node_next, for members that run in one process. The argument `nodes` is an array of
 /// `count` members in any order; NULL elements are skipped. If a message of the next Ready is
 /// addressed to one of these members, this call delivers the message and removes it from the Ready.
-/// The messages in messages_after_sync are delivered only if auto_persist is set. They acknowledge
-/// state that must be stored first, and without auto_persist that state is not stored yet. If a
-/// member refuses a message, the message is lost, as on a network.
+/// The messages in messages_after_sync are delivered only if auto_persist is set. Without that
+/// option, the state that those messages acknowledge is not stored yet. If a member refuses a
+/// message, the message is lost, as on a network.
 ///
 /// The node owns the Ready that is returned in *next, and everything that it points to. This memory
 /// is valid until that Ready is advanced or released, or the node is destroyed.
@@ -2179,12 +2183,12 @@ raftcore_status raftcore_node_step_from(raftcore_node *node,
                                         const raftcore_message *message,
                                         raftcore_error *error);
 
-/// Calls the equivalent of raftcore_node_step_from for each message of a list, on the message's
-/// receiver. The argument messages is the Ready's field messages or messages_after_sync. The
-/// argument nodes is an array of count elements: the members in this process, in any order. NULL
-/// elements are skipped. Storage responses are skipped, and so are messages whose receiver is not
-/// in nodes. Every message is tried, even if an earlier one was refused. Returns RAFTCORE_OK if all
-/// were accepted, and otherwise the status of the first failure. Fails with
+/// Calls the equivalent of raftcore_node_step_from for each message of a list, on the node that the
+/// message is addressed to. The argument messages is ready->messages or ready->messages_after_sync.
+/// The argument nodes is an array of count elements: the members in this process, in any order.
+/// NULL elements are skipped. Storage responses are skipped, and so are messages whose receiver is
+/// not in nodes. Every message is tried, even if an earlier one was refused. Returns RAFTCORE_OK if
+/// all were accepted, and otherwise the status of the first failure. Fails with
 /// RAFTCORE_ERR_STALE_READY if the Ready is not outstanding or the list is not part of it.
 raftcore_status raftcore_node_deliver(const raftcore_node *from,
                                       const raftcore_ready *ready,
@@ -2223,12 +2227,13 @@ raftcore_status raftcore_node_propose_kept(raftcore_node *node,
                                            raftcore_proposed *out,
                                            raftcore_error *error);
 
-/// For bindings only. Steps an append message from a peer, without copying the entries' payloads
-/// out of the application's memory. The argument `head` is the message without its entries, and has
-/// the kind RAFTCORE_MESSAGE_APPEND. The arrays `terms` and `lengths` have `count` elements: the
-/// term and payload length of each entry after head->index. After the call, `taken` is 1 if the log
-/// ends with the message's last entry, and 0 otherwise. A value of 1 implies that the log contains
-/// all of the message's entries. In all other respects this function behaves as raftcore_node_step.
+/// For bindings only. Passes a peer's append message to the node, without copying the entries'
+/// payloads out of the application's memory. The argument `head` is the message without its
+/// entries, and has the kind RAFTCORE_MESSAGE_APPEND. The arrays `terms` and `lengths` have `count`
+/// elements: the term and payload length of each entry after head->index. After the call, `taken`
+/// is 1 if the log ends with the message's last entry, and 0 otherwise. A value of 1 implies that
+/// the log contains all of the message's entries. In all other respects this function behaves as
+/// raftcore_node_step.
 raftcore_status raftcore_node_step_kept(raftcore_node *node,
                                         const raftcore_message *head,
                                         const uint64_t *terms,
@@ -2280,9 +2285,9 @@ raftcore_status raftcore_node_release(raftcore_node *node,
 /// Waits for a Ready and takes it. Blocks until there is a Ready, the timeout expires,
 /// raftcore_node_wake is called, or the node is faulted. timeout_ms is in milliseconds: 0 does not
 /// wait, and a negative value waits without limit. Writes NULL to ready after a timeout or a
-/// wake-up. Meanwhile other threads may make any call on the node except raftcore_node_destroy:
-/// wake the waiting thread and join it first. Fails with RAFTCORE_ERR_READY_OUTSTANDING when the
-/// last Ready is not advanced.
+/// wake-up. Meanwhile other threads may make any call on the node except raftcore_node_destroy.
+/// Before destroying the node, wake the waiting thread and join it. Fails with
+/// RAFTCORE_ERR_READY_OUTSTANDING when the last Ready is not advanced.
 ///
 /// The node owns the Ready and everything that it points to. This memory is valid until the Ready
 /// is advanced or released, or the node is destroyed.
@@ -2313,7 +2318,7 @@ raftcore_status raftcore_node_ready_fd(raftcore_node *node,
                                        int32_t *fd,
                                        raftcore_error *error);
 
-/// For bindings only. Writes to word the address of an int32_t that mirrors the result of
+/// For bindings only. Sets *word to the address of an int32_t that mirrors the result of
 /// raftcore_node_has_ready, so that a binding can poll without calling the library. Each call on
 /// the node updates the value before it returns. Read the value with an atomic load if other
 /// threads use the node. The node owns the int32_t, which is valid until the node is destroyed.
@@ -2353,7 +2358,7 @@ typedef struct raftcore_node_state {
     uint64_t uncommitted_bytes;
     /// The node's role: a RAFTCORE_ROLE_ constant.
     raftcore_role role;
-    /// 1 if the node is faulted; otherwise 0.
+    /// 1 if the node is faulted (stopped by a fatal error); otherwise 0.
     uint32_t faulted;
     /// The result of raftcore_node_has_ready: 1 or 0.
     uint32_t has_ready;
@@ -2449,12 +2454,12 @@ typedef struct raftcore_metrics {
     uint64_t reads_confirmed;
     /// Snapshots sent.
     uint64_t snapshots_sent;
-    /// Snapshots that the log was restored from.
+    /// The number of times that a snapshot from a leader replaced this node's log.
     uint64_t snapshots_restored;
     /// The number of messages that were not sent because reading their contents from the storage
     /// failed.
     uint64_t sends_skipped;
-    /// The number of messages stepped, including refused ones, indexed by RAFTCORE_MESSAGE_ kind.
+    /// The number of messages received, including refused ones, indexed by RAFTCORE_MESSAGE_ kind.
     uint64_t received[RAFTCORE_METRICS_KINDS];
     /// Messages handed to the application for sending, by RAFTCORE_MESSAGE_ kind.
     uint64_t sent[RAFTCORE_METRICS_KINDS];
@@ -2522,8 +2527,8 @@ const char *raftcore_progress_state_text(raftcore_progress_state state);
 /// have names too.
 const char *raftcore_message_kind_text(raftcore_message_kind kind);
 
-/// Describes the result of raftcore_node_details: one line for the node and, on a leader, one more
-/// for each member. For example:
+/// Formats the node's status (see raftcore_node_details) as text: one line for the node and, on a
+/// leader, one more for each member. For example:
 ///
 ///     1 StateLeader Term:2 Vote:1 Commit:5 Lead:1 Applied:5 Log:1-6
 ///     2: StateReplicate match=5 next=6

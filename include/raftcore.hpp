@@ -17,9 +17,9 @@
 /// or ends the process when exceptions are disabled. Nothing else in this API throws, except when
 /// memory allocation fails.
 ///
-/// LIFETIME. A `ready` and all data reached through it are views. They are valid until that ready
-/// is advanced or the node is destroyed. Every other returned object owns its data. A moved-from
-/// handle is empty: only assign to it or destroy it.
+/// LIFETIME. A `ready` and all data reached through it are non-owning views. They are valid until
+/// the node advances past that `ready` or is destroyed. Every other returned object owns
+/// its data. A moved-from handle is empty: only assign to it or destroy it.
 #ifndef RAFTCORE_HPP
 #define RAFTCORE_HPP
 

@@ -1,5 +1,5 @@
 /*
- * raftcore_host.h: a replicated service from a state machine.
+ * raftcore_host.h: runs an application's state machine as a replicated service.
  *
  * Generated from the sources of raft-ffi by `make header`. Do not edit.
  *
@@ -37,17 +37,17 @@
  * work and exit when they are idle, at the latest in raftcore_host_close. Any of them may run any
  * callback of the program, so keep no state in thread-local variables.
  *
- * Within one group, the state machine's functions and the readers (raftcore_reader_fn) run one at a
- * time. The group's answer callbacks, which deliver the results of calls, also run one at a time,
- * in the order of the results. Everything else can run concurrently: the state machines of
+ * Within one group, the state machine's functions and the read callbacks (raftcore_reader_fn) run
+ * one at a time. The group's answer callbacks, which deliver the results of calls, also run one at
+ * a time, in the order of the results. Everything else can run concurrently: the state machines of
  * different groups, a state machine and an answer callback, and on_event. Data that concurrent
  * callbacks share needs a lock. A slow callback delays only the work that depends on it.
  *
- * With the option single_thread, one thread runs all state machines, readers and answer callbacks.
- * That thread does not run on_event, save_frozen or the sink (output callback) of a backup. The
- * callbacks on that thread need no lock and may use thread-local variables, but a slow callback
- * delays all groups. Every host thread that runs callbacks has the stack size of the main thread,
- * but at least 8 MiB.
+ * With the option single_thread, one thread runs all state machines, read callbacks and answer
+ * callbacks. That thread does not run on_event, save_frozen or the sink (output callback) of a
+ * backup. The callbacks on that thread need no lock and may use thread-local variables, but a slow
+ * callback delays all groups. Every host thread that runs callbacks has the stack size of the main
+ * thread, but at least 8 MiB.
  *
  * A forked child process does not hold the host's listening port or data folder open. The child's
  * calls on the host fail with RAFTCORE_ERR_MISUSE.
@@ -92,8 +92,8 @@ raftcore_status raftcore_output_write(raftcore_output *output,
                                       size_t len,
                                       raftcore_error *error);
 
-/// Reads the next size bytes of an input into buffer, and writes their number to len. len is below
-/// size only at the end of the input.
+/// Reads the next size bytes of an input into buffer, and writes the count of bytes read to len.
+/// The count is below size only at the end of the input.
 raftcore_status raftcore_input_read(raftcore_input *input,
                                     void *buffer,
                                     size_t size,
@@ -180,9 +180,9 @@ typedef raftcore_status (*raftcore_restore_fn)(void *user_data, raftcore_input *
 /// commands are applied. Returns NULL if no cheap copy can be made at the moment.
 typedef void *(*raftcore_freeze_fn)(void *user_data);
 
-/// Makes the effects of all applied commands durable in one transaction, together with mark, the
-/// host's record of how far commands were applied. Any status other than RAFTCORE_OK stops this
-/// member.
+/// Makes the effects of all applied commands durable in one transaction, and stores the argument
+/// mark in that transaction too. mark is the host's record of how far commands were applied. Any
+/// status other than RAFTCORE_OK stops this member.
 typedef raftcore_status (*raftcore_persist_fn)(void *user_data, raftcore_slice mark);
 
 /// Returns the time at which the host should next call on_deadline, in microseconds since 1970, or
@@ -190,10 +190,10 @@ typedef raftcore_status (*raftcore_persist_fn)(void *user_data, raftcore_slice m
 /// batch of commands, and after restore.
 typedef uint64_t (*raftcore_next_deadline_fn)(void *user_data);
 
-/// Handles all timers that are due at at->time_us, so that next_deadline then returns a later time
-/// or 0. All members call this function at the same position in the command sequence. The call
-/// counts as a command: the argument at has an index of its own, and no data. Any status other than
-/// RAFTCORE_OK stops this member.
+/// Handles all of the state machine's timers that are due by the time at->time_us. Afterwards
+/// next_deadline must return a later time or 0. All members call this function at the same position
+/// in the command sequence. The call counts as a command: `at` has a command index of its own,
+/// and no data. Any status other than RAFTCORE_OK stops this member.
 typedef raftcore_status (*raftcore_on_deadline_fn)(void *user_data, const raftcore_command *at);
 
 /// Tells the state machine which version it must behave as in all later callbacks. The version is 1
@@ -223,13 +223,14 @@ typedef struct raftcore_state_machine {
     raftcore_restore_fn restore;
     /// Called exactly once with user_data, when the host no longer needs the state machine.
     raftcore_finalizer_fn finalizer;
-    /// Applies commands in batches, for languages in which a callback is expensive. If both are
-    /// set, the host calls apply_many instead of apply.
+    /// Applies commands in batches, for languages in which a callback is expensive. If apply is
+    /// also set, the host calls only apply_many.
     raftcore_apply_many_fn apply_many;
-    /// Returns a point-in-time copy of the state, which save_frozen writes.
+    /// Returns a point-in-time copy of the state, which save_frozen then writes to a snapshot.
     raftcore_freeze_fn freeze;
-    /// Writes a state copy that freeze returned, on another thread and concurrently with the other
-    /// functions. Its user_data is that copy.
+    /// Writes a snapshot from the copy of the state that the freeze callback returned. It receives
+    /// that copy as its user_data, and runs on another thread, concurrently with the other
+    /// callbacks.
     raftcore_save_fn save_frozen;
     /// Frees a copy of the state that freeze returned. The callback receives that copy as its
     /// user_data.
@@ -277,10 +278,10 @@ typedef struct raftcore_state_machine {
 /// raftcore_sink_fn or a raftcore_source_fn. Anywhere else the call fails with RAFTCORE_ERR_MISUSE.
 /// In particular, apply cannot use it: apply must write its error message to its `answer` argument.
 ///
-/// If read fails, the read call ends with RAFTCORE_ERR_REJECTED and the reason, and the member
-/// keeps running. If freeze fails, the host reports a warning and uses save for the next snapshot.
-/// If apply_many fails, this member stops, and all results of the batch are discarded. The other
-/// state machine functions fail as if they had returned an error.
+/// If the read callback fails, the caller of the read gets RAFTCORE_ERR_REJECTED and the reason,
+/// and the member keeps running. If freeze fails, the host reports a warning and uses save for the
+/// next snapshot. If apply_many fails, this member stops, and all results of the batch are
+/// discarded. The other state machine functions fail as if they had returned an error.
 raftcore_status raftcore_state_machine_fail(const char *reason,
                                             raftcore_error *error);
 
@@ -404,8 +405,8 @@ typedef struct raftcore_host_options {
     uint64_t max_waiting_bytes;
     /// The size of a log file in bytes. Default 16 MiB.
     uint64_t segment_bytes;
-    /// Disk space in bytes that is reserved for writes accepted before the disk became full.
-    /// Default 16 MiB.
+    /// Disk space in bytes that is held in reserve, so that already accepted writes can finish when
+    /// the disk fills up. Default 16 MiB.
     uint64_t reserve_bytes;
     /// The memory limit for recent log entries, in bytes. Default 64 MiB.
     uint64_t memory_bytes;
@@ -551,7 +552,7 @@ typedef struct raftcore_metric_values {
     uint64_t log_segments;
     /// The memory that recent entries occupy, in bytes.
     uint64_t log_bytes_in_memory;
-    /// 1: only the reserved space (reserve_bytes) is left on the disk, so writes are refused.
+    /// 1 if only the reserved space (reserve_bytes) is left on the disk, so writes are refused.
     uint32_t is_space_short;
     /// Reserved; always zero.
     uint32_t reserved;
@@ -574,8 +575,8 @@ raftcore_status raftcore_host_metric_values(const raftcore_host *host,
 typedef struct raftcore_recovered {
     /// The group's id.
     uint64_t group;
-    /// The position of the surviving member's data folder in the folders argument, counted from
-    /// zero.
+    /// The position of the surviving member's data folder in the folders argument of
+    /// raftcore_host_recover_lost_quorum, counted from zero.
     uint64_t folder;
     /// The index of the last log entry that the recovered group keeps. Later entries are lost.
     uint64_t last;
@@ -596,13 +597,13 @@ typedef struct raftcore_recoveries {
 /// never run again.
 ///
 /// A group that still has a quorum among the given data folders is left unchanged. In every other
-/// group, the undamaged member with the newest log becomes the only member. The group also gets a
-/// new identity. Entries missing from that member's log are lost, even if they were acknowledged.
-/// The group is removed from the remaining folders. Before that, each of those folders is copied
-/// into its subfolder set-aside-1 (or the next free number). Start the hosts again, add them to the
-/// group with raftcore_group_add_member, and then delete the set-aside copies. A group cannot be
-/// recovered if every survivor has an empty log or an unusable snapshot. The call skips such a
-/// group, and reports it on standard error.
+/// group, the undamaged member with the newest log becomes the only member. Entries missing from
+/// that member's log are lost, even if they were acknowledged. The group gets a new internal
+/// identifier, which tells it apart from the old group. The group is removed from the remaining
+/// folders. Before that, each of those folders is copied into its subfolder set-aside-1 (or the
+/// next free number). Start the hosts again, add them to the group with raftcore_group_add_member,
+/// and then delete the set-aside copies. A group cannot be recovered if every survivor has an empty
+/// log or an unusable snapshot. The call skips such a group, and reports it on standard error.
 ///
 /// The caller owns the list of recovered groups and frees it with raftcore_recoveries_destroy. If
 /// the call fails or is interrupted, repeat it. A host refuses to start on a data folder whose
@@ -780,10 +781,10 @@ raftcore_status raftcore_group_read_async(raftcore_group *group,
 /// may call raftcore_state_machine_fail.
 typedef void (*raftcore_reader_fn)(void *user_data, raftcore_output *answer);
 
-/// As raftcore_group_read, but runs the callback reader instead of passing a query to the state
-/// machine. The host calls reader at most once, on one of the host's threads, while no function of
-/// the group's state machine runs. out may be NULL. The caller owns the buffer and frees it with
-/// raftcore_buffer_free.
+/// As raftcore_group_read, but runs the callback given as `reader` instead of passing a query to
+/// the state machine. The host calls reader at most once, on one of the host's threads, while no
+/// function of the group's state machine runs. out may be NULL. The caller owns the buffer and
+/// frees it with raftcore_buffer_free.
 ///
 /// The call takes ownership of reader_data, because reader may still run after the call has timed
 /// out. So reader_data must not point to the caller's stack. finalizer, which may be NULL, is
@@ -843,7 +844,7 @@ raftcore_status raftcore_group_barrier_async(raftcore_group *group,
                                              void *user_data,
                                              raftcore_error *error);
 
-/// Waits until this member has applied a command whose index is above index. Writes the index of
+/// Waits until this member has applied a command after the given index. Writes the index of
 /// the last applied command to out, which may be NULL. The call waits for timeout_ms at most; 0
 /// selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED at the timeout, or if
 /// 65,536 such calls are already pending in the group.
@@ -901,9 +902,9 @@ raftcore_status raftcore_group_open_session_async(raftcore_group *group,
 /// Frees a session. NULL is allowed; the pointer must not be used afterwards.
 void raftcore_session_destroy(raftcore_session *session);
 
-/// As raftcore_group_propose, but within a session. Writes the command's sequence number to number,
-/// which may be NULL; raftcore_session_repeat needs that number. The number is written even if the
-/// call fails after the command was sent. The caller owns the buffer and frees it with
+/// As raftcore_group_propose, but within a session. Writes the command's sequence number to
+/// `number`, which may be NULL; raftcore_session_repeat needs that number. The number is written
+/// even if the call fails after the command was sent. The caller owns the buffer and frees it with
 /// raftcore_buffer_free.
 raftcore_status raftcore_session_propose(raftcore_session *session,
                                          const void *command,
@@ -1094,11 +1095,11 @@ raftcore_status raftcore_group_transfer_leadership_async(raftcore_group *group,
  * same time. Pass the term to other systems as a fencing token: a later leader has a higher term.
  * --------------------------------------------------------------------------------------------- */
 
-/// Waits until this member's leader term differs from known_term, and writes the leader term to
-/// out. The leader term is the current term while this member is the leader and its state is up to
-/// date, and 0 otherwise. The call waits for timeout_ms at most; 0 selects the host's default
-/// timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if nothing changed before the timeout: out is then
-/// unchanged, and the call can be repeated.
+/// Waits for this member to gain or lose leadership. The call watches a value that is the current
+/// term while this member is the leader and its state is up to date, and 0 otherwise. Once that
+/// value differs from known_term, the call writes it to out. The call waits for timeout_ms at most;
+/// 0 selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if nothing changed
+/// before the timeout: out is then unchanged, and the call can be repeated.
 raftcore_status raftcore_group_watch_leadership(raftcore_group *group,
                                                 uint64_t known_term,
                                                 uint32_t timeout_ms,
@@ -1181,7 +1182,7 @@ raftcore_status raftcore_group_wait_until_safe_to_stop_async(raftcore_group *gro
 /// backup.
 typedef raftcore_status (*raftcore_sink_fn)(void *user_data, raftcore_slice data);
 
-/// Reads up to size bytes of a backup into buffer, and writes their number to len; 0 means end of
+/// Reads up to size bytes of a backup into buffer, and writes the byte count to len; 0 means end of
 /// input. Any status other than RAFTCORE_OK aborts the restore.
 typedef raftcore_status (*raftcore_source_fn)(void *user_data,
                                               void *buffer,
@@ -1232,7 +1233,8 @@ typedef struct raftcore_restored {
 
 /// Restores a backup into the data folder at path, which then holds the first member of a new
 /// cluster. The call reads source to its end on the calling thread, and fills out, which may be
-/// NULL. The restored group gets a new identity and a much higher term than the original group.
+/// NULL. The restored group gets a new internal identifier, which tells it apart from the original
+/// group, and a much higher term.
 ///
 /// Restore the backup only on the host with the lowest id in members, while that host is not
 /// running. For more groups, repeat the call on the same data folder. Then start that host, and
@@ -1265,11 +1267,11 @@ raftcore_status raftcore_host_restore_backup(raftcore_source_fn source,
  * application. After the upgrade, a member whose build is too old stops.
  * --------------------------------------------------------------------------------------------- */
 
-/// Raises the group's version to the machine_version that this application declares, at the same
-/// log index on all members. Writes the resulting version to out, which may be NULL. Waits for
-/// timeout_ms at most; 0 selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED
-/// if a member supports only an older version or does not respond; the error names that member. The
-/// call is always safe to repeat.
+/// Raises the group's state machine version to the machine_version that this application declares,
+/// at the same log index on all members. Writes the resulting version to out, which may be NULL.
+/// Waits for timeout_ms at most; 0 selects the host's default timeout. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if a member supports only an older version or does not respond; the
+/// error names that member. The call is always safe to repeat.
 raftcore_status raftcore_group_upgrade(raftcore_group *group,
                                        uint32_t timeout_ms,
                                        uint32_t *out,
@@ -1292,8 +1294,8 @@ raftcore_status raftcore_group_upgrade_async(raftcore_group *group,
  * raftcore_group_failed_command fetches it, and raftcore_group_skip_command skips it.
  * --------------------------------------------------------------------------------------------- */
 
-/// The result of raftcore_group_verify. All members have the same state if the lists differing and
-/// silent are both empty.
+/// The result of raftcore_group_verify. All members have the same state if the lists `differing`
+/// and `silent` are both empty.
 typedef struct raftcore_verification {
     /// sizeof(raftcore_verification) in the library.
     size_t struct_size;
@@ -1337,10 +1339,11 @@ raftcore_status raftcore_group_verify_async(raftcore_group *group,
 /// Frees the result of raftcore_group_verify. NULL is allowed.
 void raftcore_verification_destroy(raftcore_verification *found);
 
-/// Writes to out the command whose failure stopped this member; out is empty if the member stopped
-/// in on_deadline. The call waits for timeout_ms at most; 0 selects the host's default timeout. The
-/// caller owns the buffer and frees it with raftcore_buffer_free. Fails with
-/// RAFTCORE_ERR_NOT_ACCEPTED if no command has stopped this member.
+/// Writes to out the command whose failure stopped this member; out is empty if the failure was in
+/// the state machine's timer callback, on_deadline. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout. The caller owns the buffer and frees it with
+/// raftcore_buffer_free. Fails with RAFTCORE_ERR_NOT_ACCEPTED if no command has stopped this
+/// member.
 raftcore_status raftcore_group_failed_command(raftcore_group *group,
                                               uint32_t timeout_ms,
                                               raftcore_buffer *out,
@@ -1398,15 +1401,17 @@ raftcore_status raftcore_host_inspect_survivor(const char *path,
                                                raftcore_error *error);
 
 /// Like raftcore_host_recover_lost_quorum, but takes only one data folder, at path, plus the
-/// reports of all surviving hosts in any order. A host without a report counts as lost. Each group
-/// continues from one surviving member, and every machine chooses the same member if it is given
-/// the same reports. Writes to out the list of recovered groups that continue from this folder. The
-/// caller owns the list and frees it with raftcore_recoveries_destroy.
+/// raftcore_host_inspect_survivor reports of all surviving hosts, in any order. A host without a
+/// report counts as lost. Each group continues from one surviving member, and every machine chooses
+/// the same member if it is given the same reports. Writes to out the list of recovered groups that
+/// continue from this folder. The caller owns the list and frees it with
+/// raftcore_recoveries_destroy.
 ///
-/// Fails with RAFTCORE_ERR_MISUSE if a report is truncated, modified, known to be outdated, or from
-/// a different history of a group; the data folder is then unchanged. After an error in accessing
-/// the folder, or after an interruption, repeat the call. Repeating a completed call changes
-/// nothing and returns the same list.
+/// Fails with RAFTCORE_ERR_MISUSE if a report is truncated, modified, or known to be outdated.
+/// Fails in the same way if a report shows a different history of a group: the hosts belong to two
+/// clusters, or one was recovered before. The data folder is then unchanged. After an error in
+/// accessing the folder, or after an interruption, repeat the call. Repeating a completed call
+/// changes nothing and returns the same list.
 raftcore_status raftcore_host_recover_survivor(const char *path,
                                                const raftcore_slice *reports,
                                                size_t count,
@@ -1596,7 +1601,7 @@ typedef struct raftcore_group_state {
     raftcore_ids waits_for;
     /// The reason why the group has stopped on this host; NULL if it has not stopped.
     const char *stopped;
-    /// 1: this member has caught up and sees a leader, so it can serve clients.
+    /// 1 if this member has caught up and sees a leader, so it can serve clients.
     uint32_t is_ready;
     /// 1 if the group is resting (idle): it sends no messages until a call or a failure wakes it.
     uint32_t is_resting;
@@ -1631,8 +1636,9 @@ raftcore_status raftcore_group_status_json(const raftcore_group *group,
  *
  * A simulation runs a state machine on simulated hosts, which use the real host code with a
  * simulated disk and network, in virtual time. Each time a member applies a command or restores a
- * snapshot, the simulation compares it with the member that first applied the same command. The
- * comparison covers the command's result, the state and the next deadline.
+ * snapshot, the simulation compares that member with the one that first applied the same command.
+ * The comparison covers the command's result, the state, and the state machine's next timer
+ * deadline.
  *
  * Virtual time advances only in the raftcore_simulation_ functions, and in calls on the
  * simulation's groups. Each call completes before the next one begins, so the same seed and the
@@ -1700,9 +1706,9 @@ raftcore_status raftcore_simulation_run(raftcore_simulation *simulation,
                                         raftcore_error *error);
 
 /// Performs one random action, and advances the virtual time. The action is to partition the
-/// network, heal it, crash a member, take a snapshot, restart a member, or do nothing. Writes the
-/// id of a running member to member. Writes a random value to number, which the test can use to
-/// choose its next command. Fails as raftcore_simulation_run does.
+/// network, heal it, crash a member, take a snapshot, restart a member, or do nothing. Sets *member
+/// to the id of a running member. Sets *number to a random value, which the test can use to choose
+/// its next command. Fails as raftcore_simulation_run does.
 raftcore_status raftcore_simulation_step(raftcore_simulation *simulation,
                                          uint64_t *member,
                                          uint64_t *number,
@@ -1711,7 +1717,8 @@ raftcore_status raftcore_simulation_step(raftcore_simulation *simulation,
 /// Heals all partitions, restarts the members that are down, and lets all members catch up. Then
 /// each member takes a snapshot and restarts from it. Like raftcore_simulation_run, it fails if the
 /// members diverged or a member stopped at any time in the simulation. It also fails if the
-/// simulation has taken steps but no command was ever applied.
+/// simulation has performed random actions (raftcore_simulation_step) but no command was ever
+/// applied.
 raftcore_status raftcore_simulation_check(raftcore_simulation *simulation,
                                           raftcore_error *error);
 
@@ -1776,11 +1783,10 @@ uint64_t raftcore_binding_take_call(void);
 /// callback is still called once. Does nothing if the call has completed, or if group is NULL.
 void raftcore_binding_cancel(raftcore_group *group, uint64_t call);
 
-/// For bindings only. Reports that the application's leader-only task has failed in the given term.
-/// The member emits a warning, and transfers leadership or starts a new term. The call never
-/// blocks. Does nothing if group is NULL.
-void raftcore_binding_report_failed_task(raftcore_group *group,
-                                         uint64_t term);
+/// For bindings only. Reports a failure, in the given term, of a task that the application runs
+/// only while this member is the leader. The member emits a warning, and transfers leadership or
+/// starts a new term. The call never blocks. Does nothing if group is NULL.
+void raftcore_binding_report_failed_task(raftcore_group *group, uint64_t term);
 
 /* ------------------------------------------------------------------------------------------------
  * Struct initialisers and array accessors of the host API.

@@ -1,4 +1,5 @@
-/// Adapts C++ streams as the sink and the source of a backup. Part of raftcore_host.hpp.
+/// Adapters for writing a backup to a C++ stream and reading it from one. Part of
+/// raftcore_host.hpp.
 #ifndef RAFTCORE_BACKUP_STREAMS_HPP
 #define RAFTCORE_BACKUP_STREAMS_HPP
 

@@ -1,5 +1,5 @@
-/// Helpers that forward a host's calls to the C library and return their results. Part of
-/// raftcore_host.hpp.
+/// Helpers that call the C host API and return each result directly, by callback or as a future.
+/// Part of raftcore_host.hpp.
 #ifndef RAFTCORE_CALLS_HPP
 #define RAFTCORE_CALLS_HPP
 
@@ -43,7 +43,7 @@ void call_answer(void *it, const raftcore_answer *got, V... value) noexcept
 {
     using receiver = std::function<void(result<T>)>;
     const std::unique_ptr<receiver> receive(static_cast<receiver *>(it));
-    // An older library's raftcore_answer has no `detail` field.
+    // An older C library's raftcore_answer has no `detail` field.
     const bool has_detail = got->struct_size > offsetof(raftcore_answer, detail);
     if (got->status != RAFTCORE_OK)
         deliver<T>(*receive, error(got->status, got->message, has_detail ? got->detail : 0));
@@ -100,8 +100,8 @@ template <auto F, class... A> answer wait(std::string *rejection, A... arguments
 /// state machine's data.
 template <class F, class... A> using read_value = std::decay_t<std::invoke_result_t<F &, A...>>;
 
-/// The state of one `read_fn` call. The C library owns this object, so it can outlive the caller of
-/// `read_fn`.
+/// The state of one `group::read_fn` call, which runs an application function as a read. The C
+/// library owns this object, so it can outlive the caller of `read_fn`.
 template <class F> struct reader {
     using value = read_value<F>;
     /// Holds the read function's result until the caller takes it.

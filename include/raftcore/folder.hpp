@@ -27,7 +27,7 @@ public:
         return detail::make<raftcore_storage_folder, folder>(log.raw());
     }
 
-    /// Creates an empty group, for a new member or for bootstrapping.
+    /// Creates a group with an empty storage, for a node that will join or bootstrap it.
     result<storage> create_group(uint64_t id) { return created(id, nullptr); }
     /// Creates a group with this initial membership.
     result<storage> create_group(uint64_t id, const membership &members)
@@ -55,7 +55,7 @@ public:
     }
     /// Makes all earlier writes durable, with one disk write for all groups in the folder.
     result<> sync() { return detail::act<raftcore_folder_sync>(raw()); }
-    /// Returns the folder's counters and sizes, and whether disk space is short.
+    /// Returns the folder's counters and sizes, and whether disk space is low.
     result<folder_state> state() const
     {
         folder_state out{};

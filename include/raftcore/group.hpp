@@ -1,4 +1,4 @@
-/// A replicated state machine, as its callers see it. Part of raftcore_host.hpp.
+/// The handle for proposing to, reading from and managing a Raft group. Part of raftcore_host.hpp.
 #ifndef RAFTCORE_GROUP_HPP
 #define RAFTCORE_GROUP_HPP
 
@@ -24,19 +24,19 @@ struct verification {
     }
     /// The index of the last command in the states that were compared.
     uint64_t index;
-    /// `differing`: the hosts whose digest is not the most common one. `silent`: the hosts that
-    /// reported no digest.
+    /// `differing`: the hosts whose state digest is not the most common one. `silent`: the hosts
+    /// that reported no digest.
     std::vector<uint64_t> differing, silent;
 };
 
-/// The state of a group as a host sees it.
+/// One host's view of a group's status.
 class group_state {
 public:
     using pointer = raftcore_group_state *;
     explicit group_state(raftcore_group_state *raw) noexcept : raw_(raw) {}
     const raftcore_group_state *operator->() const noexcept { return raw_.get(); }
     view<member> members() const noexcept { return view<member>(raw_->members); }
-    /// The indexes of the commands that an operator has skipped.
+    /// The indexes of the failed commands that were skipped with group::skip_command.
     std::vector<uint64_t> skipped_commands() const { return detail::copy(raw_->skipped_commands); }
 
 private:
@@ -214,7 +214,7 @@ public:
             raw(), known_index, detail::milliseconds(time));
     }
 
-    /// Opens a session whose calls use this timeout.
+    /// Opens a client session, which deduplicates resent commands. Its calls use this timeout.
     result<session> open_session(timeout time = {})
     {
         return detail::make<raftcore_group_open_session, session>(raw(),
@@ -272,7 +272,8 @@ public:
         return detail::later<raftcore_group_wait_until_voter_async, void>(
             raw(), host, detail::milliseconds(time));
     }
-    /// Adds `new_host`, waits until it is a voter, and removes `old_host`. `time` covers all steps.
+    /// Adds `new_host`, waits until it is a voter, and removes `old_host`. The timeout `time`
+    /// applies to the whole operation.
     result<> replace_member(uint64_t old_host, uint64_t new_host, const std::string &address,
                             timeout time = {})
     {
@@ -305,9 +306,9 @@ public:
         return detail::later<raftcore_group_hand_over_async, void>(
             raw(), detail::milliseconds(time));
     }
-    /// Waits until this member's leader term differs from `known_term`, and returns the new value.
-    /// The leader term is the current term while this member is the leader and its state is up to
-    /// date, and 0 otherwise.
+    /// Waits for this member to gain or lose leadership. The result is the current term if this
+    /// member is the leader and its state is up to date, and 0 otherwise. The call returns once
+    /// that result differs from `known_term`.
     result<uint64_t> watch_leadership(uint64_t known_term, timeout time = {})
     {
         return detail::get<raftcore_group_watch_leadership>(
@@ -339,7 +340,8 @@ public:
         return detail::later<raftcore_group_snapshot_async, uint64_t, uint64_t>(
             raw(), detail::milliseconds(time));
     }
-    /// Waits until the other voters that are live and up to date form a majority.
+    /// Waits until this member can stop without the group losing its quorum: the other live,
+    /// up-to-date voters must form a majority.
     result<> wait_until_safe_to_stop(timeout time = {})
     {
         return detail::act<raftcore_group_wait_until_safe_to_stop>(
@@ -414,7 +416,8 @@ public:
         return detail::later<raftcore_group_failed_command_async, std::string>(
             raw(), detail::milliseconds(time));
     }
-    /// Skips the failed command on all members; see raftcore_group_skip_command.
+    /// Makes all members skip the command whose failure stopped this member; see
+    /// raftcore_group_skip_command.
     result<> skip_command(uint64_t index, timeout time = {})
     {
         return detail::act<raftcore_group_skip_command>(raw(), index, detail::milliseconds(time));
@@ -425,7 +428,8 @@ public:
                                                                       detail::milliseconds(time));
     }
 
-    /// Closes the group on this host, which releases its state machine. It can be opened again.
+    /// Closes the group on this host, which releases its state machine. The group can be opened
+    /// again.
     result<> close(timeout time = {})
     {
         return detail::act<raftcore_group_close>(raw(), detail::milliseconds(time));

@@ -10,7 +10,7 @@
 
 namespace raftcore {
 
-/// An event for operators. It is valid only during the callback.
+/// An event that a host reports for monitoring. It is valid only during the event callback.
 using event = raftcore_event;
 /// Receives events, on a thread of the host. An exception that escapes from it is written to
 /// standard error.
@@ -31,7 +31,7 @@ inline std::vector<raftcore_address> addresses(const std::map<uint64_t, std::str
     return list;
 }
 
-/// Calls one of the C recovery functions, and copies the list that it returns.
+/// Calls a C function that recovers from a lost quorum, and copies its list of recovered groups.
 template <auto F, class... A> result<std::vector<raftcore_recovered>> recover(A... arguments)
 {
     using owned = std::unique_ptr<raftcore_recoveries, deleter<raftcore_recoveries_destroy>>;
@@ -68,12 +68,12 @@ struct host_options {
     bool balance_leaders = false;
     /// Whether the `raftcore` command-line tool can connect to this host.
     bool control = true;
-    /// Whether one thread runs all state machines, reads and answer callbacks. If so, any slow call
-    /// among these delays all groups and their futures.
+    /// Whether one thread runs all state machines, reads and result callbacks. If so, one slow call
+    /// delays all groups and their futures.
     bool single_thread = false;
 };
 
-/// Describes one of the groups that host::open_groups opens.
+/// Describes a group to open with host::open_groups.
 template <class Machine> struct basic_new_group {
     uint64_t id = 0;
     std::shared_ptr<Machine> machine = {};
@@ -152,8 +152,8 @@ public:
         return opened;
     }
 
-    /// Opens many groups, all or none, and returns them in the order of `wanted`. Their disk syncs
-    /// are batched.
+    /// Opens many groups, and returns them in the order of `wanted`. Their disk syncs are batched.
+    /// If one group fails, none is opened.
     result<std::vector<group>> open_groups(const std::vector<new_group> &wanted)
     {
         if (raw() == nullptr) return error(RAFTCORE_ERR_NULL, "the host is closed");
@@ -193,8 +193,8 @@ public:
     result<> close()
     {
         // Inside a callback, `raw_` must not be touched, because another thread may be using this
-        // object. So first detect a callback by calling raftcore_host_close with NULL. That call
-        // closes nothing, and fails with RAFTCORE_ERR_REENTRY inside a callback.
+        // object. To find out whether this is a callback, first call raftcore_host_close with NULL.
+        // That call closes nothing, and fails with RAFTCORE_ERR_REENTRY inside a callback.
         result<> asked = detail::act<raftcore_host_close>(pointer());
         if (asked.error().status() == RAFTCORE_ERR_REENTRY) return asked;
         return detail::act<raftcore_host_close>(raw_.release());
@@ -203,7 +203,7 @@ public:
     result<buffer> address() const { return detail::fill<raftcore_host_address>(raw()); }
     /// Returns the host's counters and the state of its groups, in the Prometheus text format.
     result<buffer> metrics() const { return detail::fill<raftcore_host_metrics>(raw()); }
-    /// Returns the host's counters as numbers. group::state returns a group's values.
+    /// Returns the host's counters as numbers. For one group's metrics, use group::state.
     result<raftcore_metric_values> metric_values() const
     {
         raftcore_metric_values out{};
@@ -233,8 +233,8 @@ inline result<std::string> inspect_survivor(const std::string &folder)
 }
 
 /// Like recover_lost_quorum, but takes one data folder and the inspect_survivor reports of the
-/// other surviving hosts. Returns the groups that continue from this folder; see
-/// raftcore_host_recover_survivor.
+/// other surviving hosts. Each group is recovered from one survivor's data. Returns the groups for
+/// which this folder was chosen; see raftcore_host_recover_survivor.
 inline result<std::vector<raftcore_recovered>>
 recover_survivor(const std::string &folder, const std::vector<std::string> &reports)
 {

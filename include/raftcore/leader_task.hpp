@@ -1,4 +1,4 @@
-/// Work that only the leader does. Part of raftcore_host.hpp.
+/// Runs an application function while this member is the leader. Part of raftcore_host.hpp.
 #ifndef RAFTCORE_LEADER_TASK_HPP
 #define RAFTCORE_LEADER_TASK_HPP
 
@@ -81,9 +81,10 @@ public:
     }
 
 private:
-    /// Waits until this member's leader term differs from `known`, and returns the new value. The
-    /// leader term is the current term while this member leads, and 0 otherwise. Returns 0 after
-    /// `cancel`. Also returns 0 once the group has closed, because the member then does not lead.
+    /// Waits for this member to gain or lose leadership. The result is the current term if this
+    /// member leads, and 0 otherwise. The call returns once that result differs from `known`.
+    /// Returns 0 after `cancel`. Also returns 0 once the group has closed, because the member then
+    /// does not lead.
     uint64_t next_term(raftcore_group *group, uint64_t known)
     {
         std::unique_lock lock(mutex_);

@@ -1,5 +1,5 @@
-/// The driver loop of a node: it ticks, and handles each Ready in the required order. Part of
-/// raftcore.hpp.
+/// The event loop that drives a node: it ticks the node, and handles each Ready in the required
+/// order. Part of raftcore.hpp.
 #ifndef RAFTCORE_LOOP_HPP
 #define RAFTCORE_LOOP_HPP
 
@@ -10,9 +10,9 @@
 
 namespace raftcore {
 
-/// The interface that an application implements for the driver loop. If one of its functions
-/// returns an error, the loop ends in the middle of a Ready. The application must then destroy the
-/// node and create it again from its storage.
+/// The interface that an application implements for `loop`, which handles a node's Readies. If one
+/// of its functions returns an error, the loop ends in the middle of a Ready. The application must
+/// then destroy the node and create it again from its storage.
 class application {
 public:
     virtual ~application() = default;
@@ -33,7 +33,7 @@ public:
     virtual void answer(std::string_view /* context of the read */) {}
 };
 
-/// Drives a node for an application.
+/// Ticks a node and handles its Readies, calling an `application` to send, store and apply.
 class loop {
 public:
     loop(node &the_node, application &the_application)
@@ -41,7 +41,7 @@ public:
     {
     }
 
-    /// Persists, sends and applies the contents of a Ready, and advances it.
+    /// Persists, sends and applies the contents of a Ready, and advances the node.
     result<> handle(const ready &what)
     {
         for (const message &one : what.messages()) application_.send(one);

@@ -34,7 +34,7 @@ public:
     view<message> messages() const noexcept { return raw_->messages; }
     /// The messages to send after the snapshot, entries and hard state are durable.
     view<message> messages_after_sync() const noexcept { return raw_->messages_after_sync; }
-    /// With asynchronous storage writes: the messages to pass on after `committed` is applied.
+    /// With asynchronous storage writes: the messages to dispatch after `committed` is applied.
     view<message> messages_after_apply() const noexcept
     {
         // An older C library's raftcore_ready may not have this field, so check the struct's size.
@@ -49,7 +49,7 @@ private:
     const raftcore_ready *raw_;
 };
 
-/// A member of a group to be bootstrapped: `node.bootstrap({1, 2, 3})`.
+/// An initial member of a new group, as in `node.bootstrap({1, 2, 3})`.
 struct peer {
     peer(uint64_t the_id, std::string the_context = {})
         : id(the_id), context(std::move(the_context))
@@ -90,13 +90,13 @@ public:
 
     result<> tick() { return act<raftcore_node_tick>(); }
     result<> tick_quiesced() { return act<raftcore_node_tick_quiesced>(); }
-    /// Steps an encoded message from a peer. A refused message changes nothing.
+    /// Processes an encoded message from a peer. A refused message changes nothing.
     result<> step(bytes_view encoded)
     {
         return act<raftcore_node_step>(encoded.data(), encoded.size());
     }
-    /// Steps all encoded messages in a container of byte strings. `statuses` receives the status of
-    /// each.
+    /// Processes all encoded peer messages in a container of byte strings. `statuses` receives the
+    /// status of each.
     template <class C>
     result<> step_many(const C &messages, std::vector<raftcore_status> *statuses = nullptr)
     {
@@ -104,30 +104,31 @@ public:
         return act<raftcore_node_step_many>(list.data(), list.size(),
                                             room(statuses, list.size()));
     }
-    /// Steps encoded messages that are stored back to back in one buffer.
+    /// Processes encoded peer messages that are stored back to back in one buffer.
     result<> step_packed(bytes_view bytes, const std::vector<uint64_t> &lengths,
                          std::vector<raftcore_status> *statuses = nullptr)
     {
         return act<raftcore_node_step_packed>(bytes.data(), bytes.size(), lengths.data(),
                                               lengths.size(), room(statuses, lengths.size()));
     }
-    /// Steps messages that are given as structs.
+    /// Processes peer messages that are given as structs.
     result<> step_messages(view<message> messages,
                            std::vector<raftcore_status> *statuses = nullptr)
     {
         const raftcore_messages list{messages.data(), messages.size(), messages.stride()};
         return act<raftcore_node_step_messages>(&list, room(statuses, list.count));
     }
-    /// Steps a message that is given as a struct.
+    /// Processes a peer message that is given as a struct.
     result<> step_message(const message &what) { return act<raftcore_node_step_message>(&what); }
-    /// Steps a message from another node's outstanding Ready, without encoding it.
+    /// Delivers a message to this node without encoding it. The message must belong to `which`, an
+    /// outstanding Ready of the node `from`.
     result<> step_from(const node &from, const ready &which, const message &what)
     {
         return act<raftcore_node_step_from>(from.raw(), which.raw(), &what);
     }
-    /// Steps an append message whose entry payloads the application keeps in its own memory.
-    /// Returns 1 if, after the call, the message's last entry is the last entry of the log, and 0
-    /// otherwise.
+    /// Delivers an append message to this node, with only the term and length of each entry. The
+    /// payloads stay in the application's memory. Returns 1 if, after the call, the message's last
+    /// entry is the last entry of the log, and 0 otherwise.
     result<int32_t> step_kept(const message &head, const std::vector<uint64_t> &terms,
                               const std::vector<uint64_t> &lengths)
     {
@@ -268,8 +269,9 @@ public:
     }
     /// With asynchronous storage writes: frees a Ready's memory.
     result<> release(const ready &which) { return act<raftcore_node_release>(which.raw()); }
-    /// With asynchronous storage writes: reports that a storage thread has finished the work with
-    /// this response number.
+    /// With asynchronous storage writes: reports that a storage thread has finished a piece of
+    /// work. `number` is the response_number of a message in messages_after_sync or
+    /// messages_after_apply.
     result<> storage_response(uint64_t number)
     {
         return act<raftcore_node_storage_response>(number);

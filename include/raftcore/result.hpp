@@ -55,11 +55,11 @@ public:
     /// The full error message, of any length.
     const char *message() const noexcept { return whole_ ? whole_->c_str() : raw_.message; }
 
-    /// A peer's message was refused: drop it.
+    /// Whether the node refused a peer's message, which the caller should then drop.
     bool is_refused() const noexcept { return group() == 1; }
     /// Whether the failure is temporary: retry the call later, or on the leader.
     bool is_dropped() const noexcept { return group() == 2; }
-    /// The calling program has a bug.
+    /// Whether the API was misused, which is a bug in the calling program.
     bool is_misuse() const noexcept { return group() == 3; }
     /// The storage failed.
     bool is_storage() const noexcept { return group() == 4; }

@@ -43,7 +43,7 @@ public:
         return simulation(std::move(kept), std::move(*made));
     }
 
-    /// Like raftcore_simulation_run: runs `steps` random steps and calls
+    /// Like raftcore_simulation_run: performs `steps` random actions, such as crashes, and calls
     /// `client(Group &, uint64_t number)` after each. The loop is written in C++, so that `client`
     /// may throw. After an error, `report` returns the full failure report.
     template <class Client> result<> run(uint64_t steps, Client client)
@@ -93,7 +93,8 @@ private:
     using handle =
         std::unique_ptr<raftcore_simulation, detail::deleter<raftcore_simulation_destroy>>;
 
-    /// The user_data of the C callbacks. Its address does not change when the simulation is moved.
+    /// The application's functions, which the C callbacks receive as user_data. This object's
+    /// address does not change when the simulation is moved.
     struct program {
         factory make;
         std::function<std::string(const Machine &)> digest;

@@ -23,9 +23,9 @@ public:
     {
         return detail::act<raftcore_snapshot_writer_write>(raw_.get(), piece.data(), piece.size());
     }
-    /// Makes the written contents durable, and returns a snapshot that refers to them. Pass it to
-    /// storage::store_snapshot, or, for a received snapshot, put it into the snapshot message
-    /// before stepping that message.
+    /// Makes the written contents durable, and returns a snapshot that refers to them. If this
+    /// member created the snapshot, pass the result to storage::store_snapshot. If a peer sent it,
+    /// put the result into the peer's snapshot message, and then pass that message to the node.
     result<owned_snapshot> finish()
     {
         return detail::make<raftcore_snapshot_writer_finish, owned_snapshot>(raw_.get());

@@ -26,7 +26,7 @@ struct position {
     std::chrono::microseconds time;
 };
 
-/// A command of a batch. Its data is valid during the call.
+/// One of the commands passed to `apply_many`. Its data is valid only during that call.
 struct committed_command {
     std::string_view data;
     position at;
@@ -108,10 +108,9 @@ public:
     ///
     /// `apply_many` must append each result before it starts the next command. If it throws, the
     /// results appended so far go to their callers. The first command without a result is then
-    /// reported as failed. If it throws when every command already has a result, all results are
-    /// discarded. The whole batch then fails, and normally no single command is reported as failed.
-    /// However, a command with a session or a request id is always alone in its batch. That command
-    /// is reported as failed even in this case.
+    /// reported as failed. If it throws after appending the last result, all results are discarded
+    /// and the batch fails as a whole. No particular command is then reported as failed, unless it
+    /// has a session or a request id: such a command is always alone in its batch.
     virtual void apply_many(const std::vector<committed_command> &commands,
                             std::vector<applied> &results)
     {
@@ -123,7 +122,7 @@ public:
     }
     /// Answers a query.
     virtual std::string read([[maybe_unused]] std::string_view query) const { return {}; }
-    /// Writes the whole state.
+    /// Writes the whole state, for a snapshot.
     virtual void save(std::ostream &out) const = 0;
     /// Replaces the whole state by one that was saved, on this member or another.
     virtual void restore(std::istream &in) = 0;
@@ -136,9 +135,10 @@ public:
     /// Returns the time since 1970 at which the host should next call `on_deadline`. The result
     /// must depend only on the replicated state.
     virtual std::optional<std::chrono::microseconds> next_deadline() const noexcept { return {}; }
-    /// Handles everything that is due at `at.time`. Afterwards `next_deadline` should return a
-    /// later time. The host calls `on_deadline` at the same position in the command sequence on all
-    /// members. Like a command, each call has its own index.
+    /// The state machine's timer callback: handles all work that is due at `at.time`. Afterwards
+    /// `next_deadline` should return a later time. The host calls `on_deadline` at the same
+    /// position in the command sequence on all members. Like a command, each call has its own
+    /// index.
     virtual void on_deadline([[maybe_unused]] position at) {}
 
     /// Whether the state machine has its own durable storage, and implements `persist` and

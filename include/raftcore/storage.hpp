@@ -70,8 +70,8 @@ public:
     }
 
 private:
-    /// Runs one C callback: passes the result of `ask` to `take`, and converts errors and
-    /// exceptions to a status.
+    /// Runs one C callback. `ask` queries the application's log, and `take` converts the result for
+    /// C. Errors and exceptions become a status.
     template <class Ask, class Take>
     static status answer(void *user_data, raftcore_error *out, Ask ask, Take take) noexcept
     {
@@ -210,7 +210,7 @@ public:
         const conf_state it = members.raw();
         return options.open<raftcore_storage_open, storage>(path.c_str(), &it);
     }
-    /// Creates an empty memory storage, for a new member or for bootstrapping.
+    /// Creates an empty memory storage, for a node that will join or bootstrap a group.
     static result<storage> memory() { return memory_of(nullptr); }
     /// Creates a memory storage with this initial membership.
     static result<storage> memory(const membership &members)
@@ -261,8 +261,8 @@ public:
     {
         return snapshot_of(index, nullptr, data);
     }
-    /// Creates a snapshot of the application's state after `index`, with the membership at that
-    /// index.
+    /// Creates a snapshot of the application's state as of the entry at `index`, with the
+    /// membership at that index.
     result<owned_snapshot> create_snapshot(uint64_t index, const membership &members,
                                            bytes_view data)
     {
@@ -274,7 +274,8 @@ public:
     // The following functions are for an on-disk storage. Their writes become durable at the next
     // sync of the data folder.
 
-    /// Writes small application records atomically. An empty value deletes the record with its key.
+    /// Atomically writes small key-value records that the application keeps with the log. An empty
+    /// value deletes the record with its key.
     result<> write_records(const std::vector<record> &records)
     {
         return detail::act<raftcore_storage_write_records>(raw(), records.data(), records.size());
@@ -302,7 +303,7 @@ public:
     {
         return detail::make<raftcore_storage_write_snapshot, snapshot_writer>(raw(), &about);
     }
-    /// Stores a snapshot of the application's state as the latest snapshot.
+    /// Makes `finished`, a snapshot of this member's state, the storage's latest snapshot.
     result<> store_snapshot(const snapshot &finished)
     {
         return detail::act<raftcore_storage_store_snapshot>(raw(), &finished);

@@ -33,9 +33,9 @@ public:
         std::string reason;
         detail::catching([&] { is_decoded = Codec::decode(bytes, command); },
                          [&](const char *why) { reason = std::string(": ") + why; });
-        // Keep the words "command N cannot be decoded": the host matches them. For this error, the
-        // host advises the operator to run a program that knows the command, rather than to skip
-        // the command.
+        // Keep the words "command N cannot be decoded": the host looks for them in the error. For
+        // this error, the host advises the operator to run a program that knows the command, rather
+        // than to skip the command.
         if (!is_decoded)
             return applied::failed("command " + std::to_string(at.index) + " cannot be decoded" +
                                    reason + "; run a program that knows this command");
@@ -53,8 +53,9 @@ protected:
     static error rejected(std::string_view why) { return error(RAFTCORE_ERR_REJECTED, why); }
 };
 
-/// A group whose state machine is a Machine, which derives from typed_state_machine. It proposes
-/// values, and its reads are functions of `const Machine &`.
+/// A group whose state machine is a Machine, which derives from typed_state_machine. `propose`
+/// takes a typed command instead of bytes, and `read` takes a function that receives a const
+/// reference to the Machine.
 template <class Machine> class typed_group : public group {
     using command = typename Machine::command_type;
     using value = typename Machine::result_type;
@@ -87,8 +88,8 @@ public:
         return result<std::vector<typed_group>>(std::move(groups));
     }
 
-    /// As group::propose. Fails with RAFTCORE_ERR_MISUSE if the codec cannot encode the command and
-    /// decode it again.
+    /// As group::propose. Fails with RAFTCORE_ERR_MISUSE if the codec cannot encode the command, or
+    /// cannot decode the resulting bytes.
     result<value> propose(const command &it, timeout time = {})
     {
         const answer bytes = encode(it);
@@ -176,8 +177,8 @@ private:
         if (is_done) return {};
         return error(RAFTCORE_ERR_MISUSE, failure + reason);
     }
-    /// Encodes a command and checks that it decodes again, because an undecodable command would
-    /// stop all members.
+    /// Encodes a command and checks that the bytes can be decoded, because an undecodable command
+    /// would stop all members.
     static answer encode(const command &it)
     {
         std::string bytes;

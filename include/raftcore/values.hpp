@@ -113,7 +113,7 @@ private:
     }
 };
 
-/// A membership change: `conf_change().add_learner(4).remove(2)`. A change without steps tells the
+/// A membership change: `conf_change().add_learner(4).remove(2)`. An empty change tells the
 /// group to leave its joint configuration.
 class conf_change {
 public:
@@ -137,8 +137,8 @@ public:
     conf_change &context(bytes_view bytes) { return context_ = bytes.copy(), *this; }
     conf_change &id(uint64_t number) { return id_ = number, *this; }
 
-    /// The steps of this membership change. The application may modify them before it applies the
-    /// change.
+    /// The single-member operations of this membership change. The application may modify them
+    /// before it applies the change.
     std::vector<raftcore_conf_change_step> &steps() noexcept { return steps_; }
     const std::string &context() const noexcept { return context_; }
     uint64_t id() const noexcept { return id_; }

@@ -1,5 +1,5 @@
 /*
- * raftcore_host.h: a replicated service from a state machine.
+ * raftcore_host.h: runs an application's state machine as a replicated service.
  *
  * Generated from the sources of raft-ffi by `make header`. Do not edit.
  *
@@ -37,17 +37,17 @@
  * work and exit when they are idle, at the latest in raftcore_host_close. Any of them may run any
  * callback of the program, so keep no state in thread-local variables.
  *
- * Within one group, the state machine's functions and the readers (raftcore_reader_fn) run one at a
- * time. The group's answer callbacks, which deliver the results of calls, also run one at a time,
- * in the order of the results. Everything else can run concurrently: the state machines of
+ * Within one group, the state machine's functions and the read callbacks (raftcore_reader_fn) run
+ * one at a time. The group's answer callbacks, which deliver the results of calls, also run one at
+ * a time, in the order of the results. Everything else can run concurrently: the state machines of
  * different groups, a state machine and an answer callback, and on_event. Data that concurrent
  * callbacks share needs a lock. A slow callback delays only the work that depends on it.
  *
- * With the option single_thread, one thread runs all state machines, readers and answer callbacks.
- * That thread does not run on_event, save_frozen or the sink (output callback) of a backup. The
- * callbacks on that thread need no lock and may use thread-local variables, but a slow callback
- * delays all groups. Every host thread that runs callbacks has the stack size of the main thread,
- * but at least 8 MiB.
+ * With the option single_thread, one thread runs all state machines, read callbacks and answer
+ * callbacks. That thread does not run on_event, save_frozen or the sink (output callback) of a
+ * backup. The callbacks on that thread need no lock and may use thread-local variables, but a slow
+ * callback delays all groups. Every host thread that runs callbacks has the stack size of the main
+ * thread, but at least 8 MiB.
  *
  * A forked child process does not hold the host's listening port or data folder open. The child's
  * calls on the host fail with RAFTCORE_ERR_MISUSE.

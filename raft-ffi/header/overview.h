@@ -66,13 +66,13 @@
  * raftcore_host.h documents, such as a host's warnings. It starts threads only for a host
  * (raftcore_host.h) and for a data folder, which may use a short-lived thread to fill its next log
  * file with zeros. If the process runs out of memory, the failing allocation prints a message to
- * standard error and calls abort(). A single length that is too large to allocate gives
- * RAFTCORE_ERR_TOO_LARGE instead. The calls are not async-signal-safe: let a signal handler write
- * to a file descriptor of your own. After a fork, only one process may keep using a node. If the
- * node uses a data folder, that must be the process that opened the folder. The other process may
- * destroy or ignore the node, and must not poll the node's file descriptor, which both processes
- * share. Fork only while no other thread is inside a call, because that call's lock would stay
- * locked in the child.
+ * standard error and calls abort(). But if one argument is by itself too large to allocate, the
+ * call returns RAFTCORE_ERR_TOO_LARGE. The calls are not async-signal-safe: let a signal handler
+ * write to a file descriptor of your own. After a fork, only one process may keep using a node. If
+ * the node uses a data folder, that must be the process that opened the folder. The other process
+ * may destroy or ignore the node, and must not poll the node's file descriptor, which both
+ * processes share. Fork only while no other thread is inside a call, because that call's lock would
+ * stay locked in the child.
  *
  * OWNERSHIP. A function copies its arguments, unless its comment says otherwise. Results are of two
  * kinds. A Ready and everything it points to belongs to the node. It is valid until it is given

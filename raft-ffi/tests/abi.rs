@@ -174,7 +174,7 @@ const NOT_IN_C: [(&str, &str); 12] = [
     ("node::storage", "not needed in C, where the application has a storage handle"),
     ("node::storage_mut", "not needed in C, where the application has a storage handle"),
     ("node::randomized_election_timeout", "not public API: tests use it to check invariants"),
-    ("node::set_randomized_election_timeout", "hidden: for scenarios"),
+    ("node::set_randomized_election_timeout", "not public API: scenario tests use it"),
     ("node::last_position", "not public API: tests use it to check invariants"),
     ("node::renew_term", "not public API: the host uses it to restart a leader-only task"),
     ("node::term_at", "not public API: tests use it to check invariants"),
@@ -257,7 +257,7 @@ fn every_public_core_function_has_a_c_export() {
     }
 }
 
-/// Returns `target/<profile>`, derived from this test's executable,
+/// Returns `target/<profile>`, derived from the path of this test's executable,
 /// `target/<profile>/deps/abi-<hash>`.
 fn profile_folder() -> PathBuf {
     std::env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned()
@@ -297,7 +297,7 @@ fn exported(library: &Path) -> BTreeSet<String> {
     text.lines().filter_map(|line| line.split_whitespace().nth(2)).map(str::to_owned).collect()
 }
 
-/// Builds the library without default features, as the guide describes.
+/// Builds the library without its default Cargo features, as the user guide describes.
 #[test]
 #[ignore = "compiles the library a second time; run by tests/releases/abi"]
 #[cfg(target_os = "linux")]

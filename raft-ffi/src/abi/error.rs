@@ -80,9 +80,9 @@ pub extern "C" fn raftcore_last_error() -> *const c_char {
     })
 }
 
-/// Sets the error message of a storage callback. text is copied and can have any length. The call
-/// that invoked the callback then fails with the full message, which raftcore_last_error also
-/// returns. Does nothing if an argument is NULL.
+/// Lets a failing storage callback set its error message. text is copied and can have any length.
+/// The call that invoked the callback then fails with the full message, which raftcore_last_error
+/// also returns. Does nothing if an argument is NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_error_set_message(
     error: *mut raftcore_error,

@@ -4,7 +4,7 @@
 
 use std::cell::Cell;
 
-/// Injection point: inside the guard of an exported function, before its body.
+/// Injection point: in the panic-catching wrapper of an exported function, before its body runs.
 pub(crate) const IN_THE_GUARD: i32 = 1;
 /// Injection point: right after a call has locked its node.
 pub(crate) const IN_THE_NODE: i32 = 2;

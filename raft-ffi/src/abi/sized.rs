@@ -93,7 +93,7 @@ pub(crate) unsafe fn optional_out<T: Growing>(
     unsafe { out(ptr, name) }.map(Some)
 }
 
-/// A validated output struct of the caller.
+/// A struct that the C caller provided to receive a result. Its struct_size has been validated.
 pub(crate) struct SizedOut<T> {
     ptr: *mut T,
     size: usize,
@@ -155,7 +155,7 @@ pub(crate) fn wrong_size<T: Growing>(name: &str, size: usize) -> Failure {
     let what = if size < first || !size.is_multiple_of(align_of::<T>()) {
         format!("set it to sizeof({}), which is at least {first}", T::NAME)
     } else {
-        format!("bytes beyond the {own} that this library knows must be zero")
+        format!("this library knows only the struct's first {own} bytes, so the rest must be zero")
     };
     Failure::new(RAFTCORE_ERR_STRUCT_SIZE, format!("{name}->struct_size is {size}; {what}"))
 }
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn shorter_and_longer_structs_are_read_correctly() {
+    fn structs_from_older_and_newer_headers_are_read_correctly() {
         let size = |words: usize| (words * 8) as u64;
         let old = read_from(&[size(2), 1]).unwrap();
         assert_eq!((old.old, old.new), (1, 8));

@@ -370,7 +370,7 @@ pub(crate) unsafe fn copy_ids(ids: raftcore_ids, name: &str) -> Result<Vec<u64>,
     unsafe { array(ids.items, ids.count, name) }.map(<[u64]>::to_vec)
 }
 
-/// An output pointer of the caller.
+/// A pointer that the C caller provided to receive a result.
 pub(crate) struct Out<T>(*mut T);
 
 impl<T> Out<T> {
@@ -454,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn shorter_and_longer_strides_are_read_correctly() {
+    fn arrays_with_element_sizes_of_older_and_newer_headers_are_read_correctly() {
         let words = [1u64, 2, 3, 4, 5, 6];
         let read = |count, stride| {
             // SAFETY: in each case the buffer has count * stride bytes, or the stride is rejected.

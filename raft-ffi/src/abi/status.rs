@@ -9,7 +9,7 @@
 //!   -4xx  the storage: fix the cause and call again
 //!   -5xx  the node has stopped permanently: destroy it and restart from the stored state
 //!   -6xx  the operating system: see the errno in the error's detail
-//!   -7xx  unknown outcome: a host's command may have been applied, or may still be
+//!   -7xx  unknown outcome: a command proposed to a host may have been applied, or may be later
 //!   -8xx  the state machine: it rejected a command
 //!
 //! A failed call leaves the node unchanged, with three exceptions. First, a call that fails with
@@ -141,14 +141,14 @@ pub const RAFTCORE_ERR_UNKNOWN_SNAPSHOT: raftcore_status = -418;
 /// The data folder was opened before this process was forked: only the parent process may use it.
 pub const RAFTCORE_ERR_FORKED: raftcore_status = -419;
 
-/// The node has stopped: its storage returned contradictory data or failed in the middle of a step,
-/// or the library detected an internal error. The stored state is intact: destroy the node and
-/// create a new one from the same storage.
+/// The node has stopped: its storage returned contradictory data or failed in the middle of an
+/// operation, or the library detected an internal error. The stored state is intact: destroy the
+/// node and create a new one from the same storage.
 pub const RAFTCORE_ERR_FAULTED: raftcore_status = -500;
 /// The call hit a bug in the library. The call's node is faulted (permanently stopped): every later
 /// call on it returns RAFTCORE_ERR_FAULTED. Please report the error message.
 pub const RAFTCORE_ERR_PANIC: raftcore_status = -501;
-/// A host cannot continue in one of its groups, or in all of them. Remove the cause, and then
+/// An error has stopped one of the host's groups, or all of them. Remove the cause, and then
 /// restart the process.
 pub const RAFTCORE_ERR_CANNOT_CONTINUE: raftcore_status = -502;
 

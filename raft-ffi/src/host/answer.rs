@@ -186,7 +186,7 @@ impl UserData {
     }
 }
 
-/// Wraps a C callback in a closure for the host.
+/// Wraps the C callback of an _async call in a closure, which the host calls with the result.
 pub(super) fn callback(
     function: raftcore_answer_fn,
     user_data: *mut c_void,

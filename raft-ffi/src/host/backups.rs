@@ -31,7 +31,7 @@ pub type raftcore_sink_fn = Option<
     unsafe extern "C-unwind" fn(user_data: *mut c_void, data: raftcore_slice) -> raftcore_status,
 >;
 
-/// Reads up to size bytes of a backup into buffer, and writes their number to len; 0 means end of
+/// Reads up to size bytes of a backup into buffer, and writes the byte count to len; 0 means end of
 /// input. Any status other than RAFTCORE_OK aborts the restore.
 pub type raftcore_source_fn = Option<
     unsafe extern "C-unwind" fn(
@@ -112,7 +112,8 @@ sized!(raftcore_restored);
 
 /// Restores a backup into the data folder at path, which then holds the first member of a new
 /// cluster. The call reads source to its end on the calling thread, and fills out, which may be
-/// NULL. The restored group gets a new identity and a much higher term than the original group.
+/// NULL. The restored group gets a new internal identifier, which tells it apart from the original
+/// group, and a much higher term.
 ///
 /// Restore the backup only on the host with the lowest id in members, while that host is not
 /// running. For more groups, repeat the call on the same data folder. Then start that host, and
@@ -207,7 +208,7 @@ impl Read for Source {
         }
         if len > size {
             return Err(io::Error::other(format!(
-                "the source returned {len} bytes for a buffer of {size}"
+                "the backup source returned {len} bytes for a buffer of {size}"
             )));
         }
         Ok(len)

@@ -28,9 +28,9 @@ pub unsafe extern "C" fn raftcore_binding_cancel(group: *mut raftcore_group, cal
     });
 }
 
-/// For bindings only. Reports that the application's leader-only task has failed in the given term.
-/// The member emits a warning, and transfers leadership or starts a new term. The call never
-/// blocks. Does nothing if group is NULL.
+/// For bindings only. Reports a failure, in the given term, of a task that the application runs
+/// only while this member is the leader. The member emits a warning, and transfers leadership or
+/// starts a new term. The call never blocks. Does nothing if group is NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_binding_report_failed_task(
     group: *mut raftcore_group,

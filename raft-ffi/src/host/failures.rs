@@ -33,10 +33,10 @@ thread_local! {
 /// raftcore_sink_fn or a raftcore_source_fn. Anywhere else the call fails with RAFTCORE_ERR_MISUSE.
 /// In particular, apply cannot use it: apply must write its error message to its `answer` argument.
 ///
-/// If read fails, the read call ends with RAFTCORE_ERR_REJECTED and the reason, and the member
-/// keeps running. If freeze fails, the host reports a warning and uses save for the next snapshot.
-/// If apply_many fails, this member stops, and all results of the batch are discarded. The other
-/// state machine functions fail as if they had returned an error.
+/// If the read callback fails, the caller of the read gets RAFTCORE_ERR_REJECTED and the reason,
+/// and the member keeps running. If freeze fails, the host reports a warning and uses save for the
+/// next snapshot. If apply_many fails, this member stops, and all results of the batch are
+/// discarded. The other state machine functions fail as if they had returned an error.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_state_machine_fail(
     reason: *const c_char,

@@ -115,7 +115,7 @@ pub struct raftcore_group_state {
     pub waits_for: raftcore_ids,
     /// The reason why the group has stopped on this host; NULL if it has not stopped.
     pub stopped: *const c_char,
-    /// 1: this member has caught up and sees a leader, so it can serve clients.
+    /// 1 if this member has caught up and sees a leader, so it can serve clients.
     pub is_ready: u32,
     /// 1 if the group is resting (idle): it sends no messages until a call or a failure wakes it.
     pub is_resting: u32,

@@ -1,5 +1,5 @@
-//! Lets a binding cancel a call that only reads or waits. Cancelling needs the call's id. Each
-//! thread therefore remembers the id of its latest such call, for the binding to fetch.
+//! Lets a language binding cancel a call that only reads or waits. Cancelling needs the call's id.
+//! Each thread therefore remembers the id of its latest such call, for the binding to fetch.
 
 use std::cell::Cell;
 

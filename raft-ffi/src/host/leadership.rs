@@ -27,11 +27,11 @@ use crate::host::answer::{
 use crate::host::group::{self, raftcore_group};
 use crate::host::last_call::cancellable;
 
-/// Waits until this member's leader term differs from known_term, and writes the leader term to
-/// out. The leader term is the current term while this member is the leader and its state is up to
-/// date, and 0 otherwise. The call waits for timeout_ms at most; 0 selects the host's default
-/// timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if nothing changed before the timeout: out is then
-/// unchanged, and the call can be repeated.
+/// Waits for this member to gain or lose leadership. The call watches a value that is the current
+/// term while this member is the leader and its state is up to date, and 0 otherwise. Once that
+/// value differs from known_term, the call writes it to out. The call waits for timeout_ms at most;
+/// 0 selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED if nothing changed
+/// before the timeout: out is then unchanged, and the call can be repeated.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_watch_leadership(
     group: *mut raftcore_group,

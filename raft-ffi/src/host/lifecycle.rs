@@ -169,7 +169,7 @@ pub struct raftcore_metric_values {
     pub log_segments: u64,
     /// The memory that recent entries occupy, in bytes.
     pub log_bytes_in_memory: u64,
-    /// 1: only the reserved space (reserve_bytes) is left on the disk, so writes are refused.
+    /// 1 if only the reserved space (reserve_bytes) is left on the disk, so writes are refused.
     pub is_space_short: u32,
     /// Reserved; always zero.
     pub reserved: u32,
@@ -223,8 +223,8 @@ pub unsafe extern "C" fn raftcore_host_metric_values(
 pub struct raftcore_recovered {
     /// The group's id.
     pub group: u64,
-    /// The position of the surviving member's data folder in the folders argument, counted from
-    /// zero.
+    /// The position of the surviving member's data folder in the folders argument of
+    /// raftcore_host_recover_lost_quorum, counted from zero.
     pub folder: u64,
     /// The index of the last log entry that the recovered group keeps. Later entries are lost.
     pub last: u64,
@@ -247,13 +247,13 @@ pub struct raftcore_recoveries {
 /// never run again.
 ///
 /// A group that still has a quorum among the given data folders is left unchanged. In every other
-/// group, the undamaged member with the newest log becomes the only member. The group also gets a
-/// new identity. Entries missing from that member's log are lost, even if they were acknowledged.
-/// The group is removed from the remaining folders. Before that, each of those folders is copied
-/// into its subfolder set-aside-1 (or the next free number). Start the hosts again, add them to the
-/// group with raftcore_group_add_member, and then delete the set-aside copies. A group cannot be
-/// recovered if every survivor has an empty log or an unusable snapshot. The call skips such a
-/// group, and reports it on standard error.
+/// group, the undamaged member with the newest log becomes the only member. Entries missing from
+/// that member's log are lost, even if they were acknowledged. The group gets a new internal
+/// identifier, which tells it apart from the old group. The group is removed from the remaining
+/// folders. Before that, each of those folders is copied into its subfolder set-aside-1 (or the
+/// next free number). Start the hosts again, add them to the group with raftcore_group_add_member,
+/// and then delete the set-aside copies. A group cannot be recovered if every survivor has an empty
+/// log or an unusable snapshot. The call skips such a group, and reports it on standard error.
 ///
 /// The caller owns the list of recovered groups and frees it with raftcore_recoveries_destroy. If
 /// the call fails or is interrupted, repeat it. A host refuses to start on a data folder whose

@@ -127,9 +127,9 @@ pub type raftcore_restore_fn = Option<
 pub type raftcore_freeze_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> *mut c_void>;
 
-/// Makes the effects of all applied commands durable in one transaction, together with mark, the
-/// host's record of how far commands were applied. Any status other than RAFTCORE_OK stops this
-/// member.
+/// Makes the effects of all applied commands durable in one transaction, and stores the argument
+/// mark in that transaction too. mark is the host's record of how far commands were applied. Any
+/// status other than RAFTCORE_OK stops this member.
 pub type raftcore_persist_fn = Option<
     unsafe extern "C-unwind" fn(user_data: *mut c_void, mark: raftcore_slice) -> raftcore_status,
 >;
@@ -140,10 +140,10 @@ pub type raftcore_persist_fn = Option<
 pub type raftcore_next_deadline_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> u64>;
 
-/// Handles all timers that are due at at->time_us, so that next_deadline then returns a later time
-/// or 0. All members call this function at the same position in the command sequence. The call
-/// counts as a command: the argument at has an index of its own, and no data. Any status other than
-/// RAFTCORE_OK stops this member.
+/// Handles all of the state machine's timers that are due by the time at->time_us. Afterwards
+/// next_deadline must return a later time or 0. All members call this function at the same position
+/// in the command sequence. The call counts as a command: `at` has a command index of its own,
+/// and no data. Any status other than RAFTCORE_OK stops this member.
 pub type raftcore_on_deadline_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -181,13 +181,14 @@ pub struct raftcore_state_machine {
     pub restore: raftcore_restore_fn,
     /// Called exactly once with user_data, when the host no longer needs the state machine.
     pub finalizer: raftcore_finalizer_fn,
-    /// Applies commands in batches, for languages in which a callback is expensive. If both are
-    /// set, the host calls apply_many instead of apply.
+    /// Applies commands in batches, for languages in which a callback is expensive. If apply is
+    /// also set, the host calls only apply_many.
     pub apply_many: raftcore_apply_many_fn,
-    /// Returns a point-in-time copy of the state, which save_frozen writes.
+    /// Returns a point-in-time copy of the state, which save_frozen then writes to a snapshot.
     pub freeze: raftcore_freeze_fn,
-    /// Writes a state copy that freeze returned, on another thread and concurrently with the other
-    /// functions. Its user_data is that copy.
+    /// Writes a snapshot from the copy of the state that the freeze callback returned. It receives
+    /// that copy as its user_data, and runs on another thread, concurrently with the other
+    /// callbacks.
     pub save_frozen: raftcore_save_fn,
     /// Frees a copy of the state that freeze returned. The callback receives that copy as its
     /// user_data.
@@ -285,7 +286,7 @@ impl Machine {
         }
     }
 
-    /// Applies a batch with a single call of `apply_many`.
+    /// Applies a batch of commands with a single call of `apply_many`.
     fn apply_batch(
         &self,
         commands: &[raftcore_command],

@@ -79,8 +79,8 @@ pub struct raftcore_host_options {
     pub max_waiting_bytes: u64,
     /// The size of a log file in bytes. Default 16 MiB.
     pub segment_bytes: u64,
-    /// Disk space in bytes that is reserved for writes accepted before the disk became full.
-    /// Default 16 MiB.
+    /// Disk space in bytes that is held in reserve, so that already accepted writes can finish when
+    /// the disk fills up. Default 16 MiB.
     pub reserve_bytes: u64,
     /// The memory limit for recent log entries, in bytes. Default 64 MiB.
     pub memory_bytes: u64,

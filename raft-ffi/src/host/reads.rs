@@ -29,10 +29,10 @@ use crate::storage::callbacks::raftcore_finalizer_fn;
 pub type raftcore_reader_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void, answer: *mut raftcore_output)>;
 
-/// As raftcore_group_read, but runs the callback reader instead of passing a query to the state
-/// machine. The host calls reader at most once, on one of the host's threads, while no function of
-/// the group's state machine runs. out may be NULL. The caller owns the buffer and frees it with
-/// raftcore_buffer_free.
+/// As raftcore_group_read, but runs the callback given as `reader` instead of passing a query to
+/// the state machine. The host calls reader at most once, on one of the host's threads, while no
+/// function of the group's state machine runs. out may be NULL. The caller owns the buffer and
+/// frees it with raftcore_buffer_free.
 ///
 /// The call takes ownership of reader_data, because reader may still run after the call has timed
 /// out. So reader_data must not point to the caller's stack. finalizer, which may be NULL, is
@@ -155,7 +155,7 @@ pub unsafe extern "C" fn raftcore_group_barrier_async(
     })
 }
 
-/// Waits until this member has applied a command whose index is above index. Writes the index of
+/// Waits until this member has applied a command after the given index. Writes the index of
 /// the last applied command to out, which may be NULL. The call waits for timeout_ms at most; 0
 /// selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED at the timeout, or if
 /// 65,536 such calls are already pending in the group.

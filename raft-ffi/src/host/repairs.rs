@@ -20,8 +20,8 @@ use crate::host::answer::{
 };
 use crate::host::group::{self, raftcore_group};
 
-/// The result of raftcore_group_verify. All members have the same state if the lists differing and
-/// silent are both empty.
+/// The result of raftcore_group_verify. All members have the same state if the lists `differing`
+/// and `silent` are both empty.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_verification {
@@ -108,10 +108,11 @@ pub unsafe extern "C" fn raftcore_verification_destroy(found: *mut raftcore_veri
     guard!(else (), { unsafe { owned::take_back::<_, Verification>(found) } });
 }
 
-/// Writes to out the command whose failure stopped this member; out is empty if the member stopped
-/// in on_deadline. The call waits for timeout_ms at most; 0 selects the host's default timeout. The
-/// caller owns the buffer and frees it with raftcore_buffer_free. Fails with
-/// RAFTCORE_ERR_NOT_ACCEPTED if no command has stopped this member.
+/// Writes to out the command whose failure stopped this member; out is empty if the failure was in
+/// the state machine's timer callback, on_deadline. The call waits for timeout_ms at most; 0
+/// selects the host's default timeout. The caller owns the buffer and frees it with
+/// raftcore_buffer_free. Fails with RAFTCORE_ERR_NOT_ACCEPTED if no command has stopped this
+/// member.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_failed_command(
     group: *mut raftcore_group,

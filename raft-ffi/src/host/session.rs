@@ -90,9 +90,9 @@ pub unsafe extern "C" fn raftcore_session_destroy(session: *mut raftcore_session
     });
 }
 
-/// As raftcore_group_propose, but within a session. Writes the command's sequence number to number,
-/// which may be NULL; raftcore_session_repeat needs that number. The number is written even if the
-/// call fails after the command was sent. The caller owns the buffer and frees it with
+/// As raftcore_group_propose, but within a session. Writes the command's sequence number to
+/// `number`, which may be NULL; raftcore_session_repeat needs that number. The number is written
+/// even if the call fails after the command was sent. The caller owns the buffer and frees it with
 /// raftcore_buffer_free.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_session_propose(

@@ -2,8 +2,9 @@
 //!
 //! A simulation runs a state machine on simulated hosts, which use the real host code with a
 //! simulated disk and network, in virtual time. Each time a member applies a command or restores a
-//! snapshot, the simulation compares it with the member that first applied the same command. The
-//! comparison covers the command's result, the state and the next deadline.
+//! snapshot, the simulation compares that member with the one that first applied the same command.
+//! The comparison covers the command's result, the state, and the state machine's next timer
+//! deadline.
 //!
 //! Virtual time advances only in the raftcore_simulation_ functions, and in calls on the
 //! simulation's groups. Each call completes before the next one begins, so the same seed and the
@@ -169,9 +170,9 @@ pub unsafe extern "C" fn raftcore_simulation_run(
 }
 
 /// Performs one random action, and advances the virtual time. The action is to partition the
-/// network, heal it, crash a member, take a snapshot, restart a member, or do nothing. Writes the
-/// id of a running member to member. Writes a random value to number, which the test can use to
-/// choose its next command. Fails as raftcore_simulation_run does.
+/// network, heal it, crash a member, take a snapshot, restart a member, or do nothing. Sets *member
+/// to the id of a running member. Sets *number to a random value, which the test can use to choose
+/// its next command. Fails as raftcore_simulation_run does.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_step(
     simulation: *mut raftcore_simulation,
@@ -194,7 +195,8 @@ pub unsafe extern "C" fn raftcore_simulation_step(
 /// Heals all partitions, restarts the members that are down, and lets all members catch up. Then
 /// each member takes a snapshot and restarts from it. Like raftcore_simulation_run, it fails if the
 /// members diverged or a member stopped at any time in the simulation. It also fails if the
-/// simulation has taken steps but no command was ever applied.
+/// simulation has performed random actions (raftcore_simulation_step) but no command was ever
+/// applied.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_simulation_check(
     simulation: *mut raftcore_simulation,

@@ -50,8 +50,8 @@ pub unsafe extern "C" fn raftcore_output_write(
     })
 }
 
-/// Reads the next size bytes of an input into buffer, and writes their number to len. len is below
-/// size only at the end of the input.
+/// Reads the next size bytes of an input into buffer, and writes the count of bytes read to len.
+/// The count is below size only at the end of the input.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_input_read(
     input: *mut raftcore_input,

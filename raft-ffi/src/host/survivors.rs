@@ -37,15 +37,17 @@ pub unsafe extern "C" fn raftcore_host_inspect_survivor(
 }
 
 /// Like raftcore_host_recover_lost_quorum, but takes only one data folder, at path, plus the
-/// reports of all surviving hosts in any order. A host without a report counts as lost. Each group
-/// continues from one surviving member, and every machine chooses the same member if it is given
-/// the same reports. Writes to out the list of recovered groups that continue from this folder. The
-/// caller owns the list and frees it with raftcore_recoveries_destroy.
+/// raftcore_host_inspect_survivor reports of all surviving hosts, in any order. A host without a
+/// report counts as lost. Each group continues from one surviving member, and every machine chooses
+/// the same member if it is given the same reports. Writes to out the list of recovered groups that
+/// continue from this folder. The caller owns the list and frees it with
+/// raftcore_recoveries_destroy.
 ///
-/// Fails with RAFTCORE_ERR_MISUSE if a report is truncated, modified, known to be outdated, or from
-/// a different history of a group; the data folder is then unchanged. After an error in accessing
-/// the folder, or after an interruption, repeat the call. Repeating a completed call changes
-/// nothing and returns the same list.
+/// Fails with RAFTCORE_ERR_MISUSE if a report is truncated, modified, or known to be outdated.
+/// Fails in the same way if a report shows a different history of a group: the hosts belong to two
+/// clusters, or one was recovered before. The data folder is then unchanged. After an error in
+/// accessing the folder, or after an interruption, repeat the call. Repeating a completed call
+/// changes nothing and returns the same list.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_host_recover_survivor(
     path: *const c_char,

@@ -13,11 +13,11 @@ use crate::abi::status::raftcore_status;
 use crate::host::answer::{callback_with_value, raftcore_number_fn};
 use crate::host::group::{self, raftcore_group};
 
-/// Raises the group's version to the machine_version that this application declares, at the same
-/// log index on all members. Writes the resulting version to out, which may be NULL. Waits for
-/// timeout_ms at most; 0 selects the host's default timeout. Fails with RAFTCORE_ERR_NOT_ACCEPTED
-/// if a member supports only an older version or does not respond; the error names that member. The
-/// call is always safe to repeat.
+/// Raises the group's state machine version to the machine_version that this application declares,
+/// at the same log index on all members. Writes the resulting version to out, which may be NULL.
+/// Waits for timeout_ms at most; 0 selects the host's default timeout. Fails with
+/// RAFTCORE_ERR_NOT_ACCEPTED if a member supports only an older version or does not respond; the
+/// error names that member. The call is always safe to repeat.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_group_upgrade(
     group: *mut raftcore_group,

@@ -174,7 +174,7 @@ pub unsafe extern "C" fn raftcore_node_campaign(
     })
 }
 
-/// Asks the leader to transfer its leadership to the member whose id is given in the parameter to.
+/// Asks the leader to transfer its leadership to the member whose id is `to`.
 /// A follower forwards the request. The transfer may fail, so check the soft state for the new
 /// leader. Proposals are dropped during the transfer, which lasts one election timeout at most.
 /// Fails with RAFTCORE_ERR_DROPPED when no leader is known. On a leader, fails with
@@ -195,7 +195,7 @@ pub unsafe extern "C" fn raftcore_node_transfer_leader(
 /// Makes a follower forget its leader. A follower that has recently heard from a leader may refuse
 /// to vote for another node. After this call, it can vote at once. Use it when the application
 /// knows by other means that the leader is gone. Does nothing in other roles. It also does nothing
-/// with lease-based reads, because those reads rely on that refusal.
+/// with lease-based reads, which are safe only because followers refuse such votes.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_forget_leader(
     node: *mut raftcore_node,

@@ -51,10 +51,10 @@ impl<'a> Delivery<'a> {
         living.find_map(|node| (node.handle.id == id).then_some(&node.handle))
     }
 
-    /// Steps a message on the node `to`, either now or later in `finish`. The step is deferred if
-    /// the node is locked, has storage callbacks or has a listener to notify. It is also deferred
-    /// if the step of an earlier message was deferred or has failed. `message` is a closure so that
-    /// the message is built in place, without a copy.
+    /// Delivers a message to the node `to`, either now or later in `finish`. Delivery is deferred
+    /// if the node is locked, has storage callbacks, or must notify a listener such as a waiting
+    /// thread. It is also deferred if an earlier delivery was deferred or has failed. `message` is
+    /// a closure so that the message is built in place, without a copy.
     #[inline]
     pub(crate) fn hand(&mut self, to: &'a Handle, message: impl FnOnce() -> Message) {
         if self.rest.is_none()
@@ -113,7 +113,7 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Steps the deferred messages, and returns the first failure. The caller must hold no lock.
+    /// Delivers the deferred messages, and returns the first failure. The caller must hold no lock.
     #[inline]
     pub(crate) fn finish(&mut self) -> Result<(), Failure> {
         match self.rest.take() {

@@ -62,8 +62,8 @@ pub extern "C" fn raftcore_message_kind_text(kind: raftcore_message_kind) -> *co
     })
 }
 
-/// Describes the result of raftcore_node_details: one line for the node and, on a leader, one more
-/// for each member. For example:
+/// Formats the node's status (see raftcore_node_details) as text: one line for the node and, on a
+/// leader, one more for each member. For example:
 ///
 ///     1 StateLeader Term:2 Vote:1 Commit:5 Lead:1 Applied:5 Log:1-6
 ///     2: StateReplicate match=5 next=6
@@ -178,7 +178,7 @@ pub unsafe extern "C" fn raftcore_conf_change_describe(
 
 const UNKNOWN: &CStr = c"unknown";
 
-/// Returns the static C string for a name that the core uses.
+/// Returns the static C string for the name of a role or message kind.
 fn constant(name: &'static str) -> &'static CStr {
     const NAMES: [&CStr; 28] = [
         c"StateFollower",

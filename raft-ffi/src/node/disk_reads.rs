@@ -208,7 +208,7 @@ mod tests {
         outcome
     }
 
-    /// Steps an append rejection from a learner whose log is empty.
+    /// Passes the node an append rejection from a learner whose log is empty.
     fn reject(node: &Handle, index: Index) {
         let rejection = Some(Rejection { hint: Index::ZERO, hint_term: Term(0) });
         let body = Body::AppendResponse(AppendResponse { index, rejection });

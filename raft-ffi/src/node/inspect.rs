@@ -45,7 +45,7 @@ pub struct raftcore_node_state {
     pub uncommitted_bytes: u64,
     /// The node's role: a RAFTCORE_ROLE_ constant.
     pub role: raftcore_role,
-    /// 1 if the node is faulted; otherwise 0.
+    /// 1 if the node is faulted (stopped by a fatal error); otherwise 0.
     pub faulted: u32,
     /// The result of raftcore_node_has_ready: 1 or 0.
     pub has_ready: u32,
@@ -148,12 +148,12 @@ pub struct raftcore_metrics {
     pub reads_confirmed: u64,
     /// Snapshots sent.
     pub snapshots_sent: u64,
-    /// Snapshots that the log was restored from.
+    /// The number of times that a snapshot from a leader replaced this node's log.
     pub snapshots_restored: u64,
     /// The number of messages that were not sent because reading their contents from the storage
     /// failed.
     pub sends_skipped: u64,
-    /// The number of messages stepped, including refused ones, indexed by RAFTCORE_MESSAGE_ kind.
+    /// The number of messages received, including refused ones, indexed by RAFTCORE_MESSAGE_ kind.
     pub received: [u64; RAFTCORE_METRICS_KINDS],
     /// Messages handed to the application for sending, by RAFTCORE_MESSAGE_ kind.
     pub sent: [u64; RAFTCORE_METRICS_KINDS],

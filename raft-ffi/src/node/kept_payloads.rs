@@ -55,7 +55,7 @@ impl State {
         if self.needs_payloads() { Err(bytes_needed()) } else { Ok(()) }
     }
 
-    /// Steps a message from another node in this process. The message may contain kept payloads:
+    /// Handles a message from another node in this process. The message may contain kept payloads:
     /// their bytes stay in the application's memory, and the library knows only their lengths.
     #[inline]
     pub(crate) fn step_shared(&mut self, message: impl FnOnce() -> Message) -> Result<(), Failure> {
@@ -137,12 +137,13 @@ pub unsafe extern "C" fn raftcore_node_propose_kept(
     })
 }
 
-/// For bindings only. Steps an append message from a peer, without copying the entries' payloads
-/// out of the application's memory. The argument `head` is the message without its entries, and has
-/// the kind RAFTCORE_MESSAGE_APPEND. The arrays `terms` and `lengths` have `count` elements: the
-/// term and payload length of each entry after head->index. After the call, `taken` is 1 if the log
-/// ends with the message's last entry, and 0 otherwise. A value of 1 implies that the log contains
-/// all of the message's entries. In all other respects this function behaves as raftcore_node_step.
+/// For bindings only. Passes a peer's append message to the node, without copying the entries'
+/// payloads out of the application's memory. The argument `head` is the message without its
+/// entries, and has the kind RAFTCORE_MESSAGE_APPEND. The arrays `terms` and `lengths` have `count`
+/// elements: the term and payload length of each entry after head->index. After the call, `taken`
+/// is 1 if the log ends with the message's last entry, and 0 otherwise. A value of 1 implies that
+/// the log contains all of the message's entries. In all other respects this function behaves as
+/// raftcore_node_step.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_step_kept(
     node: *mut raftcore_node,

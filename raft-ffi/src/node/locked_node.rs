@@ -68,9 +68,9 @@ pub(crate) struct State {
     /// Whether the node's storage needs the payload bytes. If so, payloads cannot stay in the
     /// application's memory (see `kept_payloads`).
     pub(crate) stores_payloads: bool,
-    /// Whether a call may have to send notifications about this node. Set from the start for an
-    /// on-disk storage. Otherwise set once the application sets a log callback, waits for a Ready,
-    /// or requests the node's file descriptor or ready flag.
+    /// Whether the storage or the application may need a notification after each call on the node.
+    /// Set from the start for an on-disk storage. Otherwise set once the application sets a log
+    /// callback, waits for a Ready, or requests the node's file descriptor or ready flag.
     pub(crate) is_watched: bool,
     /// Whether the application has called `raftcore_node_ready_word`, which returns a pointer to a
     /// flag that it can poll instead of calling `raftcore_node_has_ready`.
@@ -148,7 +148,7 @@ impl Handle {
     }
 
     /// Locks the node for one call. Returns `None` if the lock is taken, or if the call might have
-    /// to run a C callback or notify a listener.
+    /// to run a C callback, wake a waiting thread or signal the pollable file descriptor.
     #[inline]
     pub(crate) fn try_lock(&self) -> Option<Locked<'_>> {
         let guard = self.lock.try_lock().filter(|_| self.is_silent)?;
@@ -181,8 +181,8 @@ pub(crate) struct Locked<'a> {
 }
 
 impl Locked<'_> {
-    /// Runs `act` on the node's state, then notifies any listeners and unlocks the node. If `act`
-    /// panics, `drop` notifies and unlocks.
+    /// Runs `act` on the node's state, then notifies any listeners, such as threads that wait for a
+    /// Ready, and unlocks the node. If `act` panics, `drop` notifies and unlocks.
     #[inline]
     pub(crate) fn with<T>(
         mut self,
@@ -202,9 +202,10 @@ impl Locked<'_> {
         result
     }
 
-    /// Runs `act` on the node's state and unlocks, without notifying listeners. Call this only on a
-    /// guard from `try_lock`. That function succeeds only if the node has no listener, and none can
-    /// register while the lock is held.
+    /// Runs `act` on the node's state and unlocks, without notifying listeners such as waiting
+    /// threads. Call this only on a guard from `try_lock`. That function succeeds only if the node
+    /// has no listener. No listener can register while the lock is held, so there is none to
+    /// notify.
     #[inline]
     pub(crate) fn with_unheard<T>(mut self, act: impl FnOnce(&mut State) -> T) -> T {
         let handle = self.handle;
@@ -317,8 +318,8 @@ impl State {
     }
 
     /// Makes the pollable file descriptor readable if and only if `raftcore_node_ready` would
-    /// return a Ready or an error. Wakes the waiting threads if that is so, or if a wake-up was
-    /// requested.
+    /// return a Ready or an error. In that case, or after `raftcore_node_wake`, also wakes the
+    /// threads that wait for a Ready.
     fn settle(&mut self, handle: &Handle) {
         if self.signal.is_none() && self.waiting == 0 {
             return;

@@ -24,7 +24,7 @@ pub(crate) struct PayloadBuffer {
 }
 
 impl PayloadBuffer {
-    /// An empty list for the payloads of one batch.
+    /// Returns an empty, reusable list for the payloads of one proposal batch.
     pub(crate) fn pieces(&mut self) -> &mut Vec<Bytes> {
         if self.pieces.capacity() > PIECES_MAX {
             self.pieces = Vec::new();
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn small_batches_are_contiguous_in_one_block() {
+    fn small_proposal_batches_are_contiguous_in_one_memory_block() {
         let mut room = PayloadBuffer::default();
         let mut at = std::ptr::null();
         for batch in 0..2 * BATCHES {

@@ -164,7 +164,8 @@ impl State {
     }
 }
 
-/// Writes the selected parts to the memory storage, and records which parts are persisted.
+/// Writes the selected parts of a Ready (snapshot, entries, hard state) to the memory storage, and
+/// records which parts are persisted.
 #[inline(never)]
 pub(crate) fn in_memory(
     core: &mut Node<Held>,

@@ -17,9 +17,9 @@ use crate::storage::group_log::GroupLog;
 /// Waits for a Ready and takes it. Blocks until there is a Ready, the timeout expires,
 /// raftcore_node_wake is called, or the node is faulted. timeout_ms is in milliseconds: 0 does not
 /// wait, and a negative value waits without limit. Writes NULL to ready after a timeout or a
-/// wake-up. Meanwhile other threads may make any call on the node except raftcore_node_destroy:
-/// wake the waiting thread and join it first. Fails with RAFTCORE_ERR_READY_OUTSTANDING when the
-/// last Ready is not advanced.
+/// wake-up. Meanwhile other threads may make any call on the node except raftcore_node_destroy.
+/// Before destroying the node, wake the waiting thread and join it. Fails with
+/// RAFTCORE_ERR_READY_OUTSTANDING when the last Ready is not advanced.
 ///
 /// The node owns the Ready and everything that it points to. This memory is valid until the Ready
 /// is advanced or released, or the node is destroyed.
@@ -81,7 +81,7 @@ pub unsafe extern "C" fn raftcore_node_ready_fd(
     })
 }
 
-/// For bindings only. Writes to word the address of an int32_t that mirrors the result of
+/// For bindings only. Sets *word to the address of an int32_t that mirrors the result of
 /// raftcore_node_has_ready, so that a binding can poll without calling the library. Each call on
 /// the node updates the value before it returns. Read the value with an atomic load if other
 /// threads use the node. The node owns the int32_t, which is valid until the node is destroyed.

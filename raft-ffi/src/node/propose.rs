@@ -266,7 +266,8 @@ pub unsafe extern "C" fn raftcore_node_apply_conf_change_entry(
     })
 }
 
-/// Writes the membership after an applied change to `out`, unless `out` is NULL.
+/// Returns the new membership through `out` after a membership change was applied. Does nothing if
+/// `out` is NULL.
 fn give_applied(out: Out<*mut raftcore_conf_state>, applied: AppliedConfChange) {
     if out.is_wanted() {
         out.write(if applied.overtaken {
@@ -278,11 +279,12 @@ fn give_applied(out: Out<*mut raftcore_conf_state>, applied: AppliedConfChange) 
 }
 
 /// As raftcore_node_apply_conf_change_entry, but takes a change that the application has decoded
-/// from the entry and may have altered. To reject one step of the change, set that step's node id
-/// to zero. Every member must alter the change in the same way. With asynchronous storage writes,
-/// prefer raftcore_node_apply_conf_change_entry: only the entry's index shows whether a newer
-/// snapshot already contains the change. Unless conf_state is NULL, it receives the new membership.
-/// The caller owns that membership and frees it with raftcore_conf_state_destroy.
+/// from the entry and may have altered. To reject only the part of the change that affects one
+/// member, set that part's node id to zero. Every member must alter the change in the same way.
+/// With asynchronous storage writes, prefer raftcore_node_apply_conf_change_entry: only the entry's
+/// index shows whether a newer snapshot already contains the change. Unless conf_state is NULL, it
+/// receives the new membership. The caller owns that membership and frees it with
+/// raftcore_conf_state_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_apply_conf_change(
     node: *mut raftcore_node,

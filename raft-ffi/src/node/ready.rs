@@ -75,7 +75,7 @@ pub unsafe extern "C" fn raftcore_node_advance(
 
 /// For bindings only. Finishes one Ready and takes the next in a single call. The Ready passed as
 /// ready is advanced, or released if the node uses asynchronous storage writes. Pass NULL if there
-/// is no Ready to finish. The call writes the address of the next Ready to next, or NULL when there
+/// is no Ready to finish. The call sets *next to the next Ready, or to NULL when there
 /// is nothing to do. If finishing fails, the call returns the error of raftcore_node_advance or
 /// raftcore_node_release, and ready stays outstanding. If only building the next Ready fails, the
 /// call writes NULL to next, and a later call of raftcore_node_ready returns the error.
@@ -102,9 +102,9 @@ pub unsafe extern "C" fn raftcore_node_next(
 /// As raftcore_node_next, for members that run in one process. The argument `nodes` is an array of
 /// `count` members in any order; NULL elements are skipped. If a message of the next Ready is
 /// addressed to one of these members, this call delivers the message and removes it from the Ready.
-/// The messages in messages_after_sync are delivered only if auto_persist is set. They acknowledge
-/// state that must be stored first, and without auto_persist that state is not stored yet. If a
-/// member refuses a message, the message is lost, as on a network.
+/// The messages in messages_after_sync are delivered only if auto_persist is set. Without that
+/// option, the state that those messages acknowledge is not stored yet. If a member refuses a
+/// message, the message is lost, as on a network.
 ///
 /// The node owns the Ready that is returned in *next, and everything that it points to. This memory
 /// is valid until that Ready is advanced or released, or the node is destroyed.

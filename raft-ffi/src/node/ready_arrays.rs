@@ -42,8 +42,8 @@ pub(crate) struct Arrays {
     messages: Vec<raftcore_message>,
     /// The snapshots in messages.
     snapshots: Vec<SnapshotView>,
-    /// Storage responses, converted to the wire layout of a message. They are kept because the C
-    /// views in `messages` point to their contexts.
+    /// The messages that tell the node that asynchronous storage work is done. They are kept
+    /// because the C structs in `messages` point to their `context` fields.
     flats: Vec<schema::Message>,
     /// The encoded messages, one after the other.
     encoded: BytesMut,
@@ -67,7 +67,8 @@ struct Known {
     start: usize,
 }
 
-/// The inputs for building the storage responses of a Ready, with asynchronous storage writes.
+/// The inputs for building a Ready's storage responses: the messages that tell the node that
+/// asynchronous storage work is done.
 pub(crate) struct Work<'a> {
     pub(crate) awaited: &'a mut Awaited,
     /// The snapshot to persist.
@@ -173,9 +174,9 @@ impl Arrays {
         self.others.add(entries)
     }
 
-    /// Returns C views of the entries, for a Ready that contains only committed entries. The views
-    /// may still exist from when the entries were handed out for storing. If so, they are reused.
-    /// Otherwise new views overwrite `self.others`.
+    /// Returns the entries as C structs, for a Ready that contains only committed entries. If the
+    /// structs that were built for persisting these entries still exist, they are reused. Otherwise
+    /// new structs overwrite `self.others`.
     #[inline]
     pub(crate) fn only_entries(&mut self, entries: &Entries) -> &[raftcore_entry] {
         if entries.is_empty() {

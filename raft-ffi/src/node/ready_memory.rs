@@ -55,8 +55,8 @@ impl ReadyMemory {
         Self { manner, first: Slot::new(), more: Vec::new() }
     }
 
-    /// Whether no further Ready can be taken. Without asynchronous storage writes, that is the case
-    /// while one Ready is outstanding.
+    /// Whether the application must advance its outstanding Ready before it can take another.
+    /// Always false with asynchronous storage writes.
     pub(crate) fn is_full(&self) -> bool {
         !self.manner.is_async && self.first.outstanding.is_some()
     }
@@ -183,8 +183,8 @@ impl Slot {
         })
     }
 
-    /// Builds the C views of a new Ready's entries. After this call, the entries may be moved out
-    /// of the Ready.
+    /// Builds the C structs for the entries that a new Ready asks to persist. After this call, the
+    /// entries may be moved out of the Ready.
     #[inline]
     pub(crate) fn store(&mut self, ready: &Ready) {
         self.arrays.store(ready);

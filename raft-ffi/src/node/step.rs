@@ -148,12 +148,12 @@ pub unsafe extern "C" fn raftcore_node_step_from(
     })
 }
 
-/// Calls the equivalent of raftcore_node_step_from for each message of a list, on the message's
-/// receiver. The argument messages is the Ready's field messages or messages_after_sync. The
-/// argument nodes is an array of count elements: the members in this process, in any order. NULL
-/// elements are skipped. Storage responses are skipped, and so are messages whose receiver is not
-/// in nodes. Every message is tried, even if an earlier one was refused. Returns RAFTCORE_OK if all
-/// were accepted, and otherwise the status of the first failure. Fails with
+/// Calls the equivalent of raftcore_node_step_from for each message of a list, on the node that the
+/// message is addressed to. The argument messages is ready->messages or ready->messages_after_sync.
+/// The argument nodes is an array of count elements: the members in this process, in any order.
+/// NULL elements are skipped. Storage responses are skipped, and so are messages whose receiver is
+/// not in nodes. Every message is tried, even if an earlier one was refused. Returns RAFTCORE_OK if
+/// all were accepted, and otherwise the status of the first failure. Fails with
 /// RAFTCORE_ERR_STALE_READY if the Ready is not outstanding or the list is not part of it.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_deliver(

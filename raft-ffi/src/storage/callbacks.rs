@@ -18,7 +18,7 @@ use crate::values::entry::{self, raftcore_entries, raftcore_hard_state};
 use crate::values::membership::{self, raftcore_conf_state};
 use crate::values::snapshot::{self, raftcore_snapshot};
 
-/// Reads the stored hard state and membership; all zero in a new storage.
+/// Reads the stored hard state and membership. Both are empty in a new storage.
 pub type raftcore_initial_state_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,

@@ -60,8 +60,8 @@ pub struct raftcore_folder_options {
     /// The memory limit for recent entries, in bytes. Older entries are read from disk when a node
     /// needs them. Default 64 MiB.
     pub memory_bytes: u64,
-    /// Receives a log line for each torn write that was truncated after a crash, and when the disk
-    /// is filling up. May be NULL.
+    /// A logging callback. It is called for each torn write that was truncated after a crash, and
+    /// when the disk is filling up. May be NULL.
     pub log: raftcore_log_fn,
     /// Passed to log.
     pub log_user_data: *mut c_void,
@@ -84,7 +84,7 @@ pub struct raftcore_folder_state {
     pub struct_size: usize,
     /// The number of groups in the folder.
     pub groups: u64,
-    /// Batches that were written and synced.
+    /// The number of write batches that were synced to disk.
     pub syncs: u64,
     /// The total size of the batches that were written and synced, in bytes.
     pub bytes_written: u64,
@@ -112,8 +112,8 @@ sized!(raftcore_folder_state);
 ///
 /// After a restart, restore the application's state from raftcore_storage_snapshot, set
 /// raftcore_config.applied to the snapshot's index, and create the node. The node's Readies then
-/// deliver the committed entries after that index. An application that persists its own state
-/// instead sets raftcore_config.applied to the last entry applied to that state: see
+/// deliver the committed entries after that index. If the application persists its own state, set
+/// raftcore_config.applied to the last index applied to that state instead: see
 /// raftcore_storage_write_membership.
 ///
 /// raftcore_storage_open fails with the same errors as raftcore_folder_open.
@@ -250,7 +250,7 @@ pub unsafe extern "C" fn raftcore_folder_delete_group(
         // SAFETY: the caller guarantees that `folder` is valid or NULL.
         let folder = unsafe { of(folder) }?;
         if folder.is_in_use(group) {
-            let text = format!("a node uses group {group}: destroy it first");
+            let text = format!("a node uses group {group}: destroy the node first");
             return Err(Failure::new(RAFTCORE_ERR_STORAGE_IN_USE, text));
         }
         Ok(folder.folder.delete_group(group)?)

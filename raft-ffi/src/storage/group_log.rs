@@ -1,4 +1,4 @@
-//! The log of one group in a folder, as nodes and storage calls use it.
+//! One Raft group's on-disk log in a data folder. Nodes and the C storage functions both use it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -60,7 +60,7 @@ impl OpenFolder {
         result
     }
 
-    /// Delivers the folder's queued log lines.
+    /// Passes the folder's queued log messages to the application's logging callback.
     fn tell(&self) {
         drop(self.journal.take());
     }
@@ -144,9 +144,9 @@ impl GroupLog {
         self.waits.store(false, Ordering::Relaxed);
     }
 
-    /// Decides, at the end of each call on the node, whether later reads may wait for the disk. A
-    /// leader's reads may not: they fail, and `fetch_missed` loads the entries later. Other roles
-    /// may have to scan the log for membership changes, and that scan must wait.
+    /// Decides, at the end of each call on the node, whether later log reads may block on disk. On
+    /// a leader, a read that needs the disk fails, and `fetch_missed` loads the entries later.
+    /// Other roles may have to scan the log for membership changes, which needs blocking reads.
     pub(crate) fn end_call(&self, is_leader: bool) {
         self.waits.store(!is_leader, Ordering::Relaxed);
         self.must_wait.store(false, Ordering::Relaxed);

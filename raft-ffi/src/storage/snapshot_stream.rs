@@ -67,13 +67,14 @@ pub unsafe extern "C" fn raftcore_snapshot_is_reference(snapshot: *const raftcor
 }
 
 /// Starts writing a snapshot, and writes the address of its writer to out. The storage does not
-/// change until the snapshot is adopted. The argument `about` gives the snapshot's index, term and
-/// membership, and about->data is ignored. If about->term is 0, the term of the entry at
-/// about->index is used. If about->conf_state is NULL, the stored membership is used, with the
-/// later membership changes in the log applied to it. That membership is correct only if the
-/// application has rejected none of those changes. The caller owns the writer and frees it with
-/// raftcore_snapshot_writer_destroy. Fails with RAFTCORE_ERR_NOT_DURABLE when the storage is not in
-/// a data folder, or with RAFTCORE_ERR_DISK_FULL.
+/// change until raftcore_storage_store_snapshot or raftcore_node_persist stores the finished
+/// snapshot. The argument `about` gives the snapshot's index, term and membership, and about->data
+/// is ignored. If about->term is 0, the term of the entry at about->index is used. If
+/// about->conf_state is NULL, the stored membership is used, with the later membership changes in
+/// the log applied to it. That membership is correct only if the application has rejected none of
+/// those changes. The caller owns the writer and frees it with raftcore_snapshot_writer_destroy.
+/// Fails with RAFTCORE_ERR_NOT_DURABLE when the storage is not in a data folder, or with
+/// RAFTCORE_ERR_DISK_FULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_write_snapshot(
     storage: *mut raftcore_storage,
@@ -106,7 +107,8 @@ pub unsafe extern "C" fn raftcore_storage_write_snapshot(
     })
 }
 
-/// Writes the next chunk of the contents. After RAFTCORE_ERR_DISK_FULL the snapshot is unusable.
+/// Writes the next chunk of the snapshot's contents. After RAFTCORE_ERR_DISK_FULL the snapshot is
+/// unusable.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_snapshot_writer_write(
     writer: *mut raftcore_snapshot_writer,
@@ -201,8 +203,9 @@ pub unsafe extern "C" fn raftcore_storage_open_snapshot(
     })
 }
 
-/// Reads the next chunk of the contents into buffer, which has room for size bytes, and writes its
-/// length to len; 0 means the end. Fails with RAFTCORE_ERR_DAMAGED if the contents are corrupt.
+/// Reads the next chunk of the snapshot's contents into buffer, which has room for size bytes, and
+/// writes the chunk's length to len; 0 means the end. Fails with RAFTCORE_ERR_DAMAGED if the
+/// contents are corrupt.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_snapshot_reader_read(
     reader: *mut raftcore_snapshot_reader,

@@ -96,8 +96,8 @@ pub unsafe extern "C" fn raftcore_storage_set_shared(
 }
 
 /// Appends entries, which must be consecutive. They replace the stored entries from their first
-/// index on. The payloads are copied. RAFTCORE_ERR_GAP when they do not follow the log without a
-/// gap.
+/// index on. The payloads are copied. Fails with RAFTCORE_ERR_GAP if they would leave a gap in the
+/// log.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_append(
     storage: *mut raftcore_storage,
@@ -119,9 +119,9 @@ pub unsafe extern "C" fn raftcore_storage_append(
 /// Sets the membership that a newly created node starts with. This function is for applications
 /// that store the membership with their own state and set raftcore_config.applied. The call does
 /// not affect a running node. However, raftcore_storage_create_snapshot uses the membership that
-/// was set. Membership changes stay in the log even if the application rejects them. To keep the
-/// changes rejected so far out of later snapshots, set the node's current membership. A data folder
-/// does not persist this membership: call this function at each start, or see
+/// was set. Membership changes stay in the log even if the application rejects them. Pass the
+/// node's current membership to this function so that later snapshots exclude the changes rejected
+/// so far. A data folder does not persist this membership: call this function at each start, or see
 /// raftcore_storage_write_membership.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_storage_set_conf_state(

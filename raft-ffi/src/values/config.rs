@@ -124,11 +124,10 @@ pub struct raftcore_config {
     /// Tells the node how recent the stored membership is. Whenever you store the membership, also
     /// store the index of the last change that you applied or rejected. Pass that index here. At
     /// startup, the node replays the later changes from the log, up to raftcore_config.applied. The
-    /// default is RAFTCORE_INDEX_UNKNOWN. If the membership came from a memory storage's snapshot,
-    /// the node then uses that snapshot's index. If it did not, the node checks the membership
-    /// against the log. The membership must equal the result of all changes up to the applied
-    /// entry. The result at a later committed entry is also accepted. The node refuses to start if
-    /// this check fails.
+    /// default is RAFTCORE_INDEX_UNKNOWN. With that default, the node uses the snapshot's index if
+    /// the membership came from a memory storage's snapshot. Otherwise the node checks the
+    /// membership against the log: it must equal the result of all changes up to the applied entry,
+    /// or up to a later committed entry. The node refuses to start if this check fails.
     pub membership_index: u64,
     /// Whether the node always responds to a request from an earlier term, so that the sender
     /// learns the current term. 0 selects the behaviour of etcd's raft, which ignores some of these
@@ -142,7 +141,8 @@ pub struct raftcore_config {
     pub snapshot_timeout_ticks: u32,
 }
 
-/// The value of raftcore_config.membership_index for a program that has not stored that index.
+/// The value of raftcore_config.membership_index for a program that has not stored the log index of
+/// its last membership change.
 pub const RAFTCORE_INDEX_UNKNOWN: u64 = u64::MAX;
 
 /// Fills a configuration with the defaults and a fresh seed. struct_size is
@@ -177,7 +177,7 @@ pub unsafe extern "C" fn raftcore_config_init(
 sized!(raftcore_config since async_storage_writes);
 
 impl raftcore_config {
-    /// Returns the core's default configuration, with id and seed set to zero.
+    /// Returns the Raft core's default configuration, with id and seed set to zero.
     fn defaults() -> Self {
         let core = Config::new(0, 0);
         Self {

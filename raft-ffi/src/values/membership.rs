@@ -57,8 +57,8 @@ pub type raftcore_transition = i32;
 pub const RAFTCORE_TRANSITION_AUTO: raftcore_transition = 0;
 /// Always uses a joint configuration, which the leader leaves automatically.
 pub const RAFTCORE_TRANSITION_JOINT_IMPLICIT: raftcore_transition = 1;
-/// Always uses a joint configuration, which the application leaves by proposing a change without
-/// steps.
+/// Always uses a joint configuration, which the application leaves by proposing an empty membership
+/// change (step_count 0).
 pub const RAFTCORE_TRANSITION_JOINT_EXPLICIT: raftcore_transition = 2;
 
 /// The form in which a membership change is stored in the log.
@@ -66,8 +66,8 @@ pub type raftcore_conf_change_form = i32;
 /// Chooses the form automatically. V1 is used if the change has just one step, such as adding one
 /// member, and its transition is AUTO. V2 is used for every other change.
 pub const RAFTCORE_CONF_CHANGE_FORM_AUTO: raftcore_conf_change_form = 0;
-/// The one-member form: exactly one step, transition AUTO. Its entry is a
-/// RAFTCORE_ENTRY_CONF_CHANGE.
+/// The one-member form (etcd's ConfChange). It requires exactly one step and
+/// RAFTCORE_TRANSITION_AUTO, and is stored as a RAFTCORE_ENTRY_CONF_CHANGE entry.
 pub const RAFTCORE_CONF_CHANGE_FORM_V1: raftcore_conf_change_form = 1;
 /// The general form, with any number of steps (etcd's ConfChangeV2). It is stored as a
 /// RAFTCORE_ENTRY_CONF_CHANGE_V2 entry.

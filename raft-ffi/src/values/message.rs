@@ -2,8 +2,8 @@
 //!
 //! A node addresses its messages by member id; the application delivers them. The network may lose,
 //! repeat, delay and reorder them. Usually the application sends the encoded bytes (raftpb.Message,
-//! the format of etcd's raft) as they are, and passes what arrives to raftcore_node_step. The
-//! fields to and kind give the receiver and the kind of the message.
+//! the format of etcd's raft) as they are, and passes what arrives to raftcore_node_step. The field
+//! `to` gives the message's receiver, and `kind` gives its type.
 
 #![allow(non_camel_case_types, reason = "the type names must match the C header")]
 
@@ -47,7 +47,7 @@ pub const RAFTCORE_MESSAGE_SNAPSHOT: raftcore_message_kind = 7;
 pub const RAFTCORE_MESSAGE_HEARTBEAT: raftcore_message_kind = 8;
 /// The response to a heartbeat.
 pub const RAFTCORE_MESSAGE_HEARTBEAT_RESPONSE: raftcore_message_kind = 9;
-/// A request to transfer leadership to the member in the field from.
+/// A request to transfer leadership to the member whose id is in the message's `from` field.
 pub const RAFTCORE_MESSAGE_TRANSFER_LEADER: raftcore_message_kind = 13;
 /// Tells the receiver to start an election immediately.
 pub const RAFTCORE_MESSAGE_TIMEOUT_NOW: raftcore_message_kind = 14;
@@ -262,8 +262,8 @@ impl raftcore_message {
     pub(crate) fn add_empty(list: &mut Vec<Self>) -> Option<&mut Self> {
         list.reserve(1);
         let place = list.spare_capacity_mut().first_mut()?;
-        // SAFETY: all zeros is a valid message, which has only integers and pointers. The slot is
-        // the first unused one of the list.
+        // SAFETY: all zeros is a valid message, which has only integers and pointers. `place` is
+        // the first element of the list's spare capacity.
         unsafe {
             place.as_mut_ptr().write_bytes(0, 1);
             list.set_len(list.len() + 1);

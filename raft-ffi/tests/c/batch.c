@@ -192,7 +192,7 @@ static void invalid_batch_returns_an_error(void)
     CHECK_STATUS(raftcore_node_next(node, ready, &ready, &error), RAFTCORE_ERR_NOT_PERSISTED);
     OK(raftcore_node_persist_parts(node, ready, RAFTCORE_PERSIST_ENTRIES, &error));
     OK(raftcore_node_next(node, ready, &ready, &error));
-    /* the only member commits once it has persisted */
+    /* a group's only member commits the entry as soon as the entry is persisted */
     CHECK(ready != NULL && ready->committed.count == 1);
 
     /* Propose a membership change in its encoded form. */

@@ -12,8 +12,8 @@ struct member {
     raftcore_node *node;
     raftcore_storage *storage;
     raftcore_conf_state *conf_state; /* membership after the last change, or NULL */
-    uint64_t applied;                /* index */
-    uint64_t snapshots;              /* restored */
+    uint64_t applied;                /* the index of the last applied entry */
+    uint64_t snapshots;              /* the number of snapshots restored */
     char text[APPLIED_MAX];          /* the applied payloads, concatenated */
     raftcore_read_state read;        /* the last read state, without its context */
     int is_cut_off;

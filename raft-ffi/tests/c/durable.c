@@ -1,4 +1,4 @@
-/* A node on a storage in a folder keeps its persisted state across restarts. */
+/* A node whose storage is a data folder on disk keeps its persisted state across restarts. */
 #include "cluster.h"
 #include "folder.h"
 
@@ -68,7 +68,7 @@ static void applied_entries_survive_a_restart(void)
 }
 
 #ifndef _WIN32
-/* A child process writes entries and reports the confirmed ones, until it is killed. */
+/* A child process proposes entries and reports each committed one, until it is killed. */
 static void confirmed_entries_survive_a_kill(void)
 {
     int reports[2];
@@ -146,7 +146,7 @@ static void many_groups_share_a_sync(void)
     CHECK(rounds > 5);
     CHECK_EQ(folder_state(folder).syncs - syncs, rounds);
 
-    /* Read the records that were written with the Readies. */
+    /* Read the application's key-value records that were written together with the Readies. */
     raftcore_buffer record;
     raftcore_storage *storage;
     cluster_stop(&cluster);

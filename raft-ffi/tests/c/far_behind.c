@@ -1,4 +1,4 @@
-/* A member that was disconnected for long gets entries that its leader has only on disk. */
+/* After a long disconnection, a member catches up on entries that the leader has only on disk. */
 #include "cluster.h"
 #include "folder.h"
 

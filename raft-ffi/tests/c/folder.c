@@ -1,4 +1,4 @@
-/* Folders and their groups: the status and the message for each misuse. */
+/* Checks the status code and error message for each misuse of a data folder or its groups. */
 #include "cluster.h"
 #include "folder.h"
 
@@ -276,7 +276,8 @@ static void calls_for_another_kind_of_storage_are_refused(void)
     CHECK_STATUS(raftcore_node_write(node, ready, NULL, 0, &error), RAFTCORE_ERR_STALE_READY);
     raftcore_node_destroy(node);
 
-    /* A log in a data folder needs the payload bytes, so it refuses kept (length-only) payloads. */
+    /* A log in a data folder needs the payload bytes, so it refuses a proposal that gives only the
+     * payload's length. */
     const uint64_t length = 3;
     config.message_forms = 0;
     OK(raftcore_node_create(&config, durable, &node, &error));

@@ -1,4 +1,4 @@
-/* The ownership of state machines when groups are opened together, closed and deleted. */
+/* Tests when state machines are freed as their groups are opened in bulk, closed and deleted. */
 #include "host.h"
 
 static struct list lists[3];

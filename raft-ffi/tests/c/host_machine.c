@@ -114,7 +114,7 @@ static void commands_come_in_batches(void)
     close_host(host, group);
 }
 
-/* ---- Frozen copies, which are written while commands are applied */
+/* ---- Frozen (point-in-time) copies of the state, saved while commands are still applied */
 
 static struct {
     pthread_mutex_t lock;

@@ -231,8 +231,8 @@ static raftcore_status digest(void *user_data, raftcore_output *output)
     return digest_status;
 }
 
-/* Verifies the group while the state_digest callback returns `status`. Returns how many hosts
- * reported no digest. */
+/* Compares the members' state digests while the state_digest callback returns `status`. Returns how
+ * many hosts reported no digest. */
 static size_t silent_with(raftcore_group *group, raftcore_status status)
 {
     raftcore_verification *found = NULL;
@@ -335,7 +335,7 @@ static void whole_batch_failure_reports_no_failed_command(raftcore_host *host)
     close_group(group);
 }
 
-/* ---- Survivors. tests/host/languages has a group that has lost its quorum. */
+/* ---- Lost-quorum recovery. A real loss of quorum is tested in tests/host/languages. */
 
 static void a_survivor_with_a_quorum_stays_and_a_wrong_report_is_refused(const char *folder)
 {

@@ -6,7 +6,7 @@
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
-/* Records the calls of a read's function, finalizer and callback. */
+/* Counts how often a read's query function, finalizer and result callback were called. */
 struct trace {
     int runs, finalized, answers, may_return;
     raftcore_status status;

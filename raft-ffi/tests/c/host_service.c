@@ -5,7 +5,7 @@
 #include <pthread.h>
 #include <stddef.h>
 
-/* ---- A lease that expires. Any command takes it for 20 ms. */
+/* ---- A lease that expires. Any command acquires the lease for 20 ms. */
 
 /* ANCHOR: timer */
 struct lease {

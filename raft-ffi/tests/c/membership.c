@@ -84,8 +84,8 @@ static void a_joint_change_is_left_by_an_empty_one(struct cluster *cluster)
     members_are(member(cluster, 1), 3, 1, 0);
 }
 
-/* The membership change uses a joint configuration although it has only one step. The group leaves
- * the joint configuration automatically. */
+/* The membership change uses a joint configuration although it affects only one member. The group
+ * leaves the joint configuration automatically. */
 static void implicit_joint_configuration_is_left_automatically(struct cluster *cluster)
 {
     raftcore_conf_change_step step = {.node = 3, .kind = RAFTCORE_CONF_CHANGE_ADD_VOTER};

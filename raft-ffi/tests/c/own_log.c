@@ -27,7 +27,7 @@ static raftcore_status answer(const struct member *at, int function, raftcore_er
 {
     CHECK_EQ(error->struct_size, sizeof *error);
     if (!(at->fails & function)) return RAFTCORE_OK;
-    snprintf(error->message, sizeof error->message, "function %d of the disk", function);
+    snprintf(error->message, sizeof error->message, "storage callback %d failed", function);
     return RAFTCORE_ERR_GAP; /* forbidden on purpose: must become RAFTCORE_ERR_STORAGE */
 }
 
@@ -281,7 +281,7 @@ static void group_runs_on_custom_storages(raftcore_read_only read_only)
     leader->fails = INITIAL_STATE;
     CHECK_STATUS(raftcore_node_create(&config, leader->storage, &leader->node, &error),
                  RAFTCORE_ERR_STORAGE);
-    CHECK(strstr(raftcore_last_error(), "function 1 of the disk") != NULL);
+    CHECK(strstr(raftcore_last_error(), "storage callback 1 failed") != NULL);
     leader->node = NULL;
     for (int i = 0; i < MEMBERS; i++) {
         raftcore_node_destroy(members[i].node);

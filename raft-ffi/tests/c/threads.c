@@ -68,7 +68,7 @@ int main(void)
         CHECK_EQ(pthread_create(&proposers[i], NULL, propose_many_times, one), 0);
     for (int i = 0; i < PROPOSERS; i++) CHECK_EQ(pthread_join(proposers[i], NULL), 0);
     CHECK_EQ(pthread_join(looker, NULL), 0);
-    /* stops the driver thread, which may leave Readies unhandled */
+    /* stops the thread that handles Readies, possibly before it has handled them all */
     OK(raftcore_node_wake(one->node, &error));
     CHECK_EQ(pthread_join(driver, NULL), 0);
     while (one->applied < before + PROPOSERS * PROPOSALS && drive(&cluster, one)) {}

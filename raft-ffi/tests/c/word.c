@@ -31,7 +31,7 @@ int main(void)
     OK(raftcore_node_ready_word(node, &word, &error));
     OK(raftcore_node_ready_word(node, &same, &error));
     CHECK(word == same);
-    says(word, node, 1); /* the flag also shows a Ready that is older than the flag */
+    says(word, node, 1); /* set, although this Ready was pending before the flag was requested */
     elect(&cluster, 1);
     for (int round = 0; round < 3; round++) {
         says(word, node, 0);

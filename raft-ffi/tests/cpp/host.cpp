@@ -540,7 +540,7 @@ static void misdeclared_state_machine_gets_a_warning(const temporary &root)
     CHECK(said.find("persist is never called: override is_durable") != std::string::npos);
 }
 
-// Released programs may rely on the following properties of the API's types.
+// Existing applications may rely on the following properties of the API's types.
 static_assert(std::is_same_v<raftcore::event, raftcore_event>);
 static_assert(std::is_member_function_pointer_v<decltype(&host::open_group)>);
 

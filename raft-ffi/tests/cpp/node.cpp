@@ -242,8 +242,7 @@ static void poll_ready_returns_on_a_ready_or_a_wake_up()
     settle(leader);
     OK(leader.wake());
     CHECK(!leader.poll_ready(std::chrono::hours(24 * 365)).value());
-    // A negative timeout means "wait without limit", even if the value is too negative to fit in an
-    // int32_t.
+    // A negative timeout means "wait without limit", even if the value is below INT32_MIN.
     other = std::thread([&] {
         std::this_thread::sleep_for(20ms);
         OK(leader.propose("in a while"));

@@ -33,7 +33,7 @@ static void error_predicates_match_the_status_group()
 static void long_message_is_kept_and_truncated_only_for_c()
 {
     const std::string beginning(RAFTCORE_ERROR_MESSAGE_SIZE - 7, 'x');
-    // the size limit falls inside the two-byte character
+    // the C error message's size limit falls inside the two-byte UTF-8 character
     const std::string text = beginning + "\xc3\xa9 and the cure";
     CHECK(raftcore::error(RAFTCORE_ERR_STORAGE, text).message() == text);
     raftcore_error raw{};

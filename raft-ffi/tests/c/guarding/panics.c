@@ -14,7 +14,7 @@ static void planted_in(const char *what)
 {
     exports++;
     if (raftcore_planted_panic(0) == 0) return;
-    fprintf(stderr, "no panic in %s: it has no guard\n", what);
+    fprintf(stderr, "the injected panic did not fire: %s has no panic guard\n", what);
     exit(1);
 }
 
