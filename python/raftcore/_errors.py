@@ -158,7 +158,8 @@ class FaultedError(RaftError):
 
 
 class NotAccepted(RaftError):
-    """A host did not accept a call, so the call had no effect and never will. It is safe to retry.
+    """A host did not accept a call, such as a proposal or a read, so the call had no effect and
+    never will. It is safe to retry.
 
     If the call was not accepted because some hosts did not respond, `silent` lists those hosts.
     """

@@ -235,7 +235,7 @@ class Node:
         self._send_snapshot: Callable[[int, Message], None] | None = getattr(
             transport, "send_snapshot", None
         )
-        # The members for which a failure of the transport was logged recently.
+        # The members for which a failed send was logged recently.
         self._warned: set[int] = set()
         self._apply = apply
         self._restore = restore
@@ -368,7 +368,7 @@ class Node:
         return self._open()
 
     def wake(self) -> None:
-        """Wake the driver loop after a direct call on `raw()`."""
+        """Make the node check for a new Ready. Call this after using `raw()` directly."""
         self._wake.set()
 
     def step(self, message: Buffer | Message) -> None:
@@ -390,7 +390,8 @@ class Node:
         accepted. Raises OutcomeUnknown if leadership was lost before the entry was applied, or if
         the storage hangs; the node never retries a proposal. Cancelling the call does not withdraw
         the proposal. With `check_quorum` off, a leader waits for a majority indefinitely. Raises
-        FolderError, and proposes nothing, while a DurableStorage has only its reserved space left.
+        FolderError, and proposes nothing, while the disk of a DurableStorage is full except for its
+        reserved space.
         """
         return await self._expect(self._open_to_propose().propose(data))
 

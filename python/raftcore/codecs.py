@@ -45,9 +45,9 @@ class MsgspecCodec(Codec):
     Structs and pydantic models. The codec never instantiates any other class.
 
     The codec refuses to encode a value unless decoding would reproduce it exactly. A command must
-    also satisfy its type annotations and validators when it is proposed. If a validator rejects it
-    later, decoding tries to do without that validator. For example, a stored command stays readable
-    after a date in it has expired.
+    also satisfy its type annotations and validators when it is proposed. If a validator later
+    rejects a stored value, the codec tries to decode the value without that validator. For example,
+    a stored command stays readable after a date in it has expired.
 
     A class is stored under its `__name__`. To choose another stored name, pass the class as a
     keyword argument with that name. This lets a renamed class keep its old stored name, for
@@ -109,8 +109,8 @@ class MsgspecCodec(Codec):
                 start = [name, whole, unset]
         except Exception:
             # The type annotations or the application's validators rejected or changed the value. If
-            # the value is a command, raise the error. If it is a state, continue, because even an
-            # invalid state must be saved.
+            # the value is a command, raise the error. If it is a state machine's state, continue,
+            # because even an invalid state must be saved.
             if is_command:
                 raise
             start = [_ONLY_EXACT, None, {}]
@@ -162,10 +162,10 @@ class MsgspecCodec(Codec):
 
     def _as_digested(self, value: object) -> object:
         # A state must have the same digest in every raftcore release. The base class digests the
-        # result of `encode` followed by `decode`. That result may come from item 4 (see the top of
-        # this file), which old releases lack. So convert the value through its plain fields
-        # instead. If a subclass overrides `encode` or `decode`, `_checks_itself` is false and the
-        # base class does the work.
+        # result of `encode` followed by `decode`. That round trip may use the format of `exact.py`,
+        # which old releases lack. So convert the value through its plain fields instead. If a
+        # subclass overrides `encode` or `decode`, `_checks_itself` is false and the base class does
+        # the work.
         if self._checks_itself():
             if value.__class__ in self._classes.names:
                 with suppress(Exception):

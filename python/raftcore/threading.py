@@ -143,7 +143,7 @@ class Node:
         self._calls = threading.Condition()
         self._is_closed = False
         self._pending: set[_Future[Any]] = set()
-        # Queued calls on the node that the node's thread has not begun yet.
+        # The calls that are waiting for the node's thread to start them.
         self._queue: list[tuple[_Future[Any], Callable[[], Coroutine[Any, Any, Any]]]] = []
 
     def start(self) -> Self:

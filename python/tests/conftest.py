@@ -1,4 +1,4 @@
-"""Shared test helpers: single-threaded groups, and a storage and a state machine in Python."""
+"""Shared test helpers: single-threaded Raft groups, a Python storage, and state machines."""
 
 from __future__ import annotations
 

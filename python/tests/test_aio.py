@@ -282,7 +282,7 @@ async def test_a_node_restarts_from_its_storage_and_a_snapshot():
 
 
 @run
-async def test_a_node_without_apply_is_driven_by_iterating_its_readies():
+async def test_a_node_without_an_apply_callback_is_driven_by_iterating_its_readies():
     storage, applied = raft.MemoryStorage(voters=[1]), []
     async with aio.Node(raft.Config(id=1), storage=storage, tick_seconds=TICK) as node:
 

@@ -167,7 +167,7 @@ def test_a_thread_based_node_allows_waiting_for_a_known_leader_inside_apply():
         assert node.propose(b"x").result(20) == 1
 
 
-def test_a_timed_out_wait_for_leader_does_not_count_against_max_pending():
+def test_a_timed_out_wait_for_leader_call_frees_its_slot_in_the_pending_call_limit():
     storage = raft.MemoryStorage(voters=[1, 2])
     with single(storage=storage, kind=raft_threading.Node, max_pending=1) as node:
         for _ in range(2):

@@ -247,7 +247,7 @@ class LateModel(pydantic.BaseModel):
 
 
 @pytest.mark.parametrize("kind", [Late, LateLock, LateModel])
-def test_a_failing_init_hook_never_yields_a_value_with_missing_attributes(kind, monkeypatch):
+def test_decoding_never_returns_an_incomplete_value_if_post_init_fails(kind, monkeypatch):
     plan = dataclasses.make_dataclass("Plan", [("visit", kind | None)])
     codec, value = MsgspecCodec(plan), plan(kind(seat=12))
     exact, released = codec.encode(value), ["Plan", {"visit": {"seat": 12}}]

@@ -226,7 +226,7 @@ def test_a_restored_pydantic_model_keeps_maxlen_dict_factory_and_private_attribu
     assert after.model_fields_set == {"hidden"}
 
 
-def test_a_non_constant_defaultdict_factory_is_refused_with_its_path_and_a_fix():
+def test_error_for_a_non_constant_defaultdict_factory_names_the_field_and_a_fix():
     state = Credit()
     state.left = defaultdict(lambda: random.randrange(9))
     with pytest.raises(TypeError, match=r"use a dict, and `setdefault` - at `\$.left`"):
@@ -499,7 +499,7 @@ def test_objects_with_a_reference_cycle_can_be_saved_but_not_proposed(kind):
 @pytest.mark.parametrize(
     "root", [["set", None, [1]], ["dict", None, [1], 0], ["enum", "Color", [1]]]
 )
-def test_deeply_shared_tuples_cannot_make_the_decoder_hash_forever(root):
+def test_decoder_does_not_hang_while_hashing_deeply_nested_shared_tuples(root):
     nodes = [root, *(["tuple", None, [at], [at]] for at in range(2, 20)), ["tuple", None]]
     with pytest.raises(TypeError, match="use smaller keys"):
         MsgspecCodec(Color).decode(["", None, {}, None, nodes])

@@ -92,7 +92,7 @@ VALUES = [
 ]
 
 
-def test_typed_values_are_restored_from_the_log_and_from_a_snapshot(tmp_path):
+def test_codec_encoded_values_are_restored_from_the_log_and_from_a_snapshot(tmp_path):
     for start in ("new", "from the log", "from the snapshot"):
         with host(tmp_path) as alone:
             group = alone.group(Orders())
@@ -103,7 +103,7 @@ def test_typed_values_are_restored_from_the_log_and_from_a_snapshot(tmp_path):
                 assert group.snapshot() == len(VALUES)
 
 
-def test_a_typed_rejection_reason_keeps_its_type(orders):
+def test_a_codec_encoded_rejection_reason_keeps_its_type(orders):
     with pytest.raises(raft.Rejected) as caught:
         orders.propose(["refuse", Item(3)])
     assert caught.value.reason == Item(3)
@@ -139,7 +139,7 @@ def test_round_trip_error_names_the_bad_part_of_a_command(orders, command, messa
     assert orders.propose("next") == 1
 
 
-def test_without_a_codec_the_error_names_the_path_of_a_non_plain_value(tmp_path):
+def test_without_a_codec_the_error_names_the_path_of_an_unsupported_value(tmp_path):
     with host(tmp_path) as alone, pytest.raises(TypeError, match=r"^value\[1\]\['k'\]: .*codec"):
         alone.group(Jobs()).propose((0, {"k": Item(1)}))
 
@@ -202,7 +202,7 @@ def test_an_object_referenced_twice_is_still_one_object_after_restoring(caplog):
     assert not caplog.text
 
 
-def test_an_object_shared_between_typed_values_is_one_object_after_restore(caplog):
+def test_an_object_shared_by_codec_encoded_values_is_one_object_after_restore(caplog):
     before, after, file = Orders(), Orders(), io.BytesIO()
     before.jobs = [item := Item(1), Order(items := [item]), {"items": items}]
     before.save_to(file)

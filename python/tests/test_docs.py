@@ -14,8 +14,8 @@ GUIDE = ROOT / "docs/src/python"
 SNIPPETS = ROOT / "docs/snippets"
 # Leave out api.md, which is generated and contains only signatures.
 PAGES = [ROOT / "python/README.md", *sorted(set(GUIDE.glob("*.md")) - {GUIDE / "api.md"})]
-# Leave out counter*.py, which a separate test in this file runs, and stock.py, which
-# tests/guide/run runs.
+# Leave out counter*.py and stock.py. A separate test in this file covers counter*.py, and the
+# script tests/guide/run covers stock.py.
 PROGRAMS = PAGES + [
     file for file in sorted(SNIPPETS.glob("*.py")) if not file.name.startswith(("counter", "stock"))
 ]
@@ -29,7 +29,7 @@ def blocks(page):
 
 
 def block(page, word):
-    """Return the first block of a page that contains a word."""
+    """Return the page's first code block that contains `word`."""
     return next(code for code in blocks(page) if word in code)
 
 

@@ -159,7 +159,7 @@ def test_example_loop_for_many_groups_keeps_working_after_ticks():
 
 @contextlib.asynccontextmanager
 async def on_sqlite(machine, i=1, founders=(1,), network=None):
-    """Run a node on the storage of sqlite_log.py."""
+    """Run a node on the guide's example storage, sqlite_log.py."""
     log = execute(snippet("sqlite_log.py"))["SqliteLog"](f"{i}.sqlite", None)
     node = aio.Node(
         raft.Config(id=i, election_timeout_ticks=100 if network else 10),

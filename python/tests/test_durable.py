@@ -150,7 +150,7 @@ def reason(path):
     return error
 
 
-def test_each_kind_of_unusable_folder_has_a_distinct_reason(tmp_path):
+def test_each_kind_of_unusable_data_folder_has_a_distinct_error_reason(tmp_path):
     file = tmp_path / "file"
     file.write_text("")
     error = reason(file)
@@ -496,7 +496,7 @@ with raftcore.DurableStorage(folder + "/log", **sizes) as storage:
 
 
 def run_on_small_disk(program, tmp_path):
-    """Run a program with the path of a private 400 KB file system."""
+    """Run a program, and pass it the path of a private 400 KB file system."""
     require_program("unshare")
     script = tmp_path / "program.py"
     script.write_text(program)

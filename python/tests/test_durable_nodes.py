@@ -20,7 +20,8 @@ import raftcore as raft
 from raftcore import aio
 from raftcore import threading as raft_threading
 
-# A single-member program for each kind of node. It proposes numbers, and prints what was applied.
+# Single-member programs for RawNode, the threading Node and the asyncio Node. Each proposes
+# numbers, and prints what was applied.
 RAW = """
 import raftcore
 
@@ -226,7 +227,7 @@ import raftcore
 
 folder, trace, call, number = sys.argv[1:]
 storage = raftcore.DurableStorage(folder, memory_bytes=1)
-# A vote takes some hundred ticks until it is durable.
+# Persisting a vote can take a few hundred ticks.
 config = raftcore.Config(id=1, max_committed_bytes_per_ready=1, election_timeout_ticks=500)
 node = raftcore.RawNode(config, storage)
 # strace watches the open file from now on.
@@ -518,25 +519,25 @@ async def main():
                     return
 
         await propose_until_short()
-        await node.add_learner(2)  # the reserve is there for that
-        # Space that somebody else frees is noticed without a write.
+        await node.add_learner(2)  # a membership change may use the reserved disk space
+        # The storage notices space freed outside the node, even without a write.
         os.remove(folder + "/ballast")
         async with asyncio.timeout(20):
             while storage.folder.is_space_short:
                 await asyncio.sleep(0.01)
         await node.propose(b"x")
-        # So is space that a compaction frees.
+        # The storage also notices space freed by a compaction.
         await propose_until_short()
         node.compact(node.applied, b"state")
         async with asyncio.timeout(20):
             while storage.folder.is_space_short:
                 await asyncio.sleep(0.01)
         await node.propose(b"x")
-        # When even the reserve is used up, the node waits, and loses nothing.
+        # When even the reserved disk space is used up, the node waits, and loses nothing.
         take_space()
         expected = len(state)
         while len(state) == expected:
-            node.raw().propose(bytes(900))  # asks nobody whether there is space
+            node.raw().propose(bytes(900))  # bypasses the check for free disk space
             node.wake()
             expected += 1
             for _ in range(50):

@@ -106,7 +106,7 @@ def test_an_exception_in_apply_stops_the_member_and_is_chained_to_its_errors(alo
     assert "in apply" in caplog.text  # the log includes the traceback
 
 
-def test_a_non_plain_result_fails_the_call_but_not_the_member(alone):
+def test_an_unencodable_result_fails_the_call_but_does_not_stop_the_member(alone):
     with pytest.raises(TypeError, match=r"applied, but .*object is not a plain type"):
         alone.propose("odd")
     with pytest.raises(TypeError, match="not a plain type"):
@@ -199,7 +199,7 @@ def test_members_are_added_removed_and_given_leadership(cluster):
 
 
 class Streamed(Jobs):
-    """Writes its snapshot as text, one line for each job."""
+    """A state machine that writes its snapshot as text, one line for each command."""
 
     save = restore = None
 
@@ -212,7 +212,7 @@ class Streamed(Jobs):
 
 
 class Frozen(Streamed):
-    """Writes its snapshot in the background, through `freeze`."""
+    """A state machine that writes its snapshot in the background, through `freeze`."""
 
     def freeze(self):
         jobs = "".join(f"{job}\n" for job in self.jobs)
@@ -235,7 +235,7 @@ def test_a_member_that_was_down_gets_a_snapshot(cluster, machine):
 
 
 class Database(Jobs):
-    """Keeps its jobs in a database, and counts what it applies."""
+    """A state machine that stores its commands in a database, and counts those it applies."""
 
     def __init__(self, path):
         super().__init__()
@@ -423,7 +423,7 @@ def test_an_error_message_from_save_or_restore_is_reported(cluster):
         cluster.start(1, members=[1], machine=functools.partial(Failing, "restore"))
 
 
-def test_an_exception_in_the_freeze_method_is_not_chained_to_later_errors(cluster, caplog):
+def test_an_exception_while_freezing_a_snapshot_is_not_chained_to_later_errors(cluster, caplog):
     group = fill_until(cluster, functools.partial(Failing, "freeze"), "made, ")
     assert "freeze is out of order" in caplog.text
     with pytest.raises(raft.OutcomeUnknown) as caught:

@@ -1,5 +1,5 @@
-"""Tests of backups to paths and file objects, and of quorum recovery from the reports of
-`inspect_survivor`."""
+"""Tests of backups to paths and file objects, and of recovering a lost quorum with
+`inspect_survivor`, which reports on a surviving host's data."""
 
 import asyncio
 import errno
@@ -181,7 +181,7 @@ def test_ctrl_c_aborts_a_waiting_backup_and_leaves_no_file(tmp_path, out, ctrl_c
         assert group.propose("next") == 2
 
 
-def test_a_backup_cancelled_while_it_waits_for_save_leaves_no_file(tmp_path, out):
+def test_a_backup_cancelled_while_it_waits_for_a_snapshot_leaves_no_file(tmp_path, out):
     async def main():
         loop = asyncio.get_running_loop()
         async with aio.Host(tmp_path / "old", **ALONE) as host:
@@ -222,7 +222,7 @@ def test_cancelled_backup_or_restore_waits_until_file_io_ends(tmp_path, backup, 
     asyncio.run(main())
 
 
-def test_closing_the_host_from_the_backup_file_object_fails_the_backup(tmp_path):
+def test_a_backup_fails_if_its_file_object_closes_the_host(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(Jobs())
         group.propose(JOB)

@@ -94,7 +94,7 @@ class Keeper(Jobs):
 
 
 @pytest.mark.parametrize("fails", [False, True])
-def test_the_snapshot_file_is_closed_after_save_to_even_if_still_referenced(host, fails):
+def test_the_snapshot_file_is_closed_after_saving_even_if_still_referenced(host, fails):
     machine = Keeper()
     machine.fails = fails
     group = host.group(machine)

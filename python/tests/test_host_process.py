@@ -75,9 +75,9 @@ def test_an_unclosed_host_is_closed_at_exit(tmp_path):
 def test_a_garbage_collected_host_is_closed_with_a_warning(tmp_path):
     program = """
         group = start()[1]
-        print(group.propose(1))  # the group keeps its host
+        print(group.propose(1))  # the group keeps its host alive
         del group
-        with start()[0]:  # the folder is free
+        with start()[0]:  # the data folder is no longer locked
             pass
         """
     result = run(tmp_path, program)
@@ -148,7 +148,7 @@ SLEEP = "time.sleep(0.001)"
 EARLY_HANDLER = "import atexit; atexit.register(print, 'cleaned up')\n"
 
 
-def test_an_exit_during_a_long_save_still_runs_the_programs_cleanup(tmp_path):
+def test_an_exit_during_a_slow_snapshot_still_runs_the_programs_cleanup(tmp_path):
     program = EXIT_DURING.format(call="group.snapshot()", work=SLEEP, before_exit="")
     result = run(tmp_path, program, prefix=EARLY_HANDLER)
     assert (result.returncode, result.stdout) == (7, "cleaned up\n"), result.stderr
@@ -162,7 +162,7 @@ def test_an_exit_during_a_long_save_still_runs_the_programs_cleanup(tmp_path):
         ("group.read(work)", "print(end='.', file=sys.stderr, flush=True)"),
     ],
 )
-def test_ctrl_c_while_exit_is_closing_a_host_exits_cleanly(tmp_path, monkeypatch, call, work):
+def test_ctrl_c_while_a_host_closes_at_shutdown_exits_cleanly(tmp_path, monkeypatch, call, work):
     monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
     interrupt = """
     def interrupt():
@@ -259,7 +259,7 @@ def test_a_host_that_is_used_while_it_closes_does_not_deadlock(tmp_path, user):
         inside.wait()
         {DURING_CLOSE[user]}
         host.close()
-        start()[0].close()  # the folder is free
+        start()[0].close()  # the data folder is no longer locked
         """
     result = run(tmp_path, program)
     assert (result.returncode, result.stderr) == (0, "")
@@ -381,7 +381,7 @@ def test_a_fork_handler_registered_before_the_import_does_not_deadlock(tmp_path)
     assert "ForkedError" in result.stderr
 
 
-def test_a_forked_child_can_leave_the_parents_async_host_and_open_its_own(tmp_path):
+def test_a_forked_child_can_exit_the_parents_async_with_block_and_open_its_own_host(tmp_path):
     program = """
         async def use(host):
             async with host:
@@ -412,7 +412,7 @@ def test_a_child_forked_in_a_callback_exits_when_the_callback_returns(tmp_path):
     assert result.stdout == "1 1\n", result.stderr
 
 
-def test_a_child_cannot_write_the_snapshot_of_its_parent(tmp_path):
+def test_a_forked_child_cannot_write_to_its_parents_snapshot_file(tmp_path):
     program = """
         def save_to(self, file):
             if not (child := os.fork()):

@@ -1,4 +1,4 @@
-"""Comparing the members' states, and skipping a command that fails."""
+"""Tests of comparing the members' states, and of skipping a command that fails."""
 
 import asyncio
 import dataclasses
@@ -123,7 +123,7 @@ def test_the_digest_visits_a_heavily_shared_container_only_once():
     assert digest(levels) != digest(levels[:-1])
 
 
-def test_verify_accepts_a_restored_member_and_names_one_that_differs():
+def test_comparing_states_accepts_a_restored_member_and_names_one_that_differs():
     with Simulation(Holder) as simulation:
         simulation.machine(1).put("order", Order({"a", "b", "c"}))
         simulation.machine(1).put("words", {"a", "b", "c"})
@@ -262,7 +262,7 @@ def test_an_undecodable_command_is_reported_by_its_index_and_as_raw_bytes(tmp_pa
         assert "skip" not in group.status().stopped
 
 
-def test_an_error_while_computing_the_next_deadline_reports_no_failed_command(tmp_path):
+def test_an_error_while_computing_the_next_timer_deadline_blames_no_command(tmp_path):
     with raft.Host(folder_with(tmp_path, {"due": "soon"}), **ALONE) as host:
         group = host.group(Stock())
         status = stopped(group)
@@ -270,7 +270,7 @@ def test_an_error_while_computing_the_next_deadline_reports_no_failed_command(tm
         assert status.failed_command is None
 
 
-def test_a_failing_deadline_callback_is_reported_as_an_empty_command(tmp_path):
+def test_a_failure_in_the_timer_callback_is_reported_as_an_empty_failed_command(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(Stock())
         group.propose({"due": 1})

@@ -1,4 +1,5 @@
-"""Host features that tests/host/languages does not cover: timers, `lead`, opening, threads."""
+"""Tests of host features that tests/host/languages does not cover: state machine timers,
+leader-only tasks (`Group.lead`), opening groups, and threads."""
 
 import asyncio
 import gc
@@ -56,7 +57,7 @@ def test_a_status_as_json_has_the_values_of_its_fields(tmp_path):
     assert [member["address"] for member in shown["members"]] == [status.members[0].address]
 
 
-def test_a_retry_is_recognised_even_if_its_set_iterates_differently(host):
+def test_a_retried_command_is_recognised_even_if_a_set_in_it_has_another_order(host):
     group, one, other = host.group(Jobs()), {0, 8}, {8, 0} - {0} | {0}
     assert list(one) != list(other)
     assert group.propose_once("id", one) == group.propose_once(b"id", other) == 1
@@ -89,13 +90,13 @@ class Alarm(raft.ReplicatedObject):
         self.set(None)
 
 
-def test_a_deadline_of_the_initial_state_fires_without_a_command(host):
+def test_a_timer_set_in_the_initial_state_fires_without_a_command(host):
     group = host.group(Alarm(-1))
     assert group.wait_for_newer(0) == 1
     assert group.read(lambda alarm: alarm.rung) == [(1, True)]
 
 
-def test_a_deadline_fires_once_and_not_early(host):
+def test_a_state_machine_timer_fires_once_and_not_early(host):
     group = host.group(alarm := Alarm())
     alarm.set(float("inf"))
     alarm.set(time.time() + 0.0501234)
@@ -251,7 +252,7 @@ def test_asyncio_opens_groups_while_its_executor_is_busy(tmp_path):
     assert asyncio.run(main()) == [1, 1]
 
 
-def test_closing_leader_work_sets_stop_and_waits_for_the_thread(host):
+def test_closing_a_leader_only_task_sets_its_stop_event_and_waits_for_its_thread(host):
     group, seen = host.group(Jobs()), queue.SimpleQueue()
 
     def work(term, stop):
@@ -264,7 +265,7 @@ def test_closing_leader_work_sets_stop_and_waits_for_the_thread(host):
     assert seen.get_nowait() == 1
 
 
-def test_leader_work_that_failed_starts_again_in_the_next_term(tmp_path, caplog):
+def test_a_failed_leader_only_task_starts_again_in_the_next_term(tmp_path, caplog):
     terms = queue.SimpleQueue()
 
     def work(term, stop):
@@ -292,7 +293,7 @@ def test_leader_work_that_failed_starts_again_in_the_next_term(tmp_path, caplog)
 
 
 @pytest.mark.parametrize("end", ["cancel", "close"])
-def test_the_leader_task_has_finished_when_lead_returns(tmp_path, end):
+def test_the_lead_method_returns_only_after_its_leader_only_task_has_finished(tmp_path, end):
     async def main():
         started, steps = asyncio.Event(), []
 
@@ -320,7 +321,7 @@ def test_the_leader_task_has_finished_when_lead_returns(tmp_path, end):
 
 @pytest.mark.parametrize("failure", [ZeroDivisionError, SystemExit])
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnhandledThreadExceptionWarning")
-def test_a_sole_voter_restarts_failed_leader_work_in_a_later_term(host, failure):
+def test_a_sole_voter_restarts_a_failed_leader_only_task_in_a_later_term(host, failure):
     terms = queue.SimpleQueue()
 
     def work(term, stop):
@@ -332,7 +333,7 @@ def test_a_sole_voter_restarts_failed_leader_work_in_a_later_term(host, failure)
 
 
 @pytest.mark.parametrize("failure", [ZeroDivisionError, asyncio.CancelledError])
-def test_a_sole_voter_restarts_a_failed_asyncio_leader_task_in_a_later_term(tmp_path, failure):
+def test_a_sole_voter_restarts_a_failed_asyncio_leader_only_task_in_a_later_term(tmp_path, failure):
     async def main():
         terms = asyncio.Queue()
 
@@ -380,13 +381,13 @@ class Stalling:
         return future
 
 
-def test_leader_work_keeps_following_leadership_after_the_host_times_out():
+def test_a_leader_only_task_survives_timeouts_while_watching_leadership():
     terms = queue.SimpleQueue()
     with LeaderWork(Stalling(), lambda term, stop: terms.put(term)):
         assert [terms.get(timeout=60), terms.get(timeout=60)] == [3, 4]
 
 
-def test_the_asyncio_leader_task_survives_a_stalled_host():
+def test_an_asyncio_leader_only_task_survives_a_stalled_host():
     stalling, terms = Stalling(), []
 
     class Group(aio.Group):
@@ -423,7 +424,7 @@ def test_sharing_a_state_machine_between_two_groups_only_warns(host, caplog):
 
 
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
-def test_async_def_callbacks_are_refused_and_an_async_on_event_only_warns(host, tmp_path, caplog):
+def test_async_callbacks_are_refused_but_an_async_event_callback_only_warns(host, tmp_path, caplog):
     async def never(*arguments):
         pass
 
@@ -448,7 +449,7 @@ def test_opening_groups_with_a_wrong_type_says_what_is_wrong(host):
         host.groups({1: Jobs})
 
 
-def test_an_exception_in_leader_work_is_logged_with_the_group_id(host, caplog):
+def test_an_exception_in_a_leader_only_task_is_logged_with_the_group_id(host, caplog):
     began = threading.Event()
 
     def work(term, stop):
@@ -460,7 +461,7 @@ def test_an_exception_in_leader_work_is_logged_with_the_group_id(host, caplog):
     assert "group 7: the leader's work failed" in caplog.text
 
 
-def test_an_on_event_that_keeps_failing_is_logged_once(tmp_path, caplog):
+def test_an_event_callback_that_keeps_failing_is_logged_once(tmp_path, caplog):
     events = []
 
     def fail(event):

@@ -11,7 +11,7 @@ import raftcore as raft
 
 
 class Jobs(raft.ReplicatedObject):
-    """Stores each job in two containers."""
+    """A state machine that refers to each job from two containers."""
 
     def __init__(self):
         self.by_name, self.queue = {}, []
@@ -27,7 +27,8 @@ class Jobs(raft.ReplicatedObject):
 
 
 class FrozenJobs(Jobs):
-    """Saves a copy of itself in the background, through `freeze`."""
+    """A state machine that writes its snapshot in the background from a copy of itself, through
+    `freeze`."""
 
     def freeze(self):
         frozen = Jobs()

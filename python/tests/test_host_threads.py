@@ -83,7 +83,7 @@ def test_an_asyncio_host_can_run_all_state_machines_on_one_thread(tmp_path):
     assert len({thread for _, thread in seen}) == 1
 
 
-def test_a_call_times_out_while_the_single_thread_hangs(tmp_path):
+def test_a_call_times_out_while_the_only_callback_thread_hangs(tmp_path):
     released = threading.Event()
     with raft.Host(tmp_path, single_thread=True, **ALONE) as host:
         group = host.group(Noting([]))
@@ -120,7 +120,7 @@ class Database(raft.StateMachine):
     ],
     ids=["apply", "read", "save", "local"],
 )
-def test_a_wrong_thread_error_suggests_single_thread(tmp_path, call):
+def test_error_for_an_object_used_in_the_wrong_thread_suggests_single_thread_mode(tmp_path, call):
     machine = Database()
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(machine)

@@ -56,7 +56,7 @@ def state(group):
     return group.read(lambda it: (it.version_in_force, vars(it)))
 
 
-def test_the_version_survives_a_restore_that_replaces_the_attributes(tmp_path):
+def test_a_state_machine_keeps_its_version_if_restore_replaces_its_attributes(tmp_path):
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(old := Euros())
         old.pay(1)
@@ -114,7 +114,7 @@ def test_a_failed_upgrade_chains_the_exception_from_the_state_machine(tmp_path):
         assert isinstance(caught.value.__cause__, KeyError)
 
 
-def test_a_deadline_set_by_on_version_fires_without_a_command(tmp_path):
+def test_a_timer_set_during_a_version_upgrade_fires_without_a_command(tmp_path):
     class Ringing(Cents):
         has_rung = False
 

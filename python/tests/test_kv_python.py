@@ -118,7 +118,7 @@ def test_writes_are_served_while_a_snapshot_is_made(start, tmp_path):
             return dump(self)
 
         def held_make(*arguments):
-            state.State.dump = held_dump  # The dump at the start is not held.
+            state.State.dump = held_dump  # Set late, so the startup dump does not block.
             return make(*arguments)
 
         ready.Snapshots.make = held_make

@@ -71,7 +71,7 @@ def test_garbage_and_truncated_messages_are_refused(group):
     assert other.fault() is None
 
 
-def test_hostile_lengths_are_refused_without_allocating(leader):
+def test_huge_length_fields_in_a_message_are_refused_without_allocating(leader):
     for data in (b"\x3a\xff\xff\xff\xff\x0f", b"\x3a\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"):
         unchanged(leader.node, lambda data=data: leader.node.step(data), raft.DecodeError)
         with pytest.raises(raft.DecodeError):

@@ -26,7 +26,7 @@ def test_a_batch_becomes_consecutive_entries(group):
     assert group.applied[3] == [b"a", b"b", b"c"]
 
 
-def test_a_buffer_is_read_once_and_may_change_afterwards(leader):
+def test_a_proposed_buffer_is_read_once_and_may_change_afterwards(leader):
     data = bytearray(b"before")
     leader.node.propose(data)
     data[:] = b"after!"

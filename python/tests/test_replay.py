@@ -109,9 +109,9 @@ def outcome(call):
     except (raft.ProposalDropped, raft.NotLeader):
         return 2, None
     except raft.ConfChangeRefused as error:
-        # Code 3 means a usage error, and code 0 means that the call was accepted. Only an invalid
-        # membership change is a usage error. For any other refusal, the node appends an empty entry
-        # instead of the change. That counts as accepted.
+        # Code 3 means a usage error, and code 0 means that the call was accepted. A membership
+        # change refused as invalid is a usage error. If it is refused for another reason, the node
+        # appends an empty entry in its place, so the call counts as accepted.
         return 3 if error.reason is raft.ConfChangeRefusal.INVALID else 0, None
     except raft.UsageError:
         return 3, None

@@ -1,4 +1,4 @@
-"""Replicated methods, and the encoding of their arguments as plain values."""
+"""Tests of `@replicated` methods, and of encoding their arguments of built-in types."""
 
 import asyncio
 import math
@@ -142,7 +142,7 @@ VALUES = st.recursive(
 
 @settings(deadline=None, max_examples=50)
 @given(VALUES)
-def test_a_plain_value_round_trips(value):
+def test_a_value_of_a_built_in_type_round_trips(value):
     decoded = _decode(_encode(value))
     assert decoded == value
     assert type(decoded) is type(value)
@@ -199,7 +199,7 @@ def test_encoding_refuses_unsupported_types_and_excessive_nesting():
         _decode(b"\xc1py1" + pickle.dumps(print))
 
 
-def test_attributes_in_slots_get_a_warning_because_no_snapshot_has_them(tmp_path, caplog):
+def test_a_class_with_slots_gets_a_warning_that_snapshots_omit_them(tmp_path, caplog):
     class Slotted(raft.ReplicatedObject):
         __slots__ = ("count",)
 

@@ -18,8 +18,8 @@ pytest_plugins = ["raftcore.testing.plugin", "pytester"]
 
 # ANCHOR: machine
 class Workers(raftcore.StateMachine):
-    """Workers queue up for jobs. The queue is cleared 30 seconds after the last worker joined
-    it."""
+    """A state machine in which workers queue up for jobs. The queue is cleared 30 seconds after the
+    last worker joined it."""
 
     def __init__(self):
         self.waiting, self.expiry = set(), None
@@ -133,7 +133,7 @@ def test_the_simulation_detects_a_buggy_state_machine(simulate, machine, report)
     assert (raised.value.index is None) == (machine is Raises)
 
 
-def test_equal_states_with_different_snapshots_pass_if_a_digest_is_given(simulate):
+def test_a_digest_function_lets_the_simulation_accept_equal_states_saved_differently(simulate):
     simulate(SavesAList, digest=vars).run(100, client)
 
 
@@ -207,7 +207,7 @@ def test_the_simulation_refuses_invalid_arguments_and_calls_after_close():
         simulation.heal()
 
 
-def test_the_fixture_calls_check_if_the_test_did_not(pytester):
+def test_the_pytest_fixture_checks_the_simulation_if_the_test_did_not(pytester):
     pytester.makepyfile("""
         import time, raftcore
 

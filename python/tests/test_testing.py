@@ -165,8 +165,8 @@ class Forgetful(RegisterMachine):
 
 
 def crowded(cluster):
-    """Run three rounds of an election, proposals, and a crash and restart of the leader, on slow
-    disks."""
+    """Run three rounds on slow disks. Each round elects a leader, makes proposals, and then crashes
+    and restarts the leader."""
     cluster.slow_disks(0, 2)
     for _ in range(3):
         cluster.run_until(SimCluster.leader)
@@ -284,7 +284,7 @@ class OwnStorage(PythonStorage):
             self.hard_state = ready.hard_state
 
 
-def test_check_storage_accepts_a_correct_storage():
+def test_the_conformance_suite_accepts_a_correct_storage():
     check_storage(OwnStorage, OwnStorage.write, reopen=lambda storage: storage)
 
 
@@ -323,12 +323,12 @@ class LosesOnReopen(OwnStorage):
 
 
 @pytest.mark.parametrize("bad", [KeepsTail, ForgetsVote, NoLimit, KeepsLogAfterSnapshot])
-def test_check_storage_detects_a_faulty_storage(bad):
+def test_the_conformance_suite_detects_a_faulty_storage(bad):
     with pytest.raises((AssertionError, raft.RaftError)):
         check_storage(bad, bad.write)
 
 
-def test_check_storage_detects_data_loss():
+def test_the_conformance_suite_detects_data_loss():
     with pytest.raises(AssertionError, match="opened again"):
         check_storage(LosesOnReopen, LosesOnReopen.write, reopen=LosesOnReopen.reopened)
 

@@ -98,7 +98,7 @@ def test_a_member_whose_sends_fail_does_not_block_commits_and_catches_up_later(e
     main()
 
 
-def test_repeated_send_errors_log_one_warning_per_member_and_period(caplog):
+def test_warnings_about_repeated_send_errors_are_rate_limited_per_member(caplog):
     @run
     async def main():
         transport = Failing(None, KeyError)

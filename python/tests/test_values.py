@@ -63,7 +63,7 @@ def test_values_support_pattern_matching():
             assert data == b"x"
 
 
-def test_positions_are_ordered_by_term_first():
+def test_log_positions_are_ordered_by_term_first():
     assert raft.Position(3, 1) > raft.Position(2, 100)
     assert sorted([raft.Position(2, 1), raft.Position(1, 9)])[0] == raft.Position(1, 9)
 

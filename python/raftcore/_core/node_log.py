@@ -93,8 +93,8 @@ class NodeLog:
         self._waits_for_space = False
         self._began = 0
         self._now = 0
-        # `_started_at` is the applied index at startup. `_changes` has the index of each later
-        # membership change, with the membership before that change.
+        # `_started_at` is the applied index at startup. `_changes` holds a pair for each later
+        # membership change: (its log index, the previous membership).
         self._started_at = 0
         self._changes: list[tuple[int, ConfState]] = []
 
@@ -175,7 +175,7 @@ class NodeLog:
 
     def create_snapshot(self, index: int, data: Buffer, present: ConfState) -> Snapshot:
         """Store a snapshot at `index`. A snapshot must list the membership as of its own index.
-        `present` is the current membership, and is used if no change was noted after `index`.
+        `present` is the current membership, and is used if no change was recorded after `index`.
         Otherwise the earlier membership comes from what `note_change` recorded."""
         later = [change for change in self._changes if change[0] > index]
         snapshot = self.read.create_snapshot(index, data, later[0][1] if later else present)
@@ -220,7 +220,7 @@ class NodeLog:
             return self._now - self._began >= limit_ticks
         is_due = self._now % self._config.election_timeout_ticks == 0
         if is_due and self._folder is not None and self.is_space_short:
-            # Disk space was short at the last sync. Only a sync measures the free space, so start
+            # Disk space was low at the last sync. Only a sync measures the free space, so start
             # one to find out whether space has been freed.
             self._submit(self._folder.sync)
         return False

@@ -84,8 +84,8 @@ class Reads:
         self._confirmed = pending
 
     def tick(self) -> None:
-        """Count a tick, and resend a read request that timed out if a caller is still waiting for
-        the read."""
+        """Count a tick. If the read request has timed out and a caller is still waiting, resend the
+        request."""
         self._now += 1
         if not self._requested or self._now - self._last_request_tick < self._retry_ticks:
             return

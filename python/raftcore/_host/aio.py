@@ -147,7 +147,7 @@ class Session(Generic[_Machine_co]):
     """The asyncio version of `raftcore.Session`: retried commands are applied only once."""
 
     def __init__(self, native: Any) -> None:
-        # The methods of the native session return futures.
+        # `native` is the session object of the Rust extension. Its methods return futures.
         self._native = native
 
     async def propose(self: Session[_Applies[_Command, _Result]], command: _Command) -> _Result:
@@ -168,8 +168,7 @@ class Group(Generic[_Machine_co]):
 
     A cancelled call may still take effect, like a call that raised OutcomeUnknown. This includes a
     call that `asyncio.timeout` cancels, so prefer the `timeout` argument, whose exceptions are more
-    precise. Cancelling a call that only reads or waits frees its slot among the host's pending
-    calls.
+    precise. A cancelled read or wait no longer counts towards the host's limit on pending calls.
     """
 
     def __init__(
@@ -245,9 +244,9 @@ class Group(Generic[_Machine_co]):
         return answer
 
     async def watch_leadership(self, known_term: int, *, timeout: float | None = None) -> int:
-        """Wait until this member's leadership term differs from `known_term`, and return the new
-        value. The leadership term is the Raft term while this member is the leader and its state is
-        up to date. At other times it is 0."""
+        """Wait for this member to gain or lose leadership. The result is the Raft term if this
+        member is the leader and its state is up to date, and 0 otherwise. The call returns once
+        that result differs from `known_term`."""
         watch = self._native.watch_leadership(known_term, timeout=timeout)
         answer: int = await self._cancelling(watch)
         return answer
@@ -284,9 +283,9 @@ class Group(Generic[_Machine_co]):
                 return
 
     async def _next_term(self, known: int) -> int | None:
-        """Wait until this member's leadership term differs from `known`, and return the new value.
-        The leadership term is the current term while this member is an up-to-date leader, and 0
-        otherwise. Return None if the group is closed or has stopped."""
+        """Wait for this member to gain or lose leadership. The result is the current term if this
+        member is an up-to-date leader, and 0 otherwise. Return once it differs from `known`. Return
+        None if the group is closed or has stopped."""
         while True:
             try:
                 return await self.watch_leadership(known, timeout=WATCH_SECONDS)
@@ -340,15 +339,15 @@ class Group(Generic[_Machine_co]):
         await self._native.hand_over(timeout=timeout)
 
     async def snapshot(self, *, timeout: float | None = None) -> int:
-        """Take a snapshot, and return the `at.index` of the last command that it contains."""
+        """Take a snapshot, and return the index of its last command (`at.index` in `apply`)."""
         answer: int = await self._native.snapshot(timeout=timeout)
         return answer
 
     async def backup(
         self, file: str | PathLike[str] | _Writable, *, timeout: float | None = None
     ) -> int:
-        """Write a backup to a path or a binary file object, and return the `at.index` of the last
-        command that it contains.
+        """Write a backup to a path or a binary file object, and return the index of its last
+        command (`at.index` in `apply`).
 
         A file object must be an ordinary blocking file, because a worker thread uses it. A
         cancelled call returns only after that thread has stopped using the file.
@@ -376,7 +375,8 @@ class Group(Generic[_Machine_co]):
         await self._native.skip_command(index, timeout=timeout)
 
     async def wait_until_safe_to_stop(self, *, timeout: float | None = None) -> None:
-        """Wait until the other voters form a live, up-to-date majority."""
+        """Wait until this member can safely stop: the other voters form a live, up-to-date
+        majority."""
         await self._cancelling(self._native.wait_until_safe_to_stop(timeout=timeout))
 
     async def close(self, *, timeout: float | None = None) -> None:
@@ -485,7 +485,7 @@ class Host:
         return self._get().metrics()
 
     def metric_values(self) -> MetricValues:
-        """Return the host's metrics as numbers. `Group.status` has the values of a group."""
+        """Return the host's metrics as numbers. For one group's metrics, use `Group.status`."""
         return self._get().metric_values()
 
     async def close(self) -> None:
@@ -497,8 +497,9 @@ class Host:
         try:
             _, is_cancelled = await _to_the_end(self._host.close)
         finally:
-            # Stop watching the mailbox's file descriptor, and deliver the results that are still
-            # queued. Any later result wakes the event loop through `call_soon_threadsafe`.
+            # The mailbox queues results from the host's threads. Stop watching its file descriptor,
+            # and deliver the results that are still queued. Any later result wakes the event loop
+            # through `call_soon_threadsafe`.
             self._stop_watching()
             with contextlib.suppress(NotImplementedError):
                 self._loop.remove_reader(self._mailbox.fileno())

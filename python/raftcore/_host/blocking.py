@@ -38,11 +38,10 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
             check_not_async("argument 'on_event'", on_event)
         except TypeError as error:
             log_warning(str(error))
-    # For each exception class, the time at which an exception of that class raised by `on_event`
-    # was last logged.
+    # When an exception from `on_event` was last logged, by exception class.
     logged: dict[type, float] = {}
 
-    # When the warning about each set of missing initial members was last logged.
+    # When the warning that initial members are missing was last logged, by their host ids.
     reported: dict[tuple[int, ...], float] = {}
 
     def is_news(hosts: tuple[int, ...]) -> bool:
@@ -103,7 +102,7 @@ class Host:
 
     With `single_thread`, the same thread runs all state machines and read functions until the host
     closes. They can then share objects and use `threading.local`, but a slow call delays all
-    groups. `on_event` and the function that `freeze` returns still run in other threads.
+    groups. Other threads still run `on_event` and the snapshot writer returned by `freeze`.
 
     `segment_bytes` (default 16 MiB) is the size of each log file. `reserve_bytes` (16 MiB) is the
     space reserved for when the disk is full. `memory_bytes` (64 MiB) is the size of the cache of
@@ -174,8 +173,8 @@ class Host:
         into it.
 
         Pass `members` if this group's initial members differ from those given to the host. Raises
-        StoppedError if the stored data cannot be used. A KeyboardInterrupt does not cancel the
-        opening: to get the group, repeat the call with the same state machine.
+        StoppedError if the stored data cannot be used. After a KeyboardInterrupt, the group still
+        opens: to get it, repeat the call with the same state machine.
         """
         return self.groups({id: machine}, members=None if members is None else {id: members})[id]
 

@@ -134,8 +134,8 @@ class _Graph(_Tree):
 
 
 class _TypedGraph(_Graph):
-    """Serializes an object of an application's class that has reference cycles, such as a tree with
-    parent pointers."""
+    """Serializes instances of the application's classes that form reference cycles, such as a tree
+    with parent pointers."""
 
     def _is_numbered(self, value: object) -> bool:
         return is_mutable(value)

@@ -58,9 +58,9 @@ class LeaderWork:
                 self._worker.join()
 
     def _next_term(self, known: int) -> int | None:
-        """Wait until this member's leadership changes from the term `known`. Return the new term,
-        or 0 if the member does not lead. Return None after `close`, or if the group is closed or
-        has stopped."""
+        """Wait for this member to gain or lose leadership. The result is the current term if this
+        member leads, and 0 otherwise. Return once it differs from `known`. Return None after
+        `close`, or if the group is closed or has stopped."""
         while not self._is_closed.is_set():
             answer: Future[int] = self._group.watch_leadership(known, timeout=WATCH_SECONDS)
             while not answer.done():

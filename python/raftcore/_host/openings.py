@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
     _Machines = Mapping[int, StateMachine]
 
-# The state machines that a group of any host uses or has used, keyed by `id()`. They are tracked
-# here because a flag on the state machine itself would end up in its snapshots and copies.
+# The state machines that were already passed to a group, on any host, keyed by `id()`. They are
+# tracked here because a flag on the state machine itself would end up in its snapshots and copies.
 _used: dict[int, weakref.ref[StateMachine]] = {}
 
 
@@ -32,7 +32,7 @@ def _claim(group: int, machine: StateMachine, *, is_strict: bool) -> bool:
         return True
     text = (
         f"group {group}: this {type(machine).__qualname__} object was already used to open a "
-        "group: make a new state machine for each opening"
+        "group: make a new state machine each time you open a group"
     )
     if is_strict:
         raise UsageError(text)
@@ -99,10 +99,10 @@ class Openings:
         claimed: list[StateMachine] = []
         try:
             for id, machine in machines.items():
-                # Reusing a state machine object is normally an error. It only logs a warning if
-                # this call opens a single group, and that group was not opened before. This
-                # exception keeps applications written for earlier releases working: they open
-                # groups one by one, and may pass the same stateless object to each.
+                # Reusing a state machine object is normally an error. It is just a warning if this
+                # call opens a single group for the first time. Applications written for earlier
+                # releases need this leniency: they open groups one by one, and may pass the same
+                # stateless object to each.
                 is_strict = len(machines) > 1 or self._counts.get(id, 0) > 0
                 if _claim(id, machine, is_strict=is_strict):
                     claimed.append(machine)
@@ -124,8 +124,8 @@ class Openings:
         if not isinstance(error, RaftError):
             self._abandoned[opening] = dict(machines)
         else:
-            # Allow reuse only of the state machines that the failed call never used. A state
-            # machine that the call did use may already hold a restored state.
+            # A retry may reuse the state machines that the failed call never touched. The others
+            # may already hold a restored state.
             _release(compress(machines.values(), opening.unused))
             self._count(machines, -1)
 

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 _BUFFER_BYTES = 1 << 18
 
-# The classes for which the warning about `save` returning None was already logged.
+# The state machine classes that already caused a "save returned None" warning.
 _reported: set[str] = set()
 
 

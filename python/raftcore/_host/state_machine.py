@@ -21,8 +21,9 @@ class StateMachine:
 
     All members apply the same commands in the same order. So `apply` must be deterministic: it must
     not depend on the clock, randomness, the iteration order of a set, or local files. The host
-    calls one method at a time, in its own threads, where blocking calls on the host fail. Each call
-    starts with an empty `contextvars` context, and so with the default `decimal` context.
+    calls one method at a time, in its own threads. A blocking call back into the host fails there.
+    Each method call starts with an empty `contextvars` context, and so with the default `decimal`
+    context.
 
     Commands, results and snapshots are plain values: None, bool, int, float, str, bytes, and lists,
     tuples, dicts and sets of them. They are copied between the caller and the state machine.
@@ -118,8 +119,8 @@ class StateMachine:
         return None
 
     def on_deadline(self, at: At) -> None:
-        """Handle all work that is due at `at.time`. Afterwards, `next_deadline` must return a later
-        time or None.
+        """The timer callback: handle all work that is due at `at.time`. Afterwards, `next_deadline`
+        must return a later time or None.
 
         `on_deadline` is replicated like a command: all members run it at the same log index. An
         exception stops this member.
@@ -134,10 +135,10 @@ class StateMachine:
 
         A group starts at version 1. `Group.upgrade` raises the version, up to the one that the
         method `machine_version` returns. The host calls `on_version` when it applies the upgrade's
-        log entry. A snapshot with a version above 1 can cause two calls with that version.
-        The first comes before the restore, so that the snapshot is read under the right version.
-        The second comes afterwards, because restoring may overwrite what the first call set. So
-        expect several calls with the same version. An exception stops this member.
+        log entry. Restoring a snapshot whose version is above 1 can cause two calls with that
+        version. The first comes before the restore, so that the snapshot is read under the right
+        version. The second comes afterwards, because restoring may overwrite what the first call
+        set. So expect several calls with the same version. An exception stops this member.
         """
 
     def state_digest(self) -> Any:
@@ -197,7 +198,7 @@ def log_failure(error: BaseException, text: str = "the state machine failed") ->
 
 
 def log_warning(text: str) -> None:
-    """Log a warning about a misuse of the API. It cannot be an exception, because earlier releases
+    """Log a warning about a misuse of the API. Do not raise, because earlier releases
     accepted such use."""
     import logging  # noqa: PLC0415
 

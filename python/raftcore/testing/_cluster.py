@@ -31,10 +31,9 @@ from .._raftcore import _InvariantChecks
 from ._svg import timeline
 from ._violation import Violation
 
-# The format version of a simulation's JSON recording. A replay simulates the behaviour that belongs
-# to the recording's version. A recording without a version number has version 1. In version 1, a
-# removed leader keeps leading by default, and only `snapshot_entries` decides when a snapshot is
-# taken.
+# The format version of a simulation's JSON recording. A replay behaves as SimCluster did in the
+# recording's version. A recording without a version number has version 1. In version 1, a removed
+# leader keeps leading by default, and only `snapshot_entries` decides when a snapshot is taken.
 _VERSION = 2
 
 
@@ -358,7 +357,8 @@ class SimCluster:
 
     @contextlib.contextmanager
     def _action(self, name: str, *arguments: Any) -> Generator[None]:
-        """Record an action on the group, and any invariant violation that it causes."""
+        """Record a call such as `tick` or `crash` for replay, and any invariant violation that it
+        causes."""
         if self._actions and name == "tick" and self._actions[-1][0] == "tick":
             self._actions[-1][1] += arguments[0]
         else:

@@ -111,7 +111,8 @@ def _apply(machine: StateMachine, data: bytes | None, at: At) -> tuple[str, str]
 
 
 def main() -> None:
-    """Read a replay task from standard input, and print the result and state after each command."""
+    """Replay the commands given on standard input, and print the result and state after each
+    command."""
     name, digest_name, is_saved_compared, history, shift = ast.literal_eval(sys.stdin.read())
     # Patch the clock before importing the application's module, so that its `from time import time`
     # gets the patched function.

@@ -79,11 +79,11 @@ class Simulation(Generic[_Machine]):
     the call receives the member's id (1 to `members`), for example to locate that member's
     database.
 
-    After a member applies a command or runs `restore`, the simulation compares it with the first
-    member that reached the same command. It compares the command's result, the next deadline and
-    the state, as returned by `save` or `digest(machine)`. The comparison ignores the order of items
-    in sets. Each member's sets are given a different iteration order, to expose code that depends
-    on that order.
+    After a member applies a command or runs `restore`, the simulation compares that member with the
+    first member that reached the same command. It compares the command's result, `next_deadline()`
+    and the state, as returned by `save` or `digest(machine)`. The comparison ignores the order of
+    items in sets. Each member's sets are given a different iteration order, to expose code that
+    depends on that order.
 
     If `machine` is a class or function that another process can import, `check` also applies all
     commands in two processes with different hash seeds and clocks. `replay=False` turns that off.
@@ -171,8 +171,9 @@ class Simulation(Generic[_Machine]):
     def run(self, steps: int, client: Callable[[Group[_Machine], random.Random], object]) -> None:
         """Randomly isolate, heal, crash, snapshot and restart members, and then call `check`.
 
-        After each step, `client` is called with a member's group and a random generator, and should
-        make a few calls. NotAccepted, OutcomeUnknown and Rejected from those calls are ignored.
+        After each of the `steps` random actions, `client` is called with a member's group and a
+        random generator, and should make a few calls. NotAccepted, OutcomeUnknown and Rejected from
+        those calls are ignored.
         """
         for _ in range(steps):
             self._needs_check = False

@@ -93,8 +93,9 @@ def reorder_sets(machine: StateMachine, member: int) -> None:
             items = list(value)
             value.clear()
             value.update(fillers, reversed(items))
-            # The fillers were added only to enlarge the set's hash table. Remove them one by one
-            # with `discard`, because `difference_update` would shrink the table again.
+            # The dummy items in `fillers` were added only to enlarge the set's hash table. Remove
+            # them one by one with `discard`, because `difference_update` would shrink the table
+            # again.
             for filler in fillers:
                 value.discard(filler)
         pending += (item for _, _, item in parts(value))

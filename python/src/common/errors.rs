@@ -201,7 +201,8 @@ fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> P
     raised
 }
 
-/// Wraps an exception from a storage written in Python, so that the core can pass it on.
+/// Wraps an exception from a storage written in Python, so that the Raft core can return it as a
+/// Rust error.
 #[derive(Debug)]
 pub(crate) struct Raised(pub(crate) PyErr);
 

@@ -18,10 +18,10 @@ pub(crate) use raftcore_log::this_process;
 use super::errors::plain;
 
 /// The longest time that a fork waits for other threads to leave [`without_fork`]. The wait keeps
-/// the child from inheriting one of the two locks described at the top of this file. Only two
-/// things keep a thread inside for this long: running a Python destructor, or waiting for the GIL
-/// under tracemalloc. In both cases the thread holds neither of those two locks. So the fork can
-/// safely go ahead after the timeout.
+/// the child from inheriting a held global lock of PyO3 or of the interpreter. Only two
+/// things keep a thread in that function for this long: running a Python destructor, or waiting for
+/// the GIL under tracemalloc. In both cases the thread holds neither of those two locks. So the
+/// fork can safely go ahead after the timeout.
 const SECTION_TIMEOUT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_micros(50);
 
@@ -78,11 +78,12 @@ pub(crate) fn wait_for_sections() {
     }
 }
 
-/// Makes every fork wait until no other thread is inside [`without_fork`]. The handlers also block
-/// entry to that function until the fork is over. So they use `pthread_atfork`, which runs them
-/// directly before and after the fork. Python's `os.register_at_fork` would block entry for too
-/// long. Other hooks would run during that time, and the child would destroy the thread states that
-/// it inherited. That code could call [`without_fork`] and wait forever.
+/// Installs handlers that make every fork wait until no other thread is inside [`without_fork`].
+/// The handlers also block entry to that function until the fork is over. So they use
+/// `pthread_atfork`, which runs them directly before and after the fork. Python's
+/// `os.register_at_fork` would block entry for too long. During that time Python runs other fork
+/// hooks, and destroys the child's inherited thread states. Either could call [`without_fork`] and
+/// wait forever.
 #[cfg(unix)]
 #[allow(unsafe_code, reason = "libc's fork handlers")]
 pub(crate) fn register_handlers() {

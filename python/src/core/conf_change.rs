@@ -45,7 +45,7 @@ value! {
 }
 
 value! {
-    /// A change of any number of members at once. With empty `changes`, it leaves the joint
+    /// A change of any number of members at once. If `changes` is empty, the group leaves the joint
     /// configuration.
     ConfChangeV2 (
         changes=Many::default(), transition=ConfChangeTransition(0), context=Blob::default()

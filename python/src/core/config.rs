@@ -72,7 +72,7 @@ macro_rules! config {
 
             /// For a restart: the index of the last entry that the application's state already
             /// contains. That state may come from the application's own storage or from a snapshot.
-            /// The node does not return entries up to this index for applying again. `aio.Node` and
+            /// The node returns only later entries for applying. `aio.Node` and
             /// `threading.Node` set this index when they restore a snapshot.
             #[getter]
             const fn applied(&self) -> u64 {

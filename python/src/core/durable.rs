@@ -60,8 +60,8 @@ impl DurableStorage {
         Self { folder, id, owns_folder: false, memberships: Arc::default() }
     }
 
-    /// Reserves the group's storage for one node and returns its reader, or `None` if another node
-    /// uses that storage.
+    /// Reserves the group's storage for one node, and returns the `Storage` that the node will read
+    /// from. Returns `None` if another node uses that storage.
     pub(crate) fn take(&self) -> PyResult<Option<Arc<GroupReader>>> {
         self.folder.check_process()?;
         let folder = Arc::clone(&self.folder);
@@ -215,7 +215,7 @@ impl DurableStorage {
         self.write_ready(py, &to_persist(what)?, records, false)
     }
 
-    /// Returns the application's records (see `persist`), by key.
+    /// Returns the key-value records that the application stored with `persist` or `write`.
     fn records(&self, py: Python<'_>) -> PyResult<BTreeMap<u64, Blob>> {
         let records = self.run(py, |storage| Ok(storage.records()?))?;
         Ok(records.into_iter().map(|(key, value)| (key, Blob(value))).collect())
@@ -290,9 +290,10 @@ impl DurableStorage {
 
     /// Returns a file object for writing a snapshot that need not fit into memory. Omit `term` to
     /// save the application's own state after the entry at `index`. Pass `term` to receive a
-    /// snapshot from another member. Writing the file does not yet store the snapshot. To store it,
-    /// pass the file's `snapshot` attribute to `store_snapshot`, or put that attribute into the
-    /// snapshot message that you pass to the node. Raises Unavailable, Compacted, FolderError.
+    /// snapshot from another member. Writing the file does not yet store the snapshot. To store
+    /// your own snapshot, pass the file's `snapshot` attribute to `store_snapshot`. For a received
+    /// one, put that attribute into the snapshot message that you pass to the node. Raises
+    /// Unavailable, Compacted, FolderError.
     #[pyo3(signature = (index, conf_state=None, *, term=None))]
     fn write_snapshot<'py>(
         &self,
@@ -556,7 +557,7 @@ impl GroupReader {
         self.folder.run(py, |folder| Ok(folder.group(self.id)?.fetch()?))
     }
 
-    /// Releases the group, so that another node can use it.
+    /// Releases the group's storage, so that another node can use it.
     pub(crate) fn release(&self) {
         self.folder.release_group(self.id);
     }

@@ -18,7 +18,7 @@ use crate::common::value::Many;
 /// An open log folder, shared by all Python objects that use it.
 pub(crate) struct OpenFolder {
     path: PathBuf,
-    /// The fork count (`this_process`) of the process that opened the folder, to detect use in a
+    /// The value of `this_process`, a fork counter, when the folder was opened. It differs in a
     /// forked child.
     process: u32,
     /// `None` once the folder is closed.
@@ -94,7 +94,7 @@ impl OpenFolder {
         result.map_err(|error| storage_in(py, error, &self.path))
     }
 
-    /// Reserves a group for a node. Returns false if another node has reserved it.
+    /// Reserves a group's storage for a node. Returns false if another node has reserved it.
     pub(crate) fn take_group(&self, group: u64) -> bool {
         lock(&self.taken).insert(group)
     }

@@ -9,7 +9,7 @@ use raftcore::{Event, Level, Observer, RepeatFilter};
 
 use crate::common::parking::ParkAtExit;
 
-/// The messages of one node that are queued for Python's `logging`.
+/// The log lines of one node that are queued for Python's `logging`.
 #[derive(Default)]
 pub(crate) struct Lines {
     some: AtomicBool,

@@ -1,10 +1,10 @@
 //! Chooses the membership of a durable snapshot when the caller passes no `conf_state`.
 //!
 //! The log is not a reliable source, because it also holds membership changes that the application
-//! vetoed. So the storage keeps an in-memory history of the memberships that the node really used.
-//! The snapshot gets the one that was in effect at the snapshot's index. If the history cannot
-//! tell, the snapshot gets the membership that is saved on disk. The log serves only as a
-//! cross-check: a warning is logged if its changes give another membership.
+//! vetoed (chose not to apply). So the storage keeps an in-memory history of the memberships that
+//! the node really used. The snapshot gets the one that was in effect at the snapshot's index. If
+//! the history cannot tell, the snapshot gets the membership that is saved on disk. The log serves
+//! only as a cross-check: a warning is logged if its changes give another membership.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -35,7 +35,8 @@ impl Memberships {
         self.lock().clear();
     }
 
-    /// Records a new membership of the node. See [`Storage::on_membership`].
+    /// Records a new membership of the node. The entry that produced it lies in the index range
+    /// `cause`. See [`Storage::on_membership`].
     pub(crate) fn push(&self, membership: &Membership, cause: RangeInclusive<Index>) {
         let mut history = self.lock();
         if history.len() == KEPT {

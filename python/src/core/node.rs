@@ -335,9 +335,9 @@ impl RawNode {
         self.checked_call(py, Input::Campaign, |node| self.wait_for(py, || node.campaign()))
     }
 
-    /// Proposes a payload on the leader and returns its position in the leader's log. It is
-    /// committed when an entry with that index and that term is applied; if the entry at that index
-    /// has another term, the payload is lost. Raises NotLeader, ProposalDropped.
+    /// Proposes a payload on the leader and returns its position in the leader's log. The payload
+    /// is committed when an entry with that index and that term is applied; if the entry at that
+    /// index has another term, the payload is lost. Raises NotLeader, ProposalDropped.
     fn propose(&self, py: Python<'_>, data: &Bound<'_, PyAny>) -> PyResult<Position> {
         let data = payload(data)?;
         self.with(py, |state| {

@@ -1,5 +1,5 @@
-//! `Ready` and the work items of the storage threads. Each of these objects owns its data, so it
-//! stays valid after later calls on the node.
+//! `Ready`, and the work items for asynchronous storage writes. Each of these objects owns its
+//! data, so it stays valid after later calls on the node.
 //!
 //! `advance` consumes the core's `Ready`, but the Python `Ready` must remain usable. The fields are
 //! therefore moved out of the core's `Ready` beforehand, and converted to Python objects on access.
@@ -34,8 +34,8 @@ pub(crate) struct Contents {
 }
 
 impl Contents {
-    /// Moves the fields out of the core's Ready, leaving only its number. The result is boxed,
-    /// because it is moved several times.
+    /// Moves the fields out of the core's Ready, leaving only its sequence number. The result is
+    /// boxed, because it is moved several times.
     pub(crate) fn take(ready: &mut raftcore::Ready) -> Box<Self> {
         Box::new(Self {
             number: ready.number(),
@@ -64,7 +64,7 @@ type Tuple = Lazy<PyTuple>;
 #[pyclass(frozen, module = "raftcore", weakref)]
 pub(crate) struct Ready {
     pub(crate) contents: Box<Contents>,
-    /// The serial number of the node that returned this Ready.
+    /// Identifies, within this process, the node object that returned this Ready.
     pub(crate) node: u64,
     entries: Lazy<entry::Entries>,
     committed: Lazy<entry::Entries>,
@@ -229,8 +229,8 @@ fn encoded<'py>(
     tuple(py, cell, messages.iter().map(|message| (message.to.get(), encode(py, message))))
 }
 
-/// Work for the append thread. Persist each StorageAppend in the order received, then deliver its
-/// `replies` in order.
+/// With asynchronous storage writes: work for the thread that writes the log. Persist each
+/// StorageAppend in the order received, then deliver its `replies` in order.
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct StorageAppend {
     pub(crate) inner: raftcore::StorageAppend,
@@ -276,7 +276,8 @@ impl StorageAppend {
     }
 }
 
-/// Work for the apply thread: apply these entries in order, then deliver `reply`.
+/// With asynchronous storage writes: work for the apply thread. Apply these entries in order, then
+/// deliver `reply`.
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct StorageApply {
     inner: raftcore::StorageApply,

@@ -112,7 +112,8 @@ impl From<raftcore::Status> for Status {
     }
 }
 
-/// Converts the counters to a dict, with nested dicts for messages and refusals.
+/// Converts a node's counters to a dict. The counts of messages and of refused messages are nested
+/// dicts.
 pub(crate) fn metrics<'py>(py: Python<'py>, metrics: &Metrics) -> PyResult<Bound<'py, PyDict>> {
     let all = PyDict::new(py);
     all.set_item("campaigns", metrics.campaigns)?;

@@ -1,5 +1,5 @@
-//! The common path of all host calls: the caller either blocks with the GIL released, or gets a
-//! future.
+//! The code that all calls from Python to the host share. The caller either blocks with the GIL
+//! released, or gets a future.
 
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;

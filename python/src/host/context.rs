@@ -1,4 +1,5 @@
-//! Runs each callback in an empty `contextvars.Context`, which also resets the `decimal` context.
+//! Runs each Python callback, such as a state machine's `apply`, in an empty `contextvars.Context`,
+//! which also resets the `decimal` context.
 //!
 //! If callbacks used the thread's own context, a context variable that one callback sets would leak
 //! into the next callback on that thread. Each member assigns callbacks to threads differently, so

@@ -16,7 +16,7 @@ use super::{arguments, backups};
 use crate::common::fork::ForkSafe;
 use crate::common::parking::ParkAtExit;
 
-/// The unconverted `timeout` argument of a call.
+/// The `timeout` argument of a call, still as a Python object.
 type Timeout<'a, 'py> = Option<&'a Bound<'py, PyAny>>;
 
 /// A handle to a replicated state machine, returned by `Host.group`. It is thread-safe.
@@ -107,8 +107,8 @@ impl Group {
     fn read(&self, function: &Bound<'_, PyAny>, timeout: Timeout<'_, '_>) -> Returned {
         let (py, group) = (function.py(), self.handle(timeout)?);
         let function = ForkSafe::new(arguments::callable("function", function)?);
-        // The closure `read` holds Python references, and the host's engine thread may drop it
-        // without running it. Dropping it does not wait for the GIL: PyO3 defers releasing the
+        // The closure `read` holds Python references, and the host thread that runs Raft may drop
+        // it without running it. Dropping it does not wait for the GIL: PyO3 defers releasing the
         // references until some thread next takes the GIL.
         let shared = Arc::clone(&self.caller.shared);
         let read = move || shared.read(&function);
@@ -130,8 +130,8 @@ impl Group {
     }
 
     /// Returns the sequence number (`at.index`) of the last command that this member has applied.
-    /// It is at least the number of every command whose result this member has returned. This
-    /// method never blocks.
+    /// No command whose result this member has returned has a higher number. This method never
+    /// blocks.
     fn index(&self) -> PyResult<u64> {
         self.caller.check_process()?;
         Ok(self.group.index())
@@ -320,7 +320,7 @@ impl Group {
     }
 
     /// Compares the members' states at the same log index. Commands wait while a member computes
-    /// its digest: see `StateMachine.state_digest`.
+    /// the digest of its state: see `StateMachine.state_digest`.
     #[pyo3(signature = (*, timeout=None))]
     fn verify(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;
@@ -400,8 +400,8 @@ impl Group {
         binding::report_failed_task(&self.group, term);
     }
 
-    /// Returns a group handle whose methods return futures instead of blocking, as do the methods
-    /// of its sessions. `mailbox` completes the futures.
+    /// Returns a group handle whose methods return futures instead of blocking. Sessions opened
+    /// through the handle return futures too. `mailbox` completes the futures.
     fn _with_futures(&self, mailbox: &Bound<'_, _Mailbox>, create_future: Py<PyAny>) -> Self {
         Self::new(self.group.clone(), self.caller.with_futures(mailbox, create_future))
     }

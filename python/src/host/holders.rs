@@ -30,9 +30,10 @@ impl Drop for Holder {
     }
 }
 
-/// Makes Python clear the globals of every module at exit, so that open files in them are flushed.
-/// This is needed only if native code still refers to an object of the application. That object may
-/// keep a module's globals alive even after the module object is freed.
+/// Makes Python clear every module's global variables at exit, so that open files stored in those
+/// variables are flushed. This is needed only if native code still refers to an object of the
+/// application. That object may keep a module's globals alive even after the module object is
+/// freed.
 ///
 /// Python clears a module's globals only if the module object is still alive. So this function
 /// leaks a reference to every module. Python starts clearing at the end of `sys.modules`, so

@@ -284,9 +284,9 @@ impl StateMachine for Machine {
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
-        // The host calls this method before it uses the state in any other way. So the state
-        // machine counts as used from here on. `next_deadline` only returns the cached
-        // `self.deadline`, so the call below also fills that cache.
+        // The host calls this method before any other use of the state, so mark the state machine
+        // as used here. The call below also initializes `self.deadline`, the cached value that
+        // `next_deadline` returns.
         self.shared.is_used.store(true, Ordering::Release);
         let (mark, deadline) = self.call(|py, object| {
             Ok((object.call_method0("persisted")?.extract()?, self.ask_deadline(py)?))
@@ -312,8 +312,8 @@ impl StateMachine for Machine {
         attached(self.shared.format_version(), |py| {
             let module = py.import("raftcore._host.digest");
             let digest = module.and_then(|it| it.call_method1("digest_of", (&*self.object,)));
-            // A failed digest does not stop the member, so the exception is only logged, and not
-            // stored in `Shared::failure`.
+            // A failure to compute the state's digest does not stop the member, so the exception is
+            // only logged, and not stored in `Shared::failure`.
             digest
                 .and_then(|digest| digest.extract())
                 .map_err(|error| io::Error::other(report(py, self.group, &error)))

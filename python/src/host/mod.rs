@@ -1,4 +1,5 @@
-//! The native classes of the host. `raftcore/_host/blocking.py` has the public class `Host`.
+//! The Rust classes behind the public Python class `Host`, which is defined in
+//! `raftcore/_host/blocking.py`.
 
 mod arguments;
 mod backups;

@@ -112,9 +112,9 @@ impl _Opening {
     }
 
     /// For each group, whether the application may reuse its state machine after a failed attempt
-    /// to open the groups. Two conditions must hold. First, the request has not been started, or
-    /// the host has refused it as a misuse. Second, the host has never called the state machine, so
-    /// it cannot hold a restored state.
+    /// to open the groups. Two conditions must hold. First, the attempt never started, or the host
+    /// refused it as a usage error. Second, the host has never called the state machine, so no
+    /// state can have been restored into it.
     #[getter]
     fn unused(&self) -> PyResult<Vec<bool>> {
         check_process(self.process)?;

@@ -25,10 +25,9 @@ pub(super) struct Shared {
     /// may refer to a group handle, which forms a reference cycle that the garbage collector cannot
     /// see.
     object: Mutex<Option<ForkSafe<Py<PyAny>>>>,
-    /// Counts this struct as one holder of Python objects: a state machine, its codec or its
-    /// exception. `None` if the struct holds none of them. Such objects can keep open files from
-    /// being flushed at exit. So if any holder remains at exit, `let_python_clear_globals` has
-    /// Python release those files.
+    /// Set while this struct refers to a Python state machine, its codec or its exception. Such a
+    /// reference can keep the application's open files from being flushed at exit. If any `Holder`
+    /// still exists at exit, `let_python_clear_globals` makes Python release those files.
     holder: Mutex<Option<Holder>>,
     /// The group's format version, which determines the encodings allowed in commands and
     /// snapshots.

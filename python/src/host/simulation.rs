@@ -21,7 +21,7 @@ use crate::common::fork::{ForkSafe, this_process};
 type Native = Simulation<(raftcore_host::Group, Arc<Shared>)>;
 
 /// A state machine under test, and the Python object that inspects its state for the simulation.
-/// `raftcore/testing/_simulation.py` defines the observer.
+/// `raftcore/testing/_simulation.py` defines that object's class.
 struct Tested {
     machine: Machine,
     observer: ForkSafe<Py<PyAny>>,
@@ -160,8 +160,8 @@ impl _Simulation {
         Ok(Self { process: this_process(), native: Arc::new(Mutex::new(Some(native))) })
     }
 
-    /// Returns a member's group. It keeps `owner` alive, so that the simulation is not
-    /// garbage-collected while in use.
+    /// Returns the `Group` handle of a simulated member. The handle keeps `owner` alive, so that
+    /// the simulation is not garbage-collected while in use.
     fn group(&self, member: &Bound<'_, PyAny>, owner: Py<PyAny>) -> PyResult<Group> {
         let id = arguments::number("member", member)?;
         let (group, shared) = self.call(member.py(), move |native| native.group(id).cloned())?;

@@ -42,7 +42,7 @@ value! {
     }
 }
 value! {
-    /// One host's view of a group, at most one tick old.
+    /// One host's view of a group. The view is at most one tick old.
     GroupStatus (
         group, host, member, leader, term, commit, applied, last, commands, members,
         waits_for=Many::default(), stopped=None, is_ready=false, is_resting=false,
@@ -68,8 +68,8 @@ value! {
         commands: u64,
         /// The members, sorted by member number.
         members: Many<MemberStatus>,
-        /// The initial members that have not responded yet, while a new group waits for them before
-        /// its first start.
+        /// The initial members whose response a new group is still waiting for before it first
+        /// starts.
         waits_for: Many<u64>,
         /// The reason why this host has stopped running the group, or None if it has not stopped.
         stopped: Option<String>,

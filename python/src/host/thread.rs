@@ -21,11 +21,11 @@ use crate::common::enums::interpreter;
 use crate::common::fork::{this_process, wait_for_sections, without_fork};
 use crate::common::parking::ParkAtExit;
 
-/// Whether a pool thread can keep its Python thread state until the thread exits. A kept state is
-/// freed by a Rust thread-local destructor. During that destructor, Python must still be able to
-/// look up the state under its pthread key. But an exiting thread also clears its pthread keys.
-/// Only glibc guarantees that the destructor runs first. Windows is also unsuitable because it
-/// holds the process-wide loader lock during such destructors.
+/// Whether a pool thread can keep its Python thread state until the thread exits. A Rust
+/// thread-local destructor then frees the state, which Python must look up under a pthread key.
+/// Only glibc guarantees that the destructor runs before the exiting thread's pthread keys are
+/// cleared. Windows is also unsuitable because it holds the process-wide loader lock during such
+/// destructors.
 const CAN_KEEP: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
 const PYTHON_3_12: std::ffi::c_ulong = 0x030c_0000;
 /// The id of the main interpreter, to which host threads attach.

@@ -7,9 +7,9 @@ that has codecs can decode this form.
 
 An encoded value keeps its fields in two parts. Fields that equal their constant defaults
 normally go in `Defaults`, and all others go in the main part. The decoder rejects an unknown field
-in the main part, but ignores one in `Defaults`. So an older application can read a value as long as
-its new fields keep their defaults. `Defaults` is still needed, because a later version of the
-application may change a default.
+in the main part, but ignores one in `Defaults`. So an older application can read a newer one's
+value, as long as the added fields keep their defaults. Default values are still stored, because a
+later version of the application may change a default.
 """
 
 from __future__ import annotations
@@ -101,7 +101,8 @@ def rewritten_fields(model: Any, plain: Any, record: Record) -> list[str]:
 
 
 def unset_fields(value: object) -> dict[str, list[str]]:
-    """Return the unset fields of each pydantic model in a value, keyed by the model's path."""
+    """For each pydantic model in a value, return the fields that were not set explicitly. The
+    result is keyed by the model's path within the value."""
     return {
         path: sorted(names)
         for path, part in walk(value)
@@ -132,7 +133,7 @@ def _pairs(value: Any, plain: Any, record: Record | None) -> list[tuple[Any, Any
         return [(it.key, getattr(value, it.name)) for it in fields if it.key in plain]
     if record is not None and plain.__class__ in (list, tuple):
         items = [getattr(value, name) for name in record.fields]
-        # A tagged Struct has its tag at position 0.
+        # A tagged msgspec Struct stores its class tag at position 0, before the fields.
         first = int(record.is_struct and record.kind.__struct_config__.tag is not None)
         return list(zip(range(first, len(plain)), items, strict=False))
     if issubclass(kind, dict) and plain.__class__ is dict:
@@ -220,7 +221,7 @@ def paths(plain: Any, defaults: Defaults = None, path: str = "") -> Iterator[tup
 
 
 def count_paths(plain: Any, defaults: Defaults = None) -> Counter[str]:
-    """Count how often each path occurs in the encoded value `plain`. Fields that equal their
+    """Count how often each field path occurs in the encoded value `plain`. Fields that equal their
     defaults are not counted."""
     return Counter(path for path, _ in paths(plain, defaults))
 

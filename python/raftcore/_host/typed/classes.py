@@ -37,9 +37,8 @@ class Classes:
         self._seen: set[type] = set()
         behind_names = self._add_all([*_STANDARD, *classes, *named.values()])
         # A field's annotation may hide further classes behind a type alias or a TypedDict. Add
-        # those classes to `names` too, where possible. Applications need not give them unique
-        # names, so a clash must not make the codec unusable. A class that causes an error is simply
-        # left out.
+        # those classes to `names` too, where possible. Their names need not be unique, so a class
+        # that causes a name clash or another error is simply left out.
         while behind_names:
             with suppress(TypeError, NameError):
                 behind_names += self._add_all([behind_names.pop()])
@@ -51,9 +50,8 @@ class Classes:
 
     def _add_all(self, pending: list[type]) -> list[type]:
         """Register the `pending` classes and, recursively, the classes that their field annotations
-        name directly. Return the classes that those annotations contain once type aliases and
-        TypedDicts are expanded too. Some of these may not be registered yet. The caller registers
-        them separately, because it must ignore their errors."""
+        name directly. Return the classes found by also expanding type aliases and TypedDicts. The
+        caller registers those separately, because it must ignore their errors."""
         behind_names: list[type] = []
         while pending:
             kind = pending.pop()

@@ -47,9 +47,9 @@ _Difference = tuple[str, object, object] | None
 
 
 class Constant:
-    """Replaces a defaultdict's factory, such as `lambda: 0`, after decoding. A function cannot be
-    stored. If `is_constant` finds that its result never varies, `exact.py` stores that result
-    instead. This class turns the result back into a factory."""
+    """A factory for a decoded defaultdict. A function such as `lambda: 0` cannot be stored. If
+    `is_constant` can prove that it always returns the same value, `exact.py` stores that value
+    instead. This class turns the value back into a factory."""
 
     def __init__(self, value: object) -> None:
         self.value = value
@@ -270,9 +270,9 @@ class _Identity(_Equality):
             return True
         if (is_same := self._same_state(before, after)) is not None:
             return is_same
-        # These objects do not expose their state, so only `==` can compare them. Skip that test for
-        # `check_repeatable`, the only caller that sets `has_only_fields`. It decodes the same data
-        # twice, and looks only for fields with varying defaults.
+        # These objects do not expose their state, so only `==` can compare them. Skip that test if
+        # `has_only_fields` is set. The caller (`check_repeatable`) then compares two decodings of
+        # the same data, only to find fields whose defaults are not constant.
         return self._has_only_fields or (before == after) is True
 
 
@@ -293,10 +293,10 @@ def _state(value: Any) -> object:
 
 
 class _Behaviour(_Identity):
-    """The comparison that checks an application's own codec. A difference found here makes the
-    snapshot fail, so harmless differences must not count. Unlike `_Identity`, this class accepts
-    another time zone class with the same fixed offset. It also computes cached properties that the
-    decoded object lacks before comparing."""
+    """Compares a value with its copy after a round trip through an application's own codec. A
+    difference found here makes the snapshot fail, so harmless differences must not count. Unlike
+    `_Identity`, this class accepts another time zone class with the same fixed offset. It also
+    computes cached properties that the decoded object lacks before comparing."""
 
     def difference(self, before: Any, after: Any) -> _Difference:
         if isinstance(before, tzinfo) and isinstance(after, tzinfo):

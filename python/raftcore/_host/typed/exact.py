@@ -40,8 +40,8 @@ _FACTORIES: dict[str, Any] = {it.__name__: it for it in PURE_CLASSES}
 # recursion limit.
 _MAX_DEPTH = 150
 # Decoding hashes set items and dict keys. Hashing visits a shared object once for each path to it,
-# so even small data can be costly to hash. The total number of visits is therefore limited to this
-# many per item in the encoded data.
+# so even small data can be costly to hash. The decoder therefore allows only `_MAX_VISITS` times as
+# many visits as the encoded data has items.
 _MAX_VISITS = 256
 
 
@@ -120,7 +120,7 @@ def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
 
 
 def read(nodes: list[Any], classes: Classes) -> Any:
-    """Rebuild a value from the nodes that `write` returned."""
+    """Rebuild a value from `nodes`, the list of encoded objects that `write` returned."""
     reader = _Reader(nodes, classes)
     value = reader.whole()
     if reader.has_defaults:
@@ -150,8 +150,8 @@ class _Writer:
         self.has_unstored = False
         self._depth = 0
         self._whole, self._classes, self._keeps_sharing = whole, classes, keeps_sharing
-        # The node index of each encoded object, keyed by `id()`. The dict also holds the object, so
-        # that Python does not reuse its id.
+        # The position in `nodes` of each encoded object, keyed by `id()`. The dict also holds the
+        # object, so that Python does not reuse its id.
         self._numbers: dict[int, tuple[int, object]] = {}
 
     def item(self, value: Any) -> Any:
@@ -229,13 +229,15 @@ class _Writer:
             if name not in hidden:
                 part = getattr(value, name)
                 (defaults if field.is_default(part) else fields)[name] = self.item(part)
-        # A validator may derive an attribute from a hidden field, such as a copy of a password.
-        # Storing that attribute would put the secret in the log or snapshot. So find the attributes
-        # that decoding recomputes anyway, and leave them out below.
+        # `hidden` names the fields that a custom serializer alters or omits, such as a password. A
+        # validator may derive another attribute from such a field. Storing that attribute would put
+        # the secret in the log or snapshot. So find the attributes that decoding recomputes anyway,
+        # and leave them out below.
         remade = record.others(accepted(record.kind, plain)) if hidden else {}
         others: dict[str, Any] = {}
-        # `derived` names the attributes that `__post_init__` sets. The loop below sets it to None
-        # if an attribute cannot be stored. None tells the decoder to call `__post_init__`.
+        # `derived` names the attributes that `__post_init__` sets. If an attribute cannot be
+        # stored, the loop below sets `derived` to None, which tells the decoder to call
+        # `__post_init__`.
         derived: list[str] | None = sorted(record.assigned_by_hook)
         for name, part in record.others(value).items():
             is_cache = hidden and isinstance(getattr(record.kind, name, None), cached_property)
@@ -280,13 +282,12 @@ class _Reader:
         #: Whether any field was filled in from its default.
         self.has_defaults = False
         self._nodes, self._classes = nodes, classes
-        # The objects decoded so far, by node index. A mutable object is added before its items are
-        # decoded, because they may refer to it.
+        # The objects decoded so far, by position in `nodes`. A mutable object is added before its
+        # items are decoded, because they may refer to it.
         self._made: dict[int, Any] = {}
         # Hashing a tuple also hashes everything nested in it, so one key can be expensive. `_sizes`
-        # records that cost for each such object, as a count of nested items, by index in `nodes`.
-        # `_size` is a counter for measuring costs. Decoding an item raises it by the cost of
-        # hashing that item.
+        # maps an object's position in `nodes` to its hashing cost: the number of nested items.
+        # `_size` is a running total, to which each decoded item adds its cost.
         self._sizes: dict[int, int] = {}
         self._size = 0
         self._visits_left = _MAX_VISITS * sum(map(len, nodes))

@@ -61,16 +61,16 @@ def assigned_by(hook: Any, kind: type) -> frozenset[str]:
 
 
 def _skipped(value: Any, trace: TracebackType | None) -> Iterator[str]:
-    """Yield the attributes that a failed hook had yet to set on `value`. `trace` is the traceback
-    of the failure. The result is an estimate, based on the bytecode that was left to run in each
-    function."""
+    """Yield the attributes of `value` that a `__post_init__` or validator had not yet set when it
+    raised. `trace` is the traceback of the failure. The result is an estimate, based on the
+    bytecode that was left to run in each function."""
     while trace := trace and trace.tb_next:
         frame = trace.tb_frame
         if any(it is value for it in frame.f_locals.values()):
             steps = [it for it in dis.get_instructions(frame.f_code) if it.offset > trace.tb_lasti]
-            # `_made_by` searches the code that the hook's exception skipped, so find where that
-            # code starts. Normally it starts right after the instruction that raised. Inside a
-            # loop, it starts at the top, because the remaining iterations were skipped too.
+            # `_made_by` looks for attribute assignments in the code that the exception skipped.
+            # Normally that code starts right after the instruction that raised. Inside a loop, it
+            # starts at the top, because the remaining iterations were skipped too.
             loops = [it.argval for it in steps if "BACKWARD" in it.opname]
             start = min([trace.tb_lasti + 1, *loops])
             yield from _made_by(frame.f_code, start, value, frame.f_globals, set())

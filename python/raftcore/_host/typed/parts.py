@@ -135,9 +135,9 @@ def copied_part(state: object, *, is_kept_within: bool) -> object | None:
     A single instance may also refer to the same list twice. Set `is_kept_within` if the codec
     restores that as one list. Such a list is then not reported.
     """
-    # An object's owner is the outermost instance around it, which the codec will encode as one
-    # unit. Objects outside all instances have the owner None. An object found under two owners
-    # would be copied. This dict maps the `id()` of each mutable object seen so far to its owner.
+    # An object's owner is the outermost instance of an application class that contains it, or None.
+    # The codec encodes each owner separately. An object found under two owners would thus be
+    # copied. This dict maps the `id()` of each mutable object seen so far to its owner.
     owners: dict[int, object] = {}
     # Keeps the loop from following a reference cycle forever. `owners` does that only for mutable
     # objects, so this set covers immutable ones. Each item holds the `id()` of an object and of its

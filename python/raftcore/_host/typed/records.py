@@ -85,8 +85,8 @@ class Record:
         if self.is_model:
             self.hook = kind.model_post_init if kind.__pydantic_post_init__ else None
             self.needs_exact_form = _has_code_or_rules(kind.__pydantic_core_schema__)
-            # pydantic leaves excluded fields out of its output, so only the exact form can preserve
-            # them.
+            # pydantic leaves excluded fields out of its output, so only the format of `exact.py`
+            # can preserve them.
             for name, info in kind.model_fields.items():
                 self.needs_exact_form |= bool(info.exclude)
                 field = self.fields[name]
@@ -158,8 +158,8 @@ class Record:
 
 
 def varying_default(kind: type, name: str) -> TypeError:
-    """Return the error for a field that is missing from a stored value and whose default would
-    differ between members."""
+    """Return the error for a stored value that lacks a field. The field's default cannot be used,
+    because it would differ between members."""
     return TypeError(
         f"the stored {kind.__name__} lacks the field `{name}`, whose default varies: give it a "
         "constant default, and pass the value where the object is made"
@@ -168,7 +168,8 @@ def varying_default(kind: type, name: str) -> TypeError:
 
 @per_type
 def record_of(kind: Any) -> Record | None:
-    """Return the Record for a class, or None if it is not a record class."""
+    """Return the `Record` (metadata) of a dataclass, named tuple, msgspec Struct or pydantic model.
+    Return None for any other class."""
     marks = ("__dataclass_fields__", "__struct_fields__", "_field_defaults")
     return Record(kind) if is_model(kind) or any(hasattr(kind, it) for it in marks) else None
 

@@ -42,7 +42,7 @@ def accepted(kind: type, plain: Any) -> Any:
 
 @contextmanager
 def _attempt() -> Generator[None]:
-    """Guard a fallback decoding attempt. Its exceptions are suppressed, so that the caller can
+    """Suppress the exceptions of a fallback decoding attempt, so that the caller can
     raise the original error instead. Only `Unmade` (an attribute could not be recreated)
     propagates, because it is more informative than the original error."""
     try:

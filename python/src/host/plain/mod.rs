@@ -7,7 +7,7 @@
 //! A state machine's codec converts instances of application-defined classes to built-in values,
 //! which are written as the extension type `TYPED`.
 //!
-//! A host that supports only format version 1 of the host's data can read everything that this
+//! An old host that supports only format version 1 can read everything that this
 //! module writes, except the MessagePack extension types `REFERENCE` and `TYPED`.
 
 mod format;
@@ -188,8 +188,8 @@ pub(crate) fn _encode<'py>(value: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyB
 
 /// Encodes a state machine's state. The state may contain the same container twice, for example one
 /// list under two keys. The second occurrence is normally written as a reference to the first.
-/// Format version 1 has no such references, so there it is written as a copy. The exception is a
-/// state machine with a `codec` for its own classes: it always gets references.
+/// In format version 1, which has no such references, it is written as a copy. If a `codec` is
+/// given, references are used in every format version.
 ///
 /// Returns the bytes, and the first container that was copied, if any. The caller uses that
 /// container in a warning, because the copies are separate objects after a restore.

@@ -130,8 +130,8 @@ impl<'py> Reader<'py> {
         }
     }
 
-    /// Reads a MessagePack array as a list. An array that is used as a key, as other libraries may
-    /// write it, is read as a tuple.
+    /// Reads a MessagePack array as a list. Other MessagePack libraries may write an array as a map
+    /// key; such an array is read as a tuple.
     fn array(&mut self, from: &mut &[u8], place: Place) -> Value<'py> {
         let list = PyList::empty(self.py);
         self.begin(&list);

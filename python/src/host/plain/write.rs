@@ -1,4 +1,4 @@
-//! Encodes plain values as MessagePack.
+//! Encodes Python values as MessagePack.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -35,7 +35,7 @@ pub(super) enum Sharing {
 pub(super) struct Writer<'py> {
     sharing: Sharing,
     codec: Codec<'py>,
-    /// After an error: the path to the failing value, innermost step first.
+    /// After an error: the indexes and keys that lead to the failing value, innermost first.
     path: Vec<String>,
     /// Maps the address of each container written so far to its number, which back-references use.
     numbers: HashMap<usize, u64>,
