@@ -73,8 +73,8 @@ func load(t *testing.T) (ours, theirs *types.Package) {
 	return ours, theirs
 }
 
-// differences lists the symbols that are added (+), missing (-) and changed (~) relative to
-// upstream.
+// differences lists the symbols that are added (+), missing (-) and changed (~) relative to etcd's
+// raft.
 func differences(ours, theirs *types.Package) []string {
 	mine, upstream := symbols(ours), symbols(theirs)
 	var all []string

@@ -224,7 +224,7 @@ func cpuTime(b testing.TB) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// check is like must, but avoids the cost of calling Helper.
+// check fails the benchmark if err is not nil. Unlike must, it avoids the cost of b.Helper.
 func check(b testing.TB, err error) {
 	if err != nil {
 		b.Fatal(err)

@@ -33,7 +33,7 @@ type Config struct {
 	// zero, MaxSizePerMsg is used.
 	MaxCommittedSizePerReady uint64
 	// MaxUncommittedEntriesSize is the maximum size in bytes of a leader's uncommitted entries.
-	// Proposals above it are dropped. Zero: no limit.
+	// Proposals that would exceed it are dropped. Zero: no limit.
 	MaxUncommittedEntriesSize uint64
 	// MaxInflightMsgs is the maximum number of append messages in flight to one member.
 	MaxInflightMsgs int
@@ -72,24 +72,24 @@ type Config struct {
 	MembershipIndex *uint64
 	// VotesWaitForSync makes a candidate request votes only after its log is synced. Without this
 	// option, as in etcd's raft, a vote request can advertise entries that are not durable yet. If
-	// the candidate then loses these entries in a crash, it can still count the votes that they
-	// earned it.
+	// the candidate then loses these entries in a crash, it can still count votes that were granted
+	// because of the lost entries.
 	VotesWaitForSync bool
 	// CoalesceAppends makes a leader send each member a single append message per Ready, covering
 	// everything proposed and committed since the last one. Without this option, as in etcd's raft,
 	// each proposal and each commit causes a message.
 	CoalesceAppends bool
 	// AnswerStaleRequests makes a node respond with its current term to each request from an
-	// earlier term. Without it, as in upstream, a leader without CheckQuorum and PreVote can wait
-	// forever for a member that is in a later term.
+	// earlier term. Without this option, as in etcd's raft, a leader without CheckQuorum and
+	// PreVote can wait forever for a member that is in a later term.
 	AnswerStaleRequests bool
 	// SnapshotTimeoutTick is the number of ticks after which a leader resends a snapshot for which
 	// ReportSnapshot was not called. The timeout doubles with each resend. Choose a value longer
 	// than a snapshot transfer takes. If zero, the leader waits forever, as in etcd's raft.
 	SnapshotTimeoutTick int
 	// VerifiedLease makes ReadOnlyLeaseBased reads linearizable as long as the tick intervals of
-	// any two members differ by at most 10%. Without it, as in upstream, such reads can be stale
-	// even with perfect clocks.
+	// any two members differ by at most 10%. Without this option, as in etcd's raft, such reads can
+	// be stale even with perfect clocks.
 	VerifiedLease bool
 	// MaxPendingReads is the maximum number of waiting reads on a leader. Zero: no limit.
 	MaxPendingReads int

@@ -70,7 +70,7 @@ func IsLocalMsg(msgt pb.MessageType) bool { return msgt >= 0 && upstream.IsLocal
 // IsResponseMsg reports whether messages of this type are responses.
 func IsResponseMsg(msgt pb.MessageType) bool { return msgt >= 0 && upstream.IsResponseMsg(msgt) }
 
-// IsLocalMsgTarget reports whether an id belongs to a storage thread.
+// IsLocalMsgTarget reports whether an id is LocalAppendThread or LocalApplyThread.
 func IsLocalMsgTarget(id uint64) bool { return upstream.IsLocalMsgTarget(id) }
 
 func ref[T any](value T) *T { return &value }

@@ -163,8 +163,8 @@ func (ds *DurableStorage) user() (*capi.Node, error) {
 	return nil, ErrStaleReady
 }
 
-// persistPart stores one part (snapshot, entries or hard state) of the Ready that w belongs to. It
-// returns false if the node has no such outstanding Ready.
+// persistPart stores one part (snapshot, entries or hard state) of a Ready. w holds that part, and
+// identifies the Ready. The result is false if the node has no matching outstanding Ready.
 func (ds *DurableStorage) persistPart(w capi.Work, part uint32) (bool, error) {
 	node := ds.node.Load()
 	if node == nil {

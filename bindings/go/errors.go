@@ -8,7 +8,8 @@ import (
 	upstream "go.etcd.io/raft/v3"
 )
 
-// Upstream's errors. Compare with [errors.Is], because a returned error may wrap one of these.
+// The errors of etcd's raft. Compare with [errors.Is], because a returned error may wrap one of
+// these.
 var (
 	ErrStopped                        = upstream.ErrStopped
 	ErrProposalDropped                = upstream.ErrProposalDropped
@@ -26,8 +27,8 @@ var (
 	ErrNilMessage = errors.New("raft: the message is nil")
 	// ErrReentry is returned when a node is called from inside its own Storage or Logger.
 	ErrReentry = errors.New("raft: a node was called from inside its own storage or logger")
-	// ErrFaulted is returned by a node that has stopped permanently, because its storage failed
-	// during a step. The stored data is intact: create a new node from it.
+	// ErrFaulted is returned by a node that has stopped permanently, because its storage failed in
+	// the middle of an operation. The stored data is intact: create a new node from it.
 	ErrFaulted = errors.New("raft: the node is faulted")
 )
 

@@ -51,7 +51,8 @@ type Folder struct{ folder *capi.Folder }
 type FolderStatus struct {
 	// Groups is the number of groups.
 	Groups uint64
-	// Syncs is the number of batches that were written and synced, BytesWritten their size.
+	// Syncs is the number of batches that were written and synced. BytesWritten is their total
+	// size.
 	Syncs, BytesWritten uint64
 	// UnfinishedWrites is the number of writes that a crash had left unfinished, and that were cut
 	// off when the folder was opened.

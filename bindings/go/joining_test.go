@@ -106,7 +106,7 @@ func TestProposedConfChangeReachesTheLogWithTheSameEncoding(t *testing.T) {
 	}
 }
 
-func TestSnapshotOfAJoiningNodeHasNoVotersWhileItDoesNotKnowTheInitialMembers(t *testing.T) {
+func TestJoiningNodeSnapshotListsNoVotersIfTheInitialMembersAreUnknown(t *testing.T) {
 	storage := openStorage(t, t.TempDir())
 	node, err := NewRawNode(testConfig(4, storage))
 	must(t, err)

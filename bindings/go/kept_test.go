@@ -41,7 +41,7 @@ func TestPayloadsAreNotCopied(t *testing.T) {
 	}
 }
 
-// A new node on the previous node's storage finds all payloads.
+// A node that restarts on the same storage can still read the payloads of all entries.
 func TestPayloadsOutliveTheirNode(t *testing.T) {
 	storage := NewMemoryStorage()
 	must(t, storage.ApplySnapshot(membership(1)))
@@ -66,7 +66,7 @@ func TestPayloadsOutliveTheirNode(t *testing.T) {
 	}
 }
 
-// appended returns a MsgApp from node 2 with entries after prev, all of one term.
+// appended returns a MsgApp from node 2 whose entries follow index prev and share one term.
 func appended(term, prevTerm, prev uint64, texts ...string) *pb.Message {
 	to, from, commit, kind := uint64(1), uint64(2), uint64(0), pb.MsgApp
 	m := &pb.Message{Type: &kind, To: &to, From: &from, Term: &term, LogTerm: &prevTerm,

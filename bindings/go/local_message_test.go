@@ -51,7 +51,7 @@ func TestRawNodeActsOnAMessageWithoutTermAndSender(t *testing.T) {
 		n := nodeOf(t, s, 1, 2, 3)
 		must(t, n.Step(&pb.Message{Type: pb.MsgTimeoutNow.Enum()}))
 		if soft := n.Ready().SoftState; soft == nil || soft.RaftState != raft.StateCandidate {
-			t.Errorf("%s: after MsgTimeoutNow it is %v", name, soft)
+			t.Errorf("%s: after MsgTimeoutNow the soft state is %v, want a candidate", name, soft)
 		}
 	}
 }

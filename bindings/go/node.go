@@ -16,10 +16,11 @@ import (
 //	if err := node.(raft.Diagnostics).Err(); err != nil { … }
 type Diagnostics interface {
 	// Err returns the error that stopped the node: either the node was created from invalid input,
-	// or its storage failed during a step. etcd's raft panics in these cases. Err returns nil while
-	// the node runs and after Stop.
+	// or its storage failed in the middle of an operation. etcd's raft panics in these cases. Err
+	// returns nil while the node runs and after Stop.
 	Err() error
-	// ProposeConfChangeOutcome is like ProposeConfChange, and returns the outcome.
+	// ProposeConfChangeOutcome is like ProposeConfChange, but also reports whether the change was
+	// appended, forwarded to the leader, or replaced with an empty entry.
 	ProposeConfChangeOutcome(ctx context.Context, cc pb.ConfChangeI) (ConfChangeOutcome, error)
 }
 
@@ -271,7 +272,8 @@ func (l *loop) propose(p proposal) {
 	}
 }
 
-// applyConfChange applies a change. If it removes this node, proposals are no longer accepted.
+// applyConfChange applies a membership change. If the change removes this node, proposals are no
+// longer accepted.
 func (l *loop) applyConfChange(cc pb.ConfChangeI) *pb.ConfState {
 	before, _, _ := l.raw.node.Details()
 	after := l.raw.ApplyConfChange(cc)
@@ -334,7 +336,8 @@ func (n *node) Propose(ctx context.Context, data []byte) error {
 	})
 }
 
-// ProposeConfChange waits until there is a leader, but not for the outcome.
+// ProposeConfChange waits until there is a leader, but does not wait to learn whether the change
+// was accepted.
 func (n *node) ProposeConfChange(ctx context.Context, cc pb.ConfChangeI) error {
 	message, err := confChangeMessage(cc)
 	if err != nil {

@@ -34,7 +34,8 @@ func TestProgram(t *testing.T) {
 	run(t, os.Getenv(folderVariable))
 }
 
-// program returns the command that runs a helper program. before is a prefix, such as strace.
+// program returns the command that runs a helper program. `before` is an optional wrapper command,
+// such as strace.
 func program(name, path string, before ...string) *exec.Cmd {
 	args := append(before, os.Args[0], "-test.run=^TestProgram$", "-test.timeout=60s")
 	command := exec.Command(args[0], args[1:]...)

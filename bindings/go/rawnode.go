@@ -43,14 +43,14 @@ type RawNode struct {
 	first atomic.Pointer[firstEntries]
 }
 
-// limits are the arguments of tracker.NewInflights.
+// limits holds the maximum number of append messages and bytes in flight to one follower.
 type limits struct {
 	messages int
 	bytes    uint64
 }
 
 // NewRawNode creates a node from the contents of its storage. It returns an error for a bad
-// configuration, where upstream panics.
+// configuration, where etcd's raft panics.
 func NewRawNode(config *Config) (*RawNode, error) {
 	if err := config.validate(); err != nil {
 		return nil, cannotStart(err)
@@ -167,7 +167,8 @@ func (rn *RawNode) ProposeConfChange(cc pb.ConfChangeI) error {
 	return err
 }
 
-// ProposeConfChangeOutcome is like ProposeConfChange, and returns the outcome.
+// ProposeConfChangeOutcome is like ProposeConfChange, but also reports whether the change was
+// appended, forwarded to the leader, or replaced with an empty entry.
 func (rn *RawNode) ProposeConfChangeOutcome(cc pb.ConfChangeI) (ConfChangeOutcome, error) {
 	kind, data, err := pb.MarshalConfChange(cc)
 	if err != nil {
@@ -465,8 +466,8 @@ func (rn *RawNode) Ready() Ready {
 	return rd.Ready
 }
 
-// Advance reports that the last Ready is done. If its entries are not in the storage, the Ready
-// stays outstanding, and Err returns an error.
+// Advance reports that the application has handled the last Ready. If its entries are not in the
+// storage, the Ready stays outstanding, and Err returns an error.
 func (rn *RawNode) Advance(_ Ready) {
 	if rn.async {
 		misuse := errors.New("raft: Advance must not be called with AsyncStorageWrites")

@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// survivor is the storage of node 1 of a group whose other members are lost.
+// survivor returns the storage of node 1 of a group whose other members are lost.
 func survivor(t *testing.T, conf *pb.ConfState) *MemoryStorage {
 	t.Helper()
 	storage := NewMemoryStorage()

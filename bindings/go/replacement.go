@@ -44,8 +44,8 @@ func (rn *RawNode) translate(err error) error {
 		rn.logger.Infof("member %x dropped a proposal: %v", rn.id, e.Reason)
 		return ErrProposalDropped
 	case *RefusedError:
-		// These two refusals are fatal: the member has lost entries that it acknowledged, or its
-		// committed entries conflict with the leader's.
+		// These two reasons for refusing a message are fatal: the member has lost entries that it
+		// acknowledged, or its committed entries conflict with the leader's.
 		if e.Code == capi.RefusalCommitBeyondLog || e.Code == capi.RefusalConflict {
 			rn.cannotContinue(err)
 		}
@@ -96,8 +96,9 @@ func newFirstEntries(peers []Peer) (firstEntries, error) {
 }
 
 // putInto makes the bootstrap entries in rd look exactly as etcd's raft would encode them. It swaps
-// each one for its counterpart in f (see firstEntries for the reason). This is needed only until
-// the application has stored them. After that, the node reads the swapped entries from the storage.
+// each one for its counterpart in f, which keeps the zero-valued fields that the C library omits.
+// This is needed only until the application has stored them. After that, the node reads the swapped
+// entries from the storage.
 func (f firstEntries) putInto(rd *Ready) {
 	if len(f) == 0 {
 		return

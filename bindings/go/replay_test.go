@@ -22,7 +22,7 @@ import (
 
 // This test replays the inputs that the simulator recorded for its nodes, and compares a hash of
 // all outputs. raft-sim/SCHEDULES.md describes the file format.
-func TestReplayOfRecordedSchedulesMatchesTheSimulator(t *testing.T) {
+func TestReplayOfRecordedInputsGivesTheSimulatorsOutputs(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(schedulesFolder(t), "*.txt"))
 	must(t, err)
 	if len(files) < 10 {
@@ -41,8 +41,8 @@ func TestReplayOfRecordedSchedulesMatchesTheSimulator(t *testing.T) {
 	}
 }
 
-// schedulesFolder returns the folder with the schedules. It runs the simulator to write them,
-// unless RAFTCORE_SCHEDULES names a folder that already holds them.
+// schedulesFolder returns the folder with the schedules (recorded node inputs). It runs the
+// simulator to write them, unless RAFTCORE_SCHEDULES names a folder that already holds them.
 func schedulesFolder(t *testing.T) string {
 	t.Helper()
 	if folder := os.Getenv("RAFTCORE_SCHEDULES"); folder != "" {
@@ -468,7 +468,7 @@ func (p *player) ready(r *replica) error {
 	return nil
 }
 
-// outcome hashes the result of a call.
+// outcome adds the result of a call to the hash of all outputs.
 func (p *player) outcome(err error) {
 	var e *capi.Error
 	code := byte(0)

@@ -47,7 +47,7 @@ func heapInUse() uint64 {
 }
 
 // An idle node keeps no reference to earlier messages and entries.
-func TestIdleNodeUsesNoMoreHeapThanUpstream(t *testing.T) {
+func TestIdleNodeUsesNoMoreHeapThanEtcdRaft(t *testing.T) {
 	bytes := map[string]uint64{}
 	for _, lib := range libraries() {
 		bytes[lib.name] = heapOfNodesAtRest(t, lib)

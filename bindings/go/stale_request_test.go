@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// staleRequests steps requests of term 1 into a node in term 5 and returns the messages of its
+// staleRequests passes requests from term 1 to a node in term 5, and returns the messages of its
 // Ready.
 func staleRequests(t *testing.T, n rawNode) []string {
 	t.Helper()

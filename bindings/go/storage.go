@@ -87,9 +87,9 @@ func (ms *MemoryStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	return hard, ms.asGiven(conf), nil
 }
 
-// asGiven restores the application's order of the ids in the snapshot's membership. The C library
-// sorts the ids, and sorted is its version of the membership. If the application's version was
-// saved, asGiven returns a copy of it. Otherwise it returns sorted.
+// asGiven returns a copy of the snapshot's membership with the ids in the order that the
+// application gave. If that order was not saved, it returns its argument: the same membership from
+// the C library, which sorts the ids.
 func (ms *MemoryStorage) asGiven(sorted *pb.ConfState) *pb.ConfState {
 	if ms.members == nil {
 		return sorted
@@ -220,10 +220,10 @@ func (ms *MemoryStorage) applySnapshot(snap *pb.Snapshot) error {
 
 // CreateSnapshot creates a snapshot of the application's state as of index i. cs is the membership
 // at that index. If cs is nil, the storage starts from the last snapshot's membership. It then
-// applies the membership changes in the log between that snapshot and i. The storage cannot tell
-// whether the application vetoed any of them. So if there are any, the node that uses this storage
-// logs a warning. An application that vetoes membership changes must pass cs. If i is beyond the
-// log, the error is ErrUnavailable.
+// applies the membership changes in the log between that snapshot and i. If there are such changes,
+// the node that uses this storage logs a warning, because the application may have vetoed some of
+// them. An application that vetoes membership changes must pass cs. If i is beyond the log, the
+// error is ErrUnavailable.
 func (ms *MemoryStorage) CreateSnapshot(i uint64, cs *pb.ConfState, data []byte) (*pb.Snapshot,
 	error) {
 	s, err := ms.settled()

@@ -118,7 +118,7 @@ func TestMemoryStorageGivesTheSameResultsAsEtcdRaft(t *testing.T) {
 	act("append after", func(m memory) error { return m.Append([]*pb.Entry{entry(10, 4, "g")}) })
 }
 
-func TestMemoryStorageReturnsErrorsWhereUpstreamPanics(t *testing.T) {
+func TestMemoryStorageReturnsErrorsWhereEtcdRaftPanics(t *testing.T) {
 	ms := NewMemoryStorage()
 	must(t, ms.Append([]*pb.Entry{entry(1, 1, "a")}))
 	if _, err := ms.Entries(1, 5, NoLimit); !errors.Is(err, ErrUnavailable) {
@@ -233,7 +233,7 @@ func TestFaultyStorageDoesNotCrashTheNode(t *testing.T) {
 	}
 }
 
-func TestStorageErrorFailsTheStart(t *testing.T) {
+func TestStorageErrorMakesNewRawNodeFail(t *testing.T) {
 	w := &wrapped{MemoryStorage: NewMemoryStorage()}
 	must(t, w.Append([]*pb.Entry{entry(1, 1, "")}))
 	w.term = func(uint64) (uint64, error) { panic("no disk") }

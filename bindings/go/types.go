@@ -31,7 +31,7 @@ type (
 	ReadOnlyOption = upstream.ReadOnlyOption
 	// ProgressType distinguishes a voter's replication progress from a learner's.
 	ProgressType = upstream.ProgressType
-	// CampaignType is the kind of a campaign.
+	// CampaignType is the kind of an election: pre-vote, normal, or leadership transfer.
 	CampaignType = upstream.CampaignType
 	// EntryFormatter formats the data of an entry as readable text.
 	EntryFormatter = upstream.EntryFormatter
@@ -39,14 +39,14 @@ type (
 	Storage = upstream.Storage
 	// Node is a member of a group, driven through channels. See [StartNode].
 	Node = upstream.Node
-	// Logger receives a node's log.
+	// Logger receives a node's diagnostic log messages.
 	Logger = upstream.Logger
 	// DefaultLogger writes to a [log.Logger].
 	DefaultLogger = upstream.DefaultLogger
 	// TraceLogger is the interface through which etcd's raft writes TLA+ traces. This package does
 	// not write to it.
 	TraceLogger = upstream.TraceLogger
-	// TracingEvent is upstream's type for TLA+ trace events. This package does not use it.
+	// TracingEvent is a TLA+ trace event of etcd's raft. This package does not use it.
 	TracingEvent = upstream.TracingEvent
 )
 
@@ -86,5 +86,5 @@ const (
 	ProgressTypeLearner = upstream.ProgressTypeLearner
 )
 
-// StateTraceDeployed is upstream's flag for builds with TLA+ tracing.
+// StateTraceDeployed reports whether etcd's raft was built with TLA+ tracing.
 const StateTraceDeployed = upstream.StateTraceDeployed

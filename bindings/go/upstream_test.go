@@ -47,7 +47,8 @@ func (f fixture) lead(t *testing.T) {
 	f.drain(t)
 }
 
-// expectSame runs calls once with etcd's raft and once with this package, and compares the results.
+// expectSame runs the function `calls` once with etcd's raft and once with this package, and
+// compares the results.
 func expectSame(t *testing.T, members *pb.ConfState, calls func(fixture) any) {
 	t.Helper()
 	quiet := &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}

@@ -21,7 +21,7 @@ import (
 // ctx ends, Backup waits for a running Write: w is never used after Backup has returned.
 //
 // If Backup fails, discard what was written to w. If w or ctx caused the failure, the error is
-// [ErrNotAccepted] and wraps their error. Backup is always safe to retry.
+// [ErrNotAccepted] and wraps the original error. Backup is always safe to retry.
 func (g *Group) Backup(ctx context.Context, w io.Writer) (uint64, error) {
 	sink := capi.NewSink(ctx, w)
 	index, err := wait(ctx, g.host, func() *Pending[uint64] { return g.backup(w, sink) })
@@ -65,7 +65,7 @@ type Restored struct {
 //
 // RestoreBackup returns [ErrMisuse] if the backup is damaged or truncated, if id or members are
 // wrong, or if the data folder already has the group or belongs to another host. If r or ctx fails,
-// the error is [ErrNotAccepted] and wraps their error. These errors leave the data folder
+// the error is [ErrNotAccepted] and wraps the original error. These errors leave the data folder
 // unchanged.
 func RestoreBackup(ctx context.Context, r io.Reader, folder string, id uint64,
 	members map[uint64]string) (Restored, error) {

@@ -64,8 +64,8 @@ func ended(kind, cause error) error {
 	return &Error{Kind: kind, Text: kind.Error() + ": " + cause.Error(), Cause: cause}
 }
 
-// blameDeadline sets context.DeadlineExceeded as the cause of the error that the host returned for
-// a timed-out call.
+// blameDeadline takes the host's error for a timed-out call, and sets its Cause to
+// context.DeadlineExceeded.
 func blameDeadline(err error) {
 	failed, ok := err.(*Error)
 	if ok && failed.Cause == nil &&

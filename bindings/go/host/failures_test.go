@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// journal collects text from any goroutine.
+// journal collects log output from any goroutine.
 type journal struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -134,7 +134,7 @@ func TestFailedSnapshotLogsItsErrorMessage(t *testing.T) {
 	fillUntil(t, t.TempDir(), &broken{method: "Freeze", panics: true}, "is out of order", "made, ")
 }
 
-func TestFailedStartReturnsItsErrorMessage(t *testing.T) {
+func TestStartReturnsTheErrorOfAFailingStateMachine(t *testing.T) {
 	path := t.TempDir()
 	h, _ := fillUntil(t, path, &list{}, "made, ")
 	_ = h.Close()
@@ -254,7 +254,7 @@ func TestConcurrentCloseWaitsForTheFirstAndSucceeds(t *testing.T) {
 	}
 }
 
-// logged returns the options of a host that writes its log to a journal.
+// logged returns the options of a host whose log output is captured in the returned journal.
 func logged() (Options, *journal) {
 	log, options := &journal{}, alone()
 	options.Logger = slog.New(slog.NewTextHandler(log, nil))
@@ -287,7 +287,7 @@ type failing struct{ list }
 
 func (*failing) Apply([]byte, At) ([]byte, error) { return nil, errors.New("out of order") }
 
-func TestApplyErrorIsReportedWithOnlyItsMessage(t *testing.T) {
+func TestErrorFromApplyIsLoggedWithItsOriginalText(t *testing.T) {
 	options, log := logged()
 	h, group := open(t, t.TempDir(), options, &failing{})
 	_, err := group.Propose(context.Background(), nil)

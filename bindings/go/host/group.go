@@ -23,7 +23,7 @@ type Group struct {
 	noQuerier *queryWarning
 }
 
-// NewGroup is a group for [Host.Groups] to open.
+// NewGroup describes a group to open. Pass it to [Host.Groups].
 type NewGroup struct {
 	// ID identifies the group. It must be above zero.
 	ID      uint64
@@ -33,8 +33,8 @@ type NewGroup struct {
 	Members map[uint64]string
 }
 
-// Group opens a group with its state machine; id is above zero. It blocks until the state is
-// restored, but does not wait for a leader.
+// Group opens a group with its state machine. The id must be above zero. Group blocks until the
+// state is restored, but does not wait for a leader.
 //
 // Pass a new state machine each time a group is opened, because the host applies the group's log to
 // the state machine. The host logs a warning if the state machine was passed to any group before,
@@ -84,9 +84,9 @@ func (g *Group) ProposeAsync(ctx context.Context, command []byte) *Pending[[]byt
 	return withData(g.group.Propose(ctx, command))
 }
 
-// ProposeOnce is [Group.Propose] for a command with a request id of 1 to 128 bytes that the client
-// chose. The command is applied exactly once: within [Options.RequestWindow], a retry on any member
-// returns the first result. So it is safe to retry after [ErrOutcomeUnknown].
+// ProposeOnce is like [Group.Propose], but takes a client-chosen request id of 1 to 128 bytes. The
+// command is applied exactly once: within [Options.RequestWindow], a retry on any member returns
+// the first result. So it is safe to retry after [ErrOutcomeUnknown].
 //
 // If the request id was used with a different command, the error matches both [ErrMisuse] and
 // [ErrRequestIDReused]. A new id fails with [ErrNotAccepted] while the group's table of request ids
@@ -128,10 +128,10 @@ func (g *Group) WaitUntilSafeToStopAsync(ctx context.Context) *Pending[struct{}]
 	return withoutData(g.group.WaitUntilSafeToStop(ctx).ReadOnly())
 }
 
-// Close closes the group on this host: it transfers leadership, persists, and releases the state
-// machine. The host stays a member, and can open the group again. Pending calls fail, and later
-// calls fail with [ErrCannotContinue], except [Group.Delete]. Once the group is open again, all
-// calls on this handle fail with [ErrMisuse].
+// Close closes the group on this host: it transfers leadership, persists its state, and releases
+// the state machine. The host stays a member, and can open the group again. Pending calls fail, and
+// later calls fail with [ErrCannotContinue], except [Group.Delete]. Once the group is open again,
+// all calls on this handle fail with [ErrMisuse].
 func (g *Group) Close(ctx context.Context) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] { return g.CloseAsync(ctx) })
 	return err

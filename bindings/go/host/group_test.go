@@ -91,7 +91,7 @@ func TestLeadWaitsForItsTaskWhenTheContextEndsOrTheHostCloses(t *testing.T) {
 	}
 }
 
-func TestAFailedLeaderTaskRunsAgainInALaterTerm(t *testing.T) {
+func TestLeadRerunsAFailedLeaderOnlyTaskInALaterTerm(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &list{})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -108,7 +108,7 @@ func TestAFailedLeaderTaskRunsAgainInALaterTerm(t *testing.T) {
 	}
 }
 
-func TestCancelledReadsFreeTheirSlots(t *testing.T) {
+func TestCancelledReadsStopCountingTowardsMaxWaitingBytes(t *testing.T) {
 	options := alone()
 	options.MaxWaitingBytes = 1000
 	_, group := open(t, t.TempDir(), options, &list{})
@@ -159,7 +159,7 @@ func TestTimersFireInATypedStateMachine(t *testing.T) {
 	}))
 }
 
-func TestAFailingTimerStopsTheMember(t *testing.T) {
+func TestAFailingStateMachineTimerStopsTheMember(t *testing.T) {
 	for _, method := range []string{"NextDeadline", "OnDeadline"} {
 		group := openTyped(t, expiring{newBank(), method})
 		group.ProposeAsync(t.Context(), deposit{"ada", 1})

@@ -69,7 +69,7 @@ type Options struct {
 	TLS *TLS
 	// AllowUnencryptedNetwork lets the host use a network without encryption or authentication.
 	AllowUnencryptedNetwork bool
-	// Logger receives a line about each event. Default: slog.Default().
+	// Logger receives a log message for each [Event]. Default: slog.Default().
 	Logger *slog.Logger
 	// OnEvent receives events about leaders, members, snapshots and faults. If the function is
 	// slow, it gets only the latest events. It must not call [runtime.Goexit]: see [StateMachine].
@@ -100,8 +100,8 @@ type Options struct {
 	DisableControl bool
 	// SingleThread runs all state machines and their read functions on one OS thread for as long as
 	// the host is open. They can then share data without a lock, and use a C library that is bound
-	// to a thread. A slow state machine delays all groups. OnEvent and the function that Freeze
-	// returns keep their own threads.
+	// to a thread. A slow state machine delays all groups. OnEvent callbacks and background
+	// snapshot writes (see [Freezer]) still run on other threads.
 	SingleThread bool
 }
 
@@ -123,7 +123,7 @@ const (
 	FirstStartJoin
 )
 
-// TLS names three PEM files. Replaced files take effect without a restart.
+// TLS names three PEM files. If a file is replaced, the host reloads it without a restart.
 type TLS struct {
 	// Authority is the file with the certificates of the authority that all hosts trust.
 	Authority string

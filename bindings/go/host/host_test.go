@@ -171,7 +171,7 @@ func TestCallFailsWhenItsContextIsDone(t *testing.T) {
 		t.Errorf("expired deadline: got %v, want ErrNotAccepted or ErrOutcomeUnknown", err)
 	}
 	close(mayReturn)
-	// This proposal reuses the result slot of the call that the test abandoned earlier.
+	// This proposal reuses the memory that was reserved for the result of the abandoned call above.
 	propose(t, group, "b", "2")
 	read(t, group, "a inside b")
 }
@@ -251,8 +251,8 @@ func TestASessionAppliesACommandOnce(t *testing.T) {
 	read(t, group, "a")
 }
 
-// frozen is a list state machine that implements Freezer, and counts the snapshots written from its
-// copies.
+// frozen adds a Freeze method to the test state machine `list`. It counts the snapshots that are
+// written from a frozen copy of its state.
 type frozen struct {
 	list
 	saves atomic.Int32
@@ -297,7 +297,7 @@ func TestRestartRestoresTheStateFromASnapshot(t *testing.T) {
 		}
 	}
 	if freezer.saves.Load() == 0 {
-		t.Error("the function that Freeze returned never wrote a snapshot")
+		t.Error("no snapshot was written from a frozen copy of the state")
 	}
 }
 

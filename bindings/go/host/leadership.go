@@ -11,7 +11,8 @@ const (
 	// watchTimeout is the timeout of each WatchLeadership call. It is long so that watching an idle
 	// group costs nothing.
 	watchTimeout = time.Minute
-	// watchInterval is the minimum time between retries of a watch that was not accepted.
+	// watchInterval is the minimum time between retries of a WatchLeadership call that was not
+	// accepted.
 	watchInterval = 10 * time.Millisecond
 )
 

@@ -65,8 +65,8 @@ type Batcher interface {
 	// If one command fails, put the error into that command's result, so that [Group.SkipCommand]
 	// can skip the command. If ApplyMany returns the error instead, the host cannot tell which of
 	// several commands failed. Set each result, even an empty one, before starting the next
-	// command. If ApplyMany panics, the host delivers the results that are already set, and reports
-	// the first command without a result as failed.
+	// command. If ApplyMany panics, the host delivers the results that are already set, and blames
+	// the first command whose result is not set.
 	ApplyMany(commands []Command, results []Result) error
 }
 
@@ -303,7 +303,8 @@ func (a adapter) HasStateDigest() bool {
 
 func (a adapter) StateDigest() ([]byte, error) { return a.program().(Digester).StateDigest() }
 
-// deadlineMicros rounds up, so that OnDeadline never gets a time before the deadline.
+// deadlineMicros converts a timer's deadline to microseconds since 1970. It rounds up, so that
+// OnDeadline never gets a time before the deadline.
 func deadlineMicros(deadline time.Time) uint64 {
 	switch {
 	case deadline.IsZero():

@@ -20,8 +20,8 @@ func (g *Group) AddMemberAsync(ctx context.Context, host uint64, address string)
 	return withNumber(g.group.AddMember(ctx, host, address))
 }
 
-// AddLearner is [Group.AddMember] for a member that receives every command and never votes, such as
-// a replica for reads. AddMember makes it a voter later.
+// AddLearner is like [Group.AddMember], but adds a member that receives every command and never
+// votes, such as a replica for reads. AddMember makes it a voter later.
 func (g *Group) AddLearner(ctx context.Context, host uint64, address string) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] {
 		return g.AddLearnerAsync(ctx, host, address)
@@ -61,9 +61,9 @@ func (g *Group) WaitUntilVoterAsync(ctx context.Context, host uint64) *Pending[s
 }
 
 // ReplaceMember adds newHost, waits until it is a voter, and removes oldHost. If newHost takes over
-// the address of oldHost, the removal comes first. To replace a lost disk, pass the same host as
-// both. The deadline covers all steps, so allow time to transfer a large state. After
-// [ErrOutcomeUnknown] the call can be repeated; it resumes at the step that it had reached.
+// the address of oldHost, the removal comes first. To replace a lost disk, pass the same id for
+// both oldHost and newHost. The deadline covers all steps, so allow time to transfer a large state.
+// After [ErrOutcomeUnknown] the call can be repeated; it resumes at the step that it had reached.
 func (g *Group) ReplaceMember(ctx context.Context, oldHost, newHost uint64, address string) error {
 	_, err := wait(ctx, g.host, func() *Pending[struct{}] {
 		return g.ReplaceMemberAsync(ctx, oldHost, newHost, address)

@@ -37,7 +37,7 @@ type mistakenBank struct{ *bank }
 func (mistakenBank) Codec() gobCodec                     { return gobCodec{} }
 func (mistakenBank) ApplyMany([]Command, []Result) error { return nil }
 
-// logOfOpening opens a group for each state machine, and returns the log of their host.
+// logOfOpening opens a group for each state machine, and returns the host's log output.
 func logOfOpening(t *testing.T, machines ...StateMachine) *journal {
 	t.Helper()
 	options, log := logged()

@@ -147,7 +147,7 @@ func TestACancelledBackupWaitsForTheRunningWriteAndStops(t *testing.T) {
 	}
 }
 
-// saving is the list state machine with a Save that calls a function supplied by the test.
+// saving is a test state machine whose Save method calls a function supplied by the test.
 type saving struct {
 	list
 	onSave func()
@@ -237,8 +237,8 @@ func TestTypedGroupRejectsTheRetryOfASkippedCommand(t *testing.T) {
 	})
 }
 
-// quiet is a Batcher that returns no result data. On the command "late", it sets the command's
-// result and then panics.
+// quiet is a state machine that applies commands in batches and returns no result data. On the
+// command "late", it sets the command's result and then panics.
 type quiet struct{ list }
 
 func (q *quiet) ApplyMany(commands []Command, results []Result) error {

@@ -64,8 +64,8 @@ func (p *Pending[T]) result(ctx context.Context, isDone bool) (result T, err err
 
 // maxGrace is the longest that a call keeps waiting after its context's deadline. The host notices
 // the deadline only at its next tick, so the host's timeout error arrives slightly late. That error
-// is worth waiting for: only it reports why the call failed, and whether the host had accepted the
-// call.
+// is worth waiting for: it is the only error that says why the call failed, and whether the host
+// had accepted the call.
 const maxGrace = 200 * time.Millisecond
 
 // wait implements the blocking methods: it calls start and waits for the result. If the caller must

@@ -133,7 +133,7 @@ func TestCloseCompletesPendingCalls(t *testing.T) {
 	}
 }
 
-// batches is a list state machine that records the size of its largest batch, and fails any batch
+// batches is a test state machine that records the size of its largest batch, and fails any batch
 // that contains "rollback".
 type batches struct {
 	list
@@ -204,7 +204,7 @@ func TestFailedBatchDiscardsAllItsResults(t *testing.T) {
 	}
 }
 
-// reusing is a list state machine that returns each command as its result, always in the same
+// reusing is a test state machine that returns each command as its result, always in the same
 // buffer.
 type reusing struct {
 	list

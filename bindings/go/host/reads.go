@@ -25,10 +25,9 @@ func (g *Group) ReadAsync(ctx context.Context, query []byte) *Pending[[]byte] {
 		g.noQuerier.log()
 	}
 	call := g.group.Read(ctx, g.locality, query)
-	// The read-only mark selects the error for a call that is still pending when its context ends.
-	// A marked call returns ErrNotAccepted, and any other returns ErrOutcomeUnknown. A linearizable
-	// Read changes no state either, but existing callers expect ErrOutcomeUnknown from it. So mark
-	// only local reads.
+	// If its context ends first, a call marked ReadOnly fails with ErrNotAccepted, and any other
+	// call with ErrOutcomeUnknown. Mark only local reads. A linearizable Read changes no state
+	// either, but existing callers expect ErrOutcomeUnknown from it.
 	if g.locality.IsLocal {
 		call.ReadOnly()
 	}
@@ -68,8 +67,8 @@ func ReadFuncAsync[T any](ctx context.Context, g *Group, read func() (T, error))
 	if read == nil {
 		return refused[T]("the read function is nil")
 	}
-	// The variable result needs no lock. It is read only after the call has succeeded, and by then
-	// the read function has finished writing it.
+	// The variable `result` needs no lock. It is read only after the call has succeeded, and by
+	// then the read function has finished writing it.
 	var result struct {
 		value T
 		err   error

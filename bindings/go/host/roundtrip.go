@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// encodeCommand returns the bytes of a command if they decode to an equal command.
+// encodeCommand encodes a command. It fails unless the bytes decode back to an equal command.
 func encodeCommand[C any](codec Codec, command C) ([]byte, error) {
 	sent := reflect.ValueOf(&command).Elem()
 	data, decoded, err := roundTrip(codec, sent)
@@ -39,7 +39,7 @@ func roundTrip(codec Codec, value reflect.Value) (data []byte, decoded reflect.V
 	}
 	decoded = reflect.New(value.Type())
 	if err = codec.Unmarshal(data, decoded.Interface()); err != nil {
-		return nil, decoded, fmt.Errorf("cannot be decoded again: %w", err)
+		return nil, decoded, fmt.Errorf("cannot be decoded after encoding: %w", err)
 	}
 	return data, decoded.Elem(), nil
 }

@@ -35,8 +35,8 @@ func (g *Group) SessionAsync(ctx context.Context) *Pending[*Session] {
 	})
 }
 
-// Propose is like [Group.Propose]. It also returns the command's number in the session, which
-// Repeat needs.
+// Propose is like [Group.Propose]. It also returns the command's sequence number in the session,
+// which Repeat needs to resend the command.
 func (s *Session) Propose(ctx context.Context, command []byte) (uint64, []byte, error) {
 	var number uint64
 	data, err := wait(ctx, s.host, func() (pending *Pending[[]byte]) {

@@ -42,8 +42,8 @@ type SimulationFailure struct {
 
 func (f *SimulationFailure) Error() string { return f.Text }
 
-// Simulation tests a state machine on simulated hosts: the real engine with a simulated disk and
-// network, in virtual time. G is the handle of a member's group.
+// Simulation tests a state machine on simulated hosts. They run the real host code with a simulated
+// disk and network, in virtual time. G is the type of the group handles, such as *Group.
 //
 // The simulation checks that members do not diverge. After each command and each Restore, it
 // compares a member's result, state and next timer deadline with those of the first member that
@@ -60,8 +60,8 @@ func (f *SimulationFailure) Error() string { return f.Text }
 type Simulation[G any] struct {
 	t      TB
 	native *capi.Simulation
-	// wraps has a function for each member that converts a *Group to the handle type G, using that
-	// member's current state machine.
+	// wraps maps each member id to a function. The function converts a *Group to the handle type G,
+	// using that member's current state machine.
 	wraps      map[uint64]func(*Group) G
 	groups     map[uint64]G
 	needsCheck bool
@@ -172,9 +172,9 @@ func (s *Simulation[G]) Crash(member uint64) { s.t.Helper(); s.must(s.native.Cra
 func (s *Simulation[G]) Restart(member uint64) { s.t.Helper(); s.must(s.native.Restart(member)) }
 
 // Run disconnects, reconnects, crashes, snapshots and restarts members as the seed decides, and
-// ends with [Simulation.Check]. After each step it calls client with one member's group handle and
-// a random generator. client should make a few calls on the group, which may fail because of the
-// faults.
+// ends with [Simulation.Check]. It takes the given number of steps, each of which may inject such a
+// fault. After each step it calls the function `client` with one member's group handle and a random
+// generator. client should make a few calls on the group, which may fail because of the faults.
 func (s *Simulation[G]) Run(steps int, client func(group G, random *rand.Rand)) error {
 	s.t.Helper()
 	for range steps {

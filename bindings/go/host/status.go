@@ -5,7 +5,7 @@ import "time"
 // Member is the state of a member.
 type Member struct {
 	Host uint64
-	// Number is the member's number in the group. Numbers are never reused.
+	// Number is the member's Raft node id, which the group never reuses.
 	Number  uint64
 	Address string
 	// IsVoter is false while the member is catching up, or if it is a permanent learner.
@@ -31,7 +31,7 @@ type Member struct {
 // Status is the state of a group as this host sees it. It is at most one tick out of date.
 type Status struct {
 	Group, Host uint64
-	// Number is this host's member number in the group; zero before it is a member.
+	// Number is this host's member number (Raft node id) in the group; zero before it is a member.
 	Number uint64
 	// Leader is the host that leads, or zero.
 	Leader, Term uint64
@@ -76,7 +76,8 @@ func (g *Group) Status() (Status, error) {
 	return status, translate(err)
 }
 
-// StatusJSON returns the state of the group as a JSON object, which is the same in all languages.
+// StatusJSON returns the state of the group as a JSON object, whose format is the same in all of
+// raftcore's language bindings.
 func (g *Group) StatusJSON() ([]byte, error) {
 	status, err := g.group.StatusJSON()
 	if err != nil {

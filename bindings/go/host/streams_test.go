@@ -50,7 +50,7 @@ func TestTheSnapshotWriterIsUnusableOnceSaveHasReturned(t *testing.T) {
 	}
 }
 
-func TestWritingFromAGoroutineFailsOnceSaveHasReturned(t *testing.T) {
+func TestSnapshotWritesFromAGoroutineFailOnceSaveHasReturned(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{100, 1 << 17} {
 		ended := make(chan error, 1)
@@ -95,7 +95,7 @@ func TestAGoroutineStillReadingTheSnapshotGetsAnErrorOnceRestoreReturns(t *testi
 	wantEnded(t, <-ended)
 }
 
-func TestAProgramThatWrapsTheStreamsInBuffersLosesNothing(t *testing.T) {
+func TestWrappingSnapshotStreamsInBufioLosesNoData(t *testing.T) {
 	t.Parallel()
 	state := bytes.Repeat([]byte("state"), 30_000)
 	folder := saved(t, func(w io.Writer) error {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestSingleThreadOptionRunsAllMethodsOnOneThread(t *testing.T) {
+func TestSingleThreadOptionRunsAllStateMachineMethodsOnOneThread(t *testing.T) {
 	options, threads := alone(), map[int]int{}
 	options.SingleThread = true
 	note := func() { threads[syscall.Gettid()]++ }

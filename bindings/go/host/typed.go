@@ -16,16 +16,17 @@ import (
 // A member stops if it cannot decode a committed command. Rejecting the command instead would let
 // members with old and new application versions diverge.
 type TypedMachine[C, R any] interface {
-	// Apply is like [StateMachine.Apply]. It may keep the command. The caller gets a copy of the
-	// result, which has only the data that the codec encodes.
+	// Apply applies a command, like [StateMachine.Apply]. It may keep the command. The caller gets
+	// a copy of the result, which has only the data that the codec encodes.
 	Apply(command C, at At) (R, error)
-	// Save is like [StateMachine.Save].
+	// Save writes a snapshot of the whole state, like [StateMachine.Save].
 	Save(io.Writer) error
-	// Restore is like [StateMachine.Restore].
+	// Restore replaces the whole state with a snapshot, like [StateMachine.Restore].
 	Restore(io.Reader) error
 }
 
-// TypedGroup is the [Group] of a [TypedMachine] of the type M. [ReadTyped] reads its state.
+// TypedGroup is a [Group] whose state machine, commands and results have the types M, C and R: see
+// [TypedMachine]. [ReadTyped] reads its state.
 //
 // A TypedGroup checks that each command is unchanged after encoding and decoding, and otherwise
 // rejects it with [ErrMisuse]. The error names the part of the command that changed, such as an
@@ -44,7 +45,8 @@ type NewTypedGroup[M any] struct {
 	Members map[uint64]string
 }
 
-// OpenTyped is [Host.Group] for a [TypedMachine]. The compiler infers the type arguments.
+// OpenTyped opens a group, like [Host.Group], but with a [TypedMachine]. The compiler infers the
+// type arguments.
 func OpenTyped[M TypedMachine[C, R], C, R any](h *Host, id uint64,
 	machine M) (*TypedGroup[M, C, R], error) {
 	groups, err := OpenTypedGroups(h, NewTypedGroup[M]{ID: id, Machine: machine})
@@ -54,7 +56,7 @@ func OpenTyped[M TypedMachine[C, R], C, R any](h *Host, id uint64,
 	return groups[0], nil
 }
 
-// OpenTypedGroups is [Host.Groups] for typed state machines.
+// OpenTypedGroups opens several groups, like [Host.Groups], but with typed state machines.
 func OpenTypedGroups[M TypedMachine[C, R], C, R any](h *Host,
 	groups ...NewTypedGroup[M]) ([]*TypedGroup[M, C, R], error) {
 	list := make([]NewGroup, len(groups))
@@ -108,7 +110,8 @@ func (g *TypedGroup[M, C, R]) ProposeOnceAsync(ctx context.Context, id string,
 	})
 }
 
-// Local is like [Group.Local], and returns a typed handle for use with [ReadTyped].
+// Local returns a handle on which [ReadTyped] needs no quorum and may see stale state, like
+// [Group.Local].
 func (g *TypedGroup[M, C, R]) Local(minIndex uint64) *TypedGroup[M, C, R] {
 	return &TypedGroup[M, C, R]{g.Group.Local(minIndex), g.machine, g.values}
 }
@@ -180,12 +183,13 @@ func (u untyped[C, R]) Apply(data []byte, at At) ([]byte, error) {
 // values encodes typed commands and decodes their results on the caller's side.
 type values[C, R any] struct {
 	codec Codec
-	// commands encodes commands. By default it differs from codec only by omitting zero fields. So
-	// codec can decode its output, and is used for everything else.
+	// `commands` is used to encode commands, and `codec` for everything else. By default they
+	// differ only in that `commands` omits zero fields, so `codec` can decode the commands.
 	commands Codec
 }
 
-// send encodes a command and, if encoding succeeds, starts the call by passing the bytes to begin.
+// send encodes a command and, if encoding succeeds, starts the call by passing the bytes to
+// `begin`.
 func (v *values[C, R]) send(command C, begin func(data []byte) *capi.Call) *Pending[R] {
 	data, err := encodeCommand(v.commands, command)
 	if err != nil {

@@ -49,7 +49,7 @@ func (s *TypedSession[C, R]) ProposeAsync(ctx context.Context, command C) (uint6
 	return number, pending
 }
 
-// Repeat is like [Session.Repeat], with a typed command and result.
+// Repeat resends a command whose outcome was unknown. It is the typed form of [Session.Repeat].
 func (s *TypedSession[C, R]) Repeat(ctx context.Context, number uint64, command C) (R, error) {
 	return wait(ctx, s.raw.host, func() *Pending[R] { return s.RepeatAsync(ctx, number, command) })
 }

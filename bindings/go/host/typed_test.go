@@ -57,7 +57,7 @@ func openTyped[M TypedMachine[C, R], C, R any](t *testing.T, machine M) *TypedGr
 	return group
 }
 
-// returns returns a function that checks that a call succeeded with the wanted value.
+// returns builds an assertion, which checks that a call succeeded with the wanted value.
 func returns[T comparable](t *testing.T, wanted T) func(T, error) {
 	return func(got T, err error) {
 		t.Helper()

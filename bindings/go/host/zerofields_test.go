@@ -52,7 +52,7 @@ type recorder[C any] struct{ stateless }
 
 func (*recorder[C]) Apply(C, At) (float64, error) { return 0, nil }
 
-// defaulted decodes a missing field to a non-zero default.
+// defaulted is a type whose JSON decoding gives a missing field a non-zero default.
 type defaulted struct{ N int }
 
 func (d *defaulted) UnmarshalJSON(data []byte) error {
@@ -64,7 +64,7 @@ func (d *defaulted) UnmarshalJSON(data []byte) error {
 type (
 	Promoted      struct{ Text, Own string }
 	BehindPointer struct{ Count int }
-	// everything has each kind of field that encoding/json treats specially.
+	// The struct `everything` has each kind of field that encoding/json treats specially.
 	everything struct {
 		Promoted
 		*BehindPointer
@@ -152,8 +152,8 @@ func TestErrorForMapKeysThatCollideInJSONNamesTheirPath(t *testing.T) {
 	}
 }
 
-// Rescanning at each nesting level would make a deep command 100 times slower to encode.
-func TestADeepCommandIsScannedOnce(t *testing.T) {
+// Rescanning at each nesting level would make a deeply nested command 100 times slower to encode.
+func TestTheJSONOfADeeplyNestedCommandIsScannedOnce(t *testing.T) {
 	type link struct {
 		Text string
 		Next *link

@@ -73,11 +73,11 @@ func (p project) expectToRunOn(implementation string, flags ...string) {
 	expectText(p.t, "the member is StateLeader", p.run(binary))
 	expect(p.t, "the program's Raft", implementation, implementations(binary))
 	// Check with `go version -m`, as the guide recommends, which library the binary contains.
-	expect(p.t, "go version -m names the replacement", implementation == "raftcore",
+	expect(p.t, "`go version -m` lists the generated module", implementation == "raftcore",
 		strings.Contains(p.run("go", "version", "-m", binary), "=>\t./"+replacement))
 }
 
-// expectRefusal expects the command to fail with a one-sentence error, and to change no file.
+// expectRefusal runs a command that must fail with a one-sentence error and change no file.
 func (p project) expectRefusal(sentence, command string, args ...string) {
 	p.t.Helper()
 	before := p.digests()
@@ -163,7 +163,7 @@ func TestARerunCanMoveOrRecreateTheGeneratedModule(t *testing.T) {
 	check(t, os.RemoveAll(p.path(replacement)))
 	p.replace()
 	p.expectToRunOn("raftcore")
-	p.expectRefusal("is inside the replacement", replacer, "-o", replacement+"/inner")
+	p.expectRefusal("is inside the generated replacement", replacer, "-o", replacement+"/inner")
 	p = p.withoutCompiling()
 	p.replace("-o", "third party/raft")
 	p.replace()

@@ -53,8 +53,8 @@ func buildTraces(t *testing.T, version string) project {
 	return p
 }
 
-// compare runs both builds of the trace program with one seed, and fails if their outputs differ.
-// It returns the number of lines compared.
+// compare runs testdata/trace with one seed on etcd's raft and on raftcore, and fails if their
+// outputs differ. It returns the number of lines compared.
 func (p project) compare(calls string, seed int) int {
 	args := []string{"-test.run=^Test" + calls + "$", fmt.Sprint("-seed=", seed)}
 	want := strings.Split(p.run(p.path("upstream"), args...), "\n")

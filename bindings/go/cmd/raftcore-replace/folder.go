@@ -45,7 +45,7 @@ func (p *project) checkFolder(folder string, last *record) error {
 		return refuse("is in the vendor folder, which Go overwrites")
 	}
 	if last != nil && isWithin(filepath.Dir(folder), last.folder) {
-		return refuse("is inside the replacement")
+		return refuse("is inside the generated replacement module")
 	}
 	if isReplacement(folder) {
 		r, err := readRecord(folder)
@@ -62,7 +62,7 @@ func (p *project) checkFolder(folder string, last *record) error {
 }
 
 // install writes the replacement module's files and raftcore-replace.json into r.folder, and then
-// calls use. If any step fails, install restores the folder's old contents.
+// runs the callback `use`. If any step fails, install restores the folder's old contents.
 func (r *record) install(files tree, use func() error) error {
 	old, err := installed(r.folder)
 	if err != nil {

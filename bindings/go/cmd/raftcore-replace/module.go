@@ -3,8 +3,8 @@ package main
 // The files of the replacement module. For version 3.7:
 //
 //	.                   raftcore's package, with internal/capi and internal/lib
-//	internal/upstream   upstream's root package, for the types and errors that ours are aliases of
-//	raftpb, tracker, …  upstream's other packages
+//	internal/upstream   the root package of etcd's raft, whose types and errors raftcore aliases
+//	raftpb, tracker, …  the other packages of etcd's raft
 //
 // If the module replaces version 3.6 of etcd's raft, the packages listed above go into the
 // subfolder internal/v37. The module's root then holds the code from _v36, which wraps those
@@ -28,7 +28,7 @@ const (
 		"DO NOT EDIT.\n\n"
 )
 
-// The packages that upstream's root package imports.
+// The packages that the root package of etcd's raft imports.
 var upstreamPackages = []string{"confchange", "quorum", "raftpb", "tracker"}
 
 func replacementModule(source string, up upstream, lib library) (tree, error) {

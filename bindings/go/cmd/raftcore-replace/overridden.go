@@ -13,9 +13,9 @@ import (
 
 const overriddenPrefix = "// raftcore-replace -undo restores: "
 
-// swapOverridden updates the comments in go.mod or go.work that list the replace directives for
-// -undo to restore. It deletes the existing comments and writes one for each of lines. It returns
-// the directives from the deleted comments, in the format of the go command's -replace flag.
+// swapOverridden saves the given replace directives as comments in go.mod or go.work, so that -undo
+// can restore them. It deletes the directives that were saved there before, and returns them in the
+// format of the go command's -replace flag.
 func (p *project) swapOverridden(lines []replaceLine) ([]string, error) {
 	path := filepath.Join(p.root, p.file)
 	data, err := os.ReadFile(path)

@@ -114,7 +114,7 @@ func (m moduleVersion) String() string {
 
 type replaceLine struct{ Old, New moduleVersion }
 
-// replaceLines returns the project's replace lines for upstream's module.
+// replaceLines returns the project's replace directives for etcd's raft.
 func (p *project) replaceLines() ([]replaceLine, error) {
 	var file struct{ Replace []replaceLine }
 	if err := goJSON(p.root, nil, &file, p.kind, "edit", "-json"); err != nil {

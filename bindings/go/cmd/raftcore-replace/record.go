@@ -30,11 +30,10 @@ type record struct {
 	// them. After is their digest after the change.
 	Before contents
 	After  string
-	// KeepsVersions is true if an undo may have left the project's Go and protobuf versions raised.
-	// The command may raise these versions, and normally undoes that by restoring the files in
-	// Before. If someone has edited the module files since, restoring them would lose the edits.
-	// The raised versions then stay. Later runs inherit the flag, because their Before may contain
-	// those versions.
+	// KeepsVersions is true if -undo cannot lower the Go and protobuf versions that this command
+	// may have raised. That happens when someone edits the module files after a run: restoring the
+	// files from Before would lose the edits. Later runs inherit the flag, because their Before may
+	// contain the raised versions.
 	KeepsVersions bool
 }
 

@@ -53,7 +53,7 @@ func (t tree) merge(to string, other tree) {
 	}
 }
 
-// rewriteImports passes each import path of each Go file through change.
+// rewriteImports passes each import path of each Go file through the function `change`.
 func (t tree) rewriteImports(change func(path string) string) error {
 	for name, data := range t {
 		if path.Ext(name) != ".go" {

@@ -1,6 +1,6 @@
 package main
 
-// This file keeps the project's vendor folder in step with its module files.
+// This file keeps the project's vendor folder consistent with its go.mod or go.work.
 
 import (
 	"bytes"

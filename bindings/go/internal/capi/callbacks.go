@@ -116,7 +116,7 @@ func countIDs(cs *pb.ConfState) int {
 		len(cs.GetLearnersNext())
 }
 
-// fillConfState fills conf from cs. It stores the ids in numbers, which is C memory.
+// fillConfState fills conf from cs. It stores the member ids in `numbers`, a slice of C memory.
 func fillConfState(conf *C.raftcore_conf_state, cs *pb.ConfState, numbers []C.uint64_t) {
 	put := func(list *C.raftcore_ids, ids []uint64) {
 		if len(ids) == 0 {
@@ -221,7 +221,7 @@ func raftcoreGoSnapshot(handle C.uint64_t, out *C.raftcore_snapshot,
 	})
 }
 
-// LogFunc receives a line of a node's log.
+// LogFunc receives one line of a node's diagnostic log.
 type LogFunc func(level int32, text string)
 
 type logSink struct {

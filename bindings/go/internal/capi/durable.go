@@ -174,9 +174,9 @@ func (n *Node) keepUnstored(h handed) {
 	n.unstored = append(n.unstored, h)
 }
 
-// releaseAnswered releases the Ready that belongs to the storage response with this number, and all
-// earlier Readies in n.unstored. The response shows that the application has stored these Readies
-// itself, without calling PersistParts or Write.
+// releaseAnswered releases Readies that the application has stored by itself, without calling
+// PersistParts or Write. number identifies the append thread's response that confirms a Ready as
+// stored. That Ready and all earlier ones in n.unstored are released.
 func (n *Node) releaseAnswered(number uint64) {
 	last := slices.IndexFunc(n.unstored, func(h handed) bool { return h.response == number })
 	for range last + 1 {

@@ -17,7 +17,7 @@ import (
 // Folder is a raftcore_folder.
 type Folder struct{ *owned[*C.raftcore_folder] }
 
-// FolderOptions has the fields of raftcore_folder_options.
+// FolderOptions configures a data folder. It mirrors the C struct raftcore_folder_options.
 type FolderOptions struct {
 	SegmentBytes, ReserveBytes, MemoryBytes uint64
 	Log                                     LogFunc
@@ -134,7 +134,7 @@ func (f *Folder) Sync() error {
 	})
 }
 
-// FolderState has the fields of raftcore_folder_state.
+// FolderState holds a data folder's statistics. It mirrors the C struct raftcore_folder_state.
 type FolderState struct {
 	Groups, Syncs, BytesWritten, UnfinishedWrites, Segments, BytesInMemory uint64
 	IsSpaceShort                                                           bool

@@ -21,9 +21,9 @@ var errLost = errors.New("raft: the payload of an entry is missing")
 // kept holds a node's working state for the calls that leave payloads in Go memory. The payloads
 // themselves are in the entryIndex.
 type kept struct {
-	// Whether the last proposal had to go to another node, the leader. The next one then probably
-	// has to go there too. The C library cannot forward a proposal without its payloads. So
-	// proposeKept does not try to pass only their lengths while this flag is set.
+	// Whether the last proposal had to be forwarded to the leader, as the next one probably will.
+	// Forwarding needs the payloads in C, so while this flag is set, proposals are copied to C
+	// without first trying to pass only their lengths.
 	elsewhere bool
 	// A buffer for the terms and lengths of entries.
 	words []uint64
@@ -74,9 +74,8 @@ func (n *Node) stepKept(m *pb.Message, heads []uint64) error {
 	return nil
 }
 
-// taken adds the entries of an append message to the entryIndex. It is called after the C library
-// has appended them to its log. Entries at the start of the message are skipped if the entryIndex
-// already has them.
+// taken adds the entries of an append message to Go's copy of the log, after the C library has
+// appended them to its own log. It skips leading entries that Go's copy already has.
 func (x *entryIndex) taken(entries []*pb.Entry) {
 	for i, e := range entries {
 		index, term := e.GetIndex(), e.GetTerm()

@@ -37,7 +37,8 @@ const (
 // end returns the index after the last entry.
 func (r *run) end() uint64 { return r.first + uint64(len(r.entries)) }
 
-// fits reports whether put accepts an entry with this index.
+// fits reports whether an entry with this index can be added without leaving a gap of more than
+// gapMax indexes.
 func (r *run) fits(index uint64) bool {
 	return len(r.entries) == 0 || index <= r.end() || index-r.end() <= gapMax
 }

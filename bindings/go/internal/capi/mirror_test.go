@@ -9,8 +9,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// model is a simple reference implementation against which the tests check the `run` struct. It
-// maps each log index to the entry that a lookup must find.
+// model is a simple reference implementation against which the tests check Go's copy of the log
+// (the type `run`). The model maps each log index to the entry that a lookup must find.
 type model map[uint64]*pb.Entry
 
 func entries(first, term uint64, count int) []*pb.Entry {

@@ -15,7 +15,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Config has the fields of raftcore_config.
+// Config is a node's configuration. It mirrors the C struct raftcore_config.
 type Config struct {
 	ID, Seed, Applied                                   uint64
 	MaxMessageBytes, MaxCommittedBytes                  uint64
@@ -392,7 +392,7 @@ func (n *Node) stepPacked(messages []*pb.Message, first int, fail func(int, erro
 	for i, status := range statuses {
 		switch {
 		case status == C.RAFTCORE_OK:
-		case status == int32(worst) && !told: // Only the first error has a message.
+		case status == int32(worst) && !told: // Only the first error has an error text.
 			told = true
 			fail(first+i, failure(worst, &n.box.error))
 		default:

@@ -10,8 +10,8 @@ import (
 	"unsafe"
 )
 
-// threadTime returns the CPU time that the calling thread spends in work. The machine's load does
-// not affect it.
+// threadTime returns the CPU time that the calling thread spends running work(). The machine's load
+// does not affect the result.
 func threadTime(work func()) time.Duration {
 	const clockThreadCPUTime = 3
 	runtime.LockOSThread()

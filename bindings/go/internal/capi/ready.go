@@ -69,10 +69,10 @@ type handed struct {
 	entries   []*pb.Entry
 	hardState *pb.HardState
 	snapshot  *pb.Snapshot
-	// The next two fields are set only with asynchronous storage writes. The field `ready` points
-	// to the C library's Ready. The library attaches numbered responses to a Ready. The application
-	// passes them back to the node after it has stored that Ready. The field `response` is the
-	// highest of those numbers. When that response arrives, the Ready can be released.
+	// These two fields are set only with asynchronous storage writes. `ready` is the C library's
+	// Ready. After storing it, the application sends the node numbered response messages.
+	// `response` is the highest of those numbers: once that response arrives, `ready` can be
+	// released.
 	ready    *C.raftcore_ready
 	response uint64
 }
@@ -127,7 +127,8 @@ func (n *Node) StoreSnapshot(snap *pb.Snapshot) bool {
 	return n.store(C.RAFTCORE_PERSIST_SNAPSHOT, n.handed.snapshot == snap)
 }
 
-// store implements StoreEntries, StoreHardState and StoreSnapshot, and unlocks the node.
+// store marks one part of the outstanding Ready (entries, hard state or snapshot) as stored, if
+// isHanded says that the caller's data matches that part. It always unlocks the node.
 func (n *Node) store(part C.uint32_t, isHanded bool) bool {
 	if isHanded {
 		n.box.stored |= part
@@ -137,11 +138,10 @@ func (n *Node) store(part C.uint32_t, isHanded bool) bool {
 	return isHanded
 }
 
-// The mirror is Go's copy of the entries in the memory storage. The method mirrored updates it when
-// the application stores a Ready's snapshot or entries. The mirror must not accept a write that the
-// C library rejects. The library may reject a snapshot, or entries that neither overlap nor
-// directly follow the mirror's entries. So those writes go to the library first. If it rejects one,
-// the mirror stays unchanged and the result is false.
+// mirrored updates the mirror (Go's copy of the memory storage's entries) when the application
+// stores a Ready's snapshot or entries. Writes that the C library might reject go to the library
+// first: snapshots, and entries that neither overlap nor directly follow the mirror's entries. If
+// the library rejects the write, the mirror stays unchanged and the result is false.
 func (n *Node) mirrored(part C.uint32_t) bool {
 	m := n.entries.stable
 	if m == nil || part == C.RAFTCORE_PERSIST_HARD_STATE {
@@ -223,8 +223,8 @@ type stateSlot struct {
 // An entryIndex must drop entries once they are applied. Otherwise every idle node would hold on to
 // their memory, and a process may have thousands of idle nodes.
 type entryIndex struct {
-	// applied is the index of the last entry that a Ready has returned as committed. The field log
-	// holds the entries whose index is above applied.
+	// applied is the index of the last entry that a Ready has returned as committed. The field
+	// `log` holds the entries whose index is above applied.
 	log     run
 	applied uint64
 	// Whether the `log` field may hold outdated entries. An incoming append or snapshot can

@@ -29,7 +29,7 @@ typedef struct rc_box {
     int32_t taken;
     /* The message for rc_step_plain and rc_step_kept. Go writes only its numeric fields. */
     raftcore_message head;
-    /* The result of the last rc_state. */
+    /* The node's state, as read by the last rc_state call. */
     raftcore_node_state state;
     /* The result of the last proposal. */
     raftcore_proposed proposed;

@@ -86,7 +86,7 @@ func (s *Storage) Append(entries []*pb.Entry) error {
 	return err
 }
 
-// packEntries appends entries, each as an rc_head and its data.
+// packEntries serializes entries for C: it appends each entry's header (an rc_head) and data to b.
 func packEntries(b []byte, entries []*pb.Entry) ([]byte, error) {
 	size := 0
 	for _, e := range entries {

@@ -40,9 +40,8 @@ func innerConfig(c *Config) *inner.Config {
 	}
 }
 
-// keepDefaults copies default settings from set to the caller's Config c. Callers can expect this,
-// because etcd's raft writes its defaults into the Config that it is given. Here the wrapped
-// package (the version 3.7 API) wrote them only into set, a converted copy of c.
+// keepDefaults writes default settings into the caller's Config c, as etcd's raft does. It takes
+// them from `set`, a copy of c that was converted to version 3.7 and had its defaults filled in.
 func keepDefaults(c *Config, set *inner.Config) {
 	c.MaxUncommittedEntriesSize = set.MaxUncommittedEntriesSize
 	c.MaxCommittedSizePerReady = set.MaxCommittedSizePerReady
@@ -141,7 +140,7 @@ func outerBasicStatus(s inner.BasicStatus) BasicStatus {
 	}
 }
 
-// limits are the arguments of tracker.NewInflights.
+// limits holds the maximum number of append messages and bytes in flight to one follower.
 type limits struct {
 	messages int
 	bytes    uint64

@@ -70,16 +70,16 @@ func newMessageSlot() *messageSlot {
 	return s
 }
 
-// set converts m to a message of etcd's raft 3.7. The caller has already converted m's entries, and
-// passes them as entries. The result is stored in s, so it overwrites the result of the previous
-// call. The field Responses is not converted, because a node does not read it.
+// set converts m to a message of etcd's raft 3.7. The parameter entries holds m's entries, already
+// converted. The result is stored in s, so it overwrites the result of the previous call. The field
+// Responses is not converted, because a node does not read it.
 func (s *messageSlot) set(m *pb.Message, entries []*ipb.Entry) *ipb.Message {
 	s.kind, s.to, s.from, s.term = ipb.MessageType(m.Type), m.To, m.From, m.Term
 	s.logTerm, s.index, s.commit, s.vote = m.LogTerm, m.Index, m.Commit, m.Vote
 	s.reject, s.rejectHint = m.Reject, m.RejectHint
 	s.message.Entries, s.message.Context, s.message.Snapshot = entries, m.Context, nil
-	// Ignore an empty snapshot outside MsgSnap: members that run etcd raft 3.5 send one with every
-	// message.
+	// Ignore an empty snapshot unless the message is a MsgSnap: members that run etcd raft 3.5 send
+	// one with every message.
 	if m.Snapshot != nil && (m.Type == pb.MsgSnap || !IsEmptySnap(*m.Snapshot)) {
 		s.message.Snapshot = innerSnapshot(*m.Snapshot)
 	}

@@ -14,7 +14,7 @@ type node struct {
 	inner.Node
 	limits  limits
 	readies chan Ready
-	// The method Stop closes the channel stop. The goroutine forward closes done when it exits.
+	// `stop` is closed by Stop. `done` is closed when the goroutine that forwards Readies exits.
 	stop, done chan struct{}
 	once       sync.Once
 }

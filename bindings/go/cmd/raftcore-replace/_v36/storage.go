@@ -9,7 +9,7 @@ import (
 )
 
 // MemoryStorage is a Storage in memory. Its methods do not lock the embedded mutex, which exists
-// only for applications that use it.
+// only for applications that lock it themselves.
 type MemoryStorage struct {
 	sync.Mutex
 	inner inner.MemoryStorage

@@ -27,7 +27,8 @@ type slots struct {
 	free  []int
 }
 
-// take assigns a slot to a call, and returns the slot and its number. The caller holds s.mu.
+// take reserves a slot for a call's result, and returns the slot and its number. The caller holds
+// s.mu.
 func (s *slots) take(call *Call) (int, *C.rh_slot) {
 	if last := len(s.free) - 1; last >= 0 {
 		number := s.free[last]
@@ -42,7 +43,7 @@ func (s *slots) take(call *Call) (int, *C.rh_slot) {
 	return len(s.all) - 1, slot
 }
 
-// release frees a slot and returns its call. The caller holds s.mu.
+// release frees a result slot, and returns the call that occupied it. The caller holds s.mu.
 func (s *slots) release(number int) *Call {
 	call := s.calls[number]
 	s.calls[number], s.free = nil, append(s.free, number)

@@ -53,8 +53,8 @@ func (s *stream) Wait() {
 	defer s.mu.Unlock()
 }
 
-// explain sets the Cause of err to the error that the stream has recorded, if err is an error of
-// the C library.
+// explain attaches the stream's own error to err, as its Cause. It does nothing unless err comes
+// from the C library.
 func (s *stream) explain(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,7 +139,7 @@ func raftcoreHostSource(handle C.uint64_t, buffer *C.uint8_t, size C.size_t,
 	})
 }
 
-// Restored has the fields of raftcore_restored.
+// Restored holds a restored group's id and last command index. It mirrors raftcore_restored.
 type Restored struct{ Group, Index uint64 }
 
 // RestoreBackup initialises a folder as the first member of a new cluster.

@@ -5,8 +5,8 @@ package capi
 // Goroutines that receive their results at the same time tend to make their next calls at the same
 // time. If each goroutine called C itself, they would contend for the library's locks on all
 // processors. So after a burst of results, new commands and queries are queued for a short time.
-// The host's goroutine then submits the whole queue at once. Any call that bypasses the queue
-// flushes it first, so all calls reach the library in the order in which they were made.
+// The goroutine that delivers results then submits the whole queue at once. Any call that bypasses
+// the queue flushes it first, so all calls reach the library in the order in which they were made.
 
 /*
 #cgo nocallback rh_submit
@@ -28,16 +28,18 @@ import (
 const (
 	// minBatchAnswers is the number of results in one burst that turns batching on. The goroutines
 	// that receive these results will probably all make new calls at once. Those calls are queued,
-	// and the host's goroutine submits them together after it has yielded the processor.
+	// and the goroutine that delivers results submits them together after it has yielded the
+	// processor.
 	minBatchAnswers = 16
 	// maxQueuedBytes is the size of the largest request that is queued. Queueing costs an extra
 	// copy, and the queue retains the memory.
 	maxQueuedBytes = 2 << 10
-	// maxBatchCalls limits the queue's length. A call that finds the queue full submits it.
+	// maxBatchCalls limits the queue's length. A call that finds the queue full submits all queued
+	// calls.
 	maxBatchCalls = 256
-	// Queued calls wait while the host's goroutine yields the processor (see yield). On a busy
-	// machine that takes long, so batching would delay them. A yield of slowYield or longer
-	// therefore pauses batching, for pauseFactor times the duration of that yield.
+	// Before it submits the queued calls, the submitting goroutine yields the processor. On a busy
+	// machine that takes long, which delays those calls. A yield of slowYield or longer therefore
+	// pauses batching, for pauseFactor times the duration of that yield.
 	slowYield   = 5 * time.Millisecond
 	pauseFactor = 20
 )
@@ -157,9 +159,9 @@ func (h *Host) submit() {
 }
 
 // submitLocked passes the queued requests to the library. The caller must hold both the host's lock
-// and h.slots.mu. Every call needs h.slots.mu to reserve a slot for its result. So no later call
-// can reach the library before these requests. Handling a result needs that lock too. So no read
-// can finish before this function has stored the library's id for it in call.number.
+// and h.slots.mu. Holding h.slots.mu keeps later calls from starting, so they cannot overtake these
+// requests. It also blocks the delivery of results, so a read cannot finish before its id from the
+// library is stored in call.number.
 func (h *Host) submitLocked() {
 	b := &h.batcher
 	b.mu.Lock()

@@ -54,8 +54,8 @@ func openEcho(t *testing.T, firstStart int32) (*Host, *Group) {
 }
 
 // queued turns batching on, starts a call, and returns that call while it is still in the queue.
-// The host's goroutine does not watch the queue unless it turned batching on itself. It does so
-// only after a large burst of results, which these tests have not produced.
+// The call stays queued, because the host submits the queue in the background only after a large
+// burst of results, which these tests have not produced.
 func queued(t *testing.T, h *Host, begin func() *Call) *Call {
 	t.Helper()
 	h.openBatcher()

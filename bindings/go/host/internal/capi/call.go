@@ -61,7 +61,7 @@ func (c *Call) Answer() *Answer { return &c.answer }
 // application gets.
 func (c *Call) SetConverter(converter any) { c.converter = converter }
 
-// Converter returns what SetConverter has stored.
+// Converter returns the function that converts the call's raw Answer to the application's result.
 func (c *Call) Converter() any { return c.converter }
 
 // ReadOnly marks the call as one that changes no state, and returns the call.
@@ -70,7 +70,7 @@ func (c *Call) ReadOnly() *Call {
 	return c
 }
 
-// IsReadOnly reports whether ReadOnly was called.
+// IsReadOnly reports whether the call is marked as one that changes no state.
 func (c *Call) IsReadOnly() bool { return c.isReadOnly }
 
 func (c *Call) finish() {

@@ -19,7 +19,7 @@ import (
 // Command is a command with its position among the group's commands.
 type Command struct {
 	Index, TimeMicros uint64
-	// Data is owned by the receiver.
+	// Data is a copy, which the state machine may keep.
 	Data []byte
 }
 
@@ -67,9 +67,9 @@ type replica struct {
 
 func replicaOf(handle C.uint64_t) *replica { return cgo.Handle(handle).Value().(*replica) }
 
-// blockBytes limits the size of a block that several copied slices share. Retaining one slice keeps
-// its whole block alive. Without a limit, one small slice could keep the data of a whole batch
-// alive.
+// blockBytes limits the size of a block: a Go buffer shared by several slices copied from C.
+// Retaining one slice keeps its whole block alive. Without a limit, one small slice could keep the
+// data of a whole batch alive.
 const blockBytes = 16 << 10
 
 // copier copies byte strings from C memory to Go memory. To save allocations, it packs small

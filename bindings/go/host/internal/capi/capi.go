@@ -1,4 +1,4 @@
-// Package capi calls the host's part of the C library.
+// Package capi wraps the C library's host API with cgo.
 //
 // Calls across the cgo boundary are batched. C calls Go once per batch of commands. Go fetches a
 // batch of results with one call and, under load, also submits a batch of requests with one call.
@@ -117,7 +117,7 @@ func text(buffer *C.raftcore_buffer) string {
 	return C.GoStringN((*C.char)(unsafe.Pointer(buffer.data)), C.int(buffer.len))
 }
 
-// Options has the fields of raftcore_host_options.
+// Options configures a host. It mirrors the C struct raftcore_host_options.
 type Options struct {
 	ID                                                       uint64
 	Members                                                  map[uint64]string
@@ -166,7 +166,7 @@ func timeoutOption(duration time.Duration) C.uint32_t {
 	return saturated(duration)
 }
 
-// arena owns C copies of arguments until it is freed.
+// arena owns C copies of arguments until the arena is freed.
 type arena []unsafe.Pointer
 
 func (a *arena) text(text string) *C.char {
@@ -237,7 +237,7 @@ type Host struct {
 	batcher  batcher
 	groups   map[*Group]struct{}
 	sessions map[*Session]struct{}
-	// latest maps the id of each group that is not deleted to its newest handle.
+	// latest maps each group id to the group's newest handle. Deleted groups are not listed.
 	latest map[uint64]*Group
 	// end closes the C library's host or, for a simulated host, the simulation.
 	end func() error
@@ -297,9 +297,9 @@ func Open(path string, o Options) (*Host, error) {
 		allow_unencrypted_network: flag(o.AllowUnencryptedNetwork),
 		balance_leaders:           flag(o.BalanceLeaders),
 		disable_control:           flag(o.DisableControl),
-		// With the value 2, the library runs all state machines and readers on one thread. It still
-		// uses its thread pool for the callbacks that deliver the results of calls. That is safe,
-		// because those callbacks (in shim.c) run no application code.
+		// With the value 2, the library runs all state machines and read functions on one thread.
+		// It still uses its thread pool for the callbacks that deliver the results of calls. That
+		// is safe, because those callbacks (in shim.c) run no application code.
 		single_thread:       2 * flag(o.SingleThread),
 		metadata:            memory.slice(o.Metadata),
 		persist_interval_ms: saturated(o.PersistInterval),
@@ -358,7 +358,7 @@ func (h *Host) Close() error {
 	return h.closeErr
 }
 
-// freeAfterOpening calls free once no group is being opened.
+// freeAfterOpening waits until no group is being opened, and then frees the host.
 func (h *Host) freeAfterOpening() error {
 	opened, closed := make(chan struct{}), make(chan error, 1)
 	go func() {
@@ -431,7 +431,7 @@ func (h *Host) Metrics() (metrics string, err error) {
 	return metrics, err
 }
 
-// MetricValues has the fields of raftcore_metric_values.
+// MetricValues holds a host's counters and gauges. It mirrors the C struct raftcore_metric_values.
 type MetricValues struct {
 	Answered, NotAccepted, Unknown, Rejected, Connections                         uint64
 	LogSyncs, LogBytesWritten, LogUnfinishedWrites, LogSegments, LogBytesInMemory uint64

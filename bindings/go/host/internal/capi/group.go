@@ -30,14 +30,14 @@ type Group struct {
 	isClosed, isOutdated bool
 }
 
-// NewGroup has the fields of raftcore_new_group.
+// NewGroup describes a group to open. It mirrors the C struct raftcore_new_group.
 type NewGroup struct {
 	ID      uint64
 	Machine Machine
 	Members map[uint64]string
 }
 
-// Open opens groups, all or none.
+// Open opens the given groups. If one fails to open, none is opened.
 func (h *Host) Open(groups []NewGroup) ([]*Group, error) {
 	begin := func(*C.raftcore_error) C.int32_t { h.opening.Add(1); return C.RAFTCORE_OK }
 	if err := h.call(begin); err != nil {
@@ -115,13 +115,13 @@ func (g *Group) refuse(e *C.raftcore_error) C.int32_t {
 	return setError(e, StatusCannotContinue, "the group is closed on this host: open it again")
 }
 
-// start is like [Host.start], for a call that uses the group's C handle. The call fails if the
+// start starts an asynchronous call that uses the group's C handle. The call fails if the
 // group is closed.
 func (g *Group) start(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *Call {
 	return g.host.start(ctx, nil, g.ifOpen(begin))
 }
 
-// startCancellable is start for a call that only reads or waits, so that [Call.Cancel] can end it.
+// startCancellable starts a call that [Call.Cancel] can end. The call must only read or wait.
 func (g *Group) startCancellable(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *Call {
 	if ctx.Done() == nil {
 		return g.start(ctx, begin)
@@ -164,7 +164,7 @@ func (g *Group) ifOpen(begin func(*C.rh_slot) C.int32_t) func(*C.rh_slot) C.int3
 	}
 }
 
-// call is [Host.call] for a call that needs the group's handle.
+// call runs a non-blocking C function on the group's handle, if the host and the group are open.
 func (g *Group) call(act func(e *C.raftcore_error) C.int32_t) error {
 	return g.host.call(func(e *C.raftcore_error) C.int32_t {
 		if g.isClosed {
@@ -264,7 +264,7 @@ func (g *Group) Read(ctx context.Context, locality Locality, query []byte) *Call
 	})
 }
 
-// ReadFunc runs the callback read while no method of the state machine is running. When the call
+// ReadFunc runs the callback `read` while no method of the state machine is running. When the call
 // succeeds, the callback has finished. When the call fails, the callback may still run afterwards.
 func (g *Group) ReadFunc(ctx context.Context, locality Locality, read func()) *Call {
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
@@ -313,7 +313,8 @@ func (g *Group) HandOver(ctx context.Context) *Call {
 	})
 }
 
-// WatchLeadership waits until the term in which this member leads differs from knownTerm.
+// WatchLeadership waits until this member's term as leader differs from knownTerm. That term is 0
+// while the member is not an up-to-date leader.
 func (g *Group) WatchLeadership(ctx context.Context, knownTerm uint64) *Call {
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.raftcore_group_watch_leadership_async(g.pointer, C.uint64_t(knownTerm),

@@ -7,7 +7,7 @@ import "C"
 
 import "unsafe"
 
-// Recovered has the fields of raftcore_recovered.
+// Recovered describes a group that was recovered from a lost quorum. It mirrors raftcore_recovered.
 type Recovered struct{ Group, Folder, Last uint64 }
 
 // RecoverLostQuorum recovers groups that have lost their quorum, from the data folders of the

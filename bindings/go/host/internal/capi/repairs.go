@@ -31,7 +31,7 @@ func (g *Group) Verify(ctx context.Context) *Call {
 	})
 }
 
-// Verification has the fields of raftcore_verification.
+// Verification is the outcome of comparing the members' states. It mirrors raftcore_verification.
 type Verification struct {
 	Index             uint64
 	Differing, Silent []uint64

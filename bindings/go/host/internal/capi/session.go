@@ -44,7 +44,7 @@ func (g *Group) AbandonSession(call *Call) {
 	}
 }
 
-// start is [Host.start] for a call that needs an open session.
+// start starts an asynchronous call on the session. The call fails if the session is closed.
 func (s *Session) start(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *Call {
 	return s.host.start(ctx, nil, func(slot *C.rh_slot) C.int32_t {
 		if s.pointer == nil {
@@ -54,7 +54,7 @@ func (s *Session) start(ctx context.Context, begin func(*C.rh_slot) C.int32_t) *
 	})
 }
 
-// Propose replicates a command, and returns its number in the session.
+// Propose replicates a command, and returns its sequence number in the session.
 func (s *Session) Propose(ctx context.Context, command []byte) (uint64, *Call) {
 	var number C.uint64_t
 	call := s.start(ctx, func(slot *C.rh_slot) C.int32_t {

@@ -381,7 +381,7 @@ void rh_set_machine(raftcore_state_machine *table, uint64_t machine, int32_t is_
     }
 }
 
-/* ---- Reads. A local read has a handle of its own while it begins, so Go need not free one. */
+/* ---- Reads. A local read uses a temporary group handle, which is freed here and not by Go. */
 
 int32_t rh_read(raftcore_group *group, rh_locality locality, const uint8_t *data, size_t len,
                 uint32_t timeout_ms, rh_slot *slot)

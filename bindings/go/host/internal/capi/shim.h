@@ -83,8 +83,9 @@ void rh_add_inside(int32_t change);
 void rh_answered(void *slot, const raftcore_answer *answer);
 void rh_number_answered(void *slot, const raftcore_answer *answer, uint64_t number);
 void rh_session_opened(void *slot, const raftcore_answer *answer, raftcore_session *session);
-/* The completion callback of a verification (a raftcore_verification_fn). It queues an rh_answer
-   whose value is the verified index, and whose data lists the hosts with a differing state. */
+/* The completion callback for a comparison of the members' states (a raftcore_verification_fn). It
+   queues an rh_answer whose value is the verified index, and whose data lists the hosts with a
+   differing state. */
 void rh_verified(void *slot, const raftcore_answer *answer, const raftcore_verification *found);
 
 /* Wrappers for the library functions that take bytes from Go. All other library functions need no

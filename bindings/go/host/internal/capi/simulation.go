@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// SimulationOptions has the fields of raftcore_simulation_options.
+// SimulationOptions configures a simulation. It mirrors the C struct raftcore_simulation_options.
 type SimulationOptions struct {
 	Seed                     uint64
 	Members                  uint32
@@ -21,7 +21,7 @@ type SimulationOptions struct {
 	Make                     func(member uint64) Tested
 }
 
-// Tested is a state machine in a simulation.
+// Tested is a state machine under test in a simulation.
 type Tested struct {
 	Machine
 	Digest func() []byte
@@ -37,7 +37,7 @@ type Simulation struct {
 	pointer *C.raftcore_simulation
 	handle  cgo.Handle
 	make    func(member uint64) Tested
-	// table owns the C callback table of the newest state machine that the make function returned.
+	// table owns the C callback table of the most recently created state machine.
 	table arena
 	// panicked describes the first panic in s.make, the function that creates state machines.
 	panicked string
@@ -82,8 +82,8 @@ func (s *Simulation) explain(err error) error {
 
 func (s *Simulation) call(act func(e *C.raftcore_error) C.int32_t) error {
 	if !s.mu.TryLock() {
-		return &Error{Status: StatusMisuse, Text: "the simulation is in another call: use it " +
-			"from the test's goroutine only, and not in a state machine"}
+		return &Error{Status: StatusMisuse, Text: "another call is still running: use the " +
+			"simulation from the test's goroutine only, and not in a state machine"}
 	}
 	defer s.mu.Unlock()
 	if s.pointer == nil {

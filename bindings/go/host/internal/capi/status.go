@@ -10,7 +10,8 @@ import (
 	"unsafe"
 )
 
-// Member has the fields of raftcore_member. Lag is -1 and LastContact negative when not known.
+// Member describes a group member, and mirrors the C struct raftcore_member. An unknown Lag is -1,
+// and an unknown LastContact is negative.
 type Member struct {
 	Host, Number uint64
 	Address      string
@@ -33,7 +34,7 @@ var healthNames = map[C.raftcore_health]string{
 	C.RAFTCORE_HEALTH_LOST:        "lost",
 }
 
-// Status has the fields of raftcore_group_state.
+// Status is one member's view of its group. It mirrors the C struct raftcore_group_state.
 type Status struct {
 	Group, Host, Number, Leader, Term, Commit, Applied, Last, Commands uint64
 

@@ -24,7 +24,8 @@ import (
 const streamBufferBytes = 64 << 10
 
 // endedError reports that a snapshot stream was used after Save or Restore returned. Its only value
-// is errEnded, a nil *endedError. The comment on seal explains why that pointer must be nil.
+// is errEnded, a nil *endedError. The pointer is nil so that seal can store the error with a
+// single-word write while another goroutine may be reading it.
 type endedError struct{}
 
 func (*endedError) Error() string {
@@ -108,7 +109,8 @@ func seal(writer *bufio.Writer) int {
 	return writer.Buffered()
 }
 
-// input wraps a raftcore_input until end is called. mu is held while C uses the input.
+// input is an io.Reader that reads from a raftcore_input until [input.end] is called. mu is held
+// while C uses the input.
 type input struct {
 	mu   sync.Mutex
 	from *C.raftcore_input

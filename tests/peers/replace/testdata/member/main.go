@@ -14,7 +14,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// A short log, so that a slow member soon needs a snapshot.
+	// Keep the log short, so that a slow member soon needs a snapshot.
 	config.SnapshotCount, config.SnapshotCatchUpEntries = 50, 10
 	etcd, err := embed.StartEtcd(config)
 	if err != nil {

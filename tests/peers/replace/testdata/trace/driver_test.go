@@ -59,8 +59,9 @@ func (rn rawNode) showProgress() {
 	show("BasicStatus", status)
 	rn.WithProgress(func(id uint64, kind raft.ProgressType, p tracker.Progress) {
 		if status.RaftState != raft.StateLeader {
-			// Differs: on a non-leader, etcd's raft reports stale progress values, which date from
-			// the node's last change of term or role. So compare only State and IsLearner.
+			// Differs from raftcore: on a non-leader, etcd's raft reports stale progress values,
+			// which date from the node's last change of term or role. So compare only State and
+			// IsLearner.
 			p = tracker.Progress{State: p.State, IsLearner: p.IsLearner}
 		}
 		show(fmt.Sprint("WithProgress ", id), kind, p)
@@ -76,8 +77,8 @@ func startNode(c *raft.Config, peers []raft.Peer) driver {
 	return node{raft.RestartNode(c)}
 }
 
-// call runs act with a timeout in virtual time, for calls that block, such as a proposal without a
-// leader.
+// call runs act with a timeout in virtual time. The timeout ends Node methods that would block,
+// such as Propose while there is no leader.
 func call(act func(ctx context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -119,8 +119,8 @@ func (g *group) deliver() {
 	if isSnapshot && (to.outstanding != nil || len(to.applies) > 0) {
 		isLost = true
 	}
-	// Differs: if a snapshot's membership omits the receiver, etcd's raft sends the snapshot again,
-	// but raftcore does not. So the test drops such snapshots.
+	// Differs between the libraries: if a snapshot's membership omits the receiver, etcd's raft
+	// sends the snapshot again, but raftcore does not. So the test drops such snapshots.
 	if isSnapshot && !isIn(membersOf(snapshotOf(sent)), to.id) {
 		isLost = true
 	}
@@ -208,9 +208,9 @@ func (m *member) tick() {
 	}
 }
 
-// Differs: a proposed membership change can be dropped for exceeding MaxUncommittedEntriesSize.
-// etcd's raft still treats the dropped change as pending, but raftcore does not. So the test
-// proposes membership changes only when that limit is off.
+// Differs between the libraries: a proposed membership change can be dropped for exceeding
+// MaxUncommittedEntriesSize. etcd's raft still treats the dropped change as pending, but raftcore
+// does not. So the test proposes membership changes only when that limit is off.
 func (g *group) mayChange() bool { return g.config.MaxUncommittedEntriesSize == 0 }
 
 // randomChange returns a random membership change. It never affects member 1, so one voter always
@@ -280,9 +280,9 @@ func (g *group) stepOwn(m *member) {
 	entries := []entry{
 		newEntry(0, 0, pb.EntryNormal, payload(g.r)), newEntry(0, 0, pb.EntryNormal, payload(g.r)),
 	}
-	// Differs: unlike etcd's raft, a raftcore follower forwards a membership change in a message of
-	// its own. So the test mixes normal entries and a membership change in one proposal only if the
-	// member is the leader.
+	// Differs: unlike etcd's raft, a raftcore follower forwards a membership change separately from
+	// other entries. So the test mixes normal entries and a membership change in one proposal only
+	// if the member is the leader.
 	if m.leads() && g.mayChange() && g.r.IntN(2) == 0 {
 		kind, data, err := pb.MarshalConfChange(g.randomChange())
 		check(err)

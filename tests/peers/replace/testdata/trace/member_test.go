@@ -50,7 +50,7 @@ func (m *member) start(peers []raft.Peer) {
 // settle takes the pending Readies of a member that uses the Node API. It runs after each call on
 // the member.
 //
-// Differs: raftcore's Node fixes the contents of a Ready when it offers the Ready on the channel.
+// Differs: raftcore's Node freezes the contents of a Ready when it offers the Ready on the channel.
 // etcd's Node can add to a Ready until it is received. The test receives each Ready immediately, so
 // that both libraries produce the same Readies.
 func (m *member) settle() {
@@ -60,7 +60,7 @@ func (m *member) settle() {
 	}
 }
 
-// ready takes and stores the next Ready. It returns false if there is none.
+// ready takes and persists the next Ready. It returns false if there is none.
 func (m *member) ready() bool {
 	if m.outstanding != nil {
 		return false
@@ -151,7 +151,8 @@ func (m *member) store(snap snapshot, entries []entry, hard hardState) {
 func (m *member) apply(entries []entry) {
 	for _, e := range entries {
 		m.applied = number(e, "Index")
-		// Programs recognise a new leader's empty entry by its nil data.
+		// Compare whether Data is nil, because applications use that to recognise a new leader's
+		// empty entry.
 		m.show("applies", m.applied, e.Data == nil)
 		var change pb.ConfChangeI
 		switch pb.EntryType(number(e, "Type")) {
@@ -253,15 +254,15 @@ func (m *member) isNewLeader() bool {
 	return status.RaftState == raft.StateLeader && term != number(status.HardState, "Term")
 }
 
-// mayRead reports whether both libraries would handle a read on this member identically. In both, a
-// new leader holds reads back until its first commit. Differs from etcd's raft: raftcore drops
-// those reads if the term ends first. raftcore also holds them back when the leader is the sole
-// voter. A group that removes voters can shrink to one voter. So the test never reads in such a
-// group, or on a new leader.
+// mayRead reports whether raftcore and etcd's raft would handle a read on this member identically.
+// In both, a new leader holds reads back until its first commit. Differs from etcd's raft: raftcore
+// drops those reads if the term ends first. raftcore also holds them back when the leader is the
+// sole voter. A group that removes voters can shrink to one voter. So the test never reads in such
+// a group, or on a new leader.
 func (m *member) mayRead() bool { return !m.group.shrinks && !m.isNewLeader() }
 
 // mayPropose reports whether raftcore and etcd's raft would handle a proposal on this member
-// identically. It may first handle the member's pending Readies, to avoid a known difference.
+// identically. As a side effect, it may process the member's pending Readies.
 func (m *member) mayPropose() bool {
 	// Differs from etcd's raft: one Ready can hold several proposals. raftcore's Advance then
 	// raises the commit index once, but etcd's raft raises it per proposal. This shows only if the

@@ -1,7 +1,7 @@
 package trace
 
-// Tests that a node uses the membership in its storage as it is. This must hold even if the log
-// contains membership changes that the application never applied.
+// Tests that a node starts with exactly the membership that its storage returns. This must hold
+// even if the log contains membership changes that the application never applied.
 
 import (
 	"math/rand/v2"

@@ -25,8 +25,8 @@ func (s supervisor) Panicf(string, ...any) {
 	runtime.Goexit()
 }
 
-// callsPanicf runs act with the configuration of an empty member, and reports whether the logger's
-// Panicf is called.
+// callsPanicf runs act with the Config of a member with empty storage, and reports whether the
+// logger's Panicf is called.
 func callsPanicf(act func(c *raft.Config)) bool {
 	s, c := supervisor{quiet, make(chan struct{})}, emptyMember()
 	c.Logger = s

@@ -1,5 +1,5 @@
-// Package trace makes seeded calls on go.etcd.io/raft/v3 and prints every result. It is built once
-// with etcd's raft and once with raftcore in its place, and the outputs must be equal.
+// Package trace makes seeded random API calls on go.etcd.io/raft/v3 and prints every result. It is
+// built once with etcd's raft and once with raftcore in its place, and the outputs must be equal.
 //
 // A comment that begins with "Differs" marks where the calls or the output avoid a known difference
 // between raftcore and etcd's raft. The guide's page "Coming from etcd's raft" explains these
