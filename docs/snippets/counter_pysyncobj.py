@@ -1,4 +1,4 @@
-"""A counter on three members in one process, with PySyncObj."""
+"""A counter replicated on three members in one process, with PySyncObj."""
 
 from pysyncobj import SyncObj, replicated
 

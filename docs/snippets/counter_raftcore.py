@@ -1,4 +1,4 @@
-"""A counter on three members in one process, with raftcore."""
+"""A counter replicated on three members in one process, with raftcore."""
 
 from raftcore import Host, ReplicatedObject, replicated
 

@@ -8,8 +8,8 @@ COMMAND starts the job queue example, in any language; the member's id is append
 Three members run in a new directory. If several commands are given, they are assigned to the
 members in rotation. In each round some or all members are killed with SIGKILL while clients push
 and pop, and are then restarted. At the end, every acknowledged job must still be in the queue,
-unless a pop returned it or was killed before responding. No member may exit by itself. With --tls
-the three file names are passed after the id, and each member must complete a TLS handshake.
+unless a pop returned it or may have taken it without responding. No member may exit by itself. With
+--tls the three file names are passed after the id, and each member must complete a TLS handshake.
 """
 
 import argparse
@@ -32,7 +32,7 @@ PATIENCE = 60
 
 
 class Member:
-    """A process and the client that talks to it, one command at a time."""
+    """A queue member's process and the client that talks to it, one command at a time."""
 
     def __init__(self, number: int, command: list[str], folder: Path, log: "Log") -> None:
         self.number, self.command, self.folder, self.log = number, command, folder, log

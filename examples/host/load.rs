@@ -3,7 +3,7 @@
 //!
 //! Like the benchmark drivers for other Raft libraries, this program reads commands from standard
 //! input: `leader`, `write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS`, `fill COUNT` and `quit`.
-//! Each call's callback starts the next call, so that FLIGHT calls are always in flight.
+//! Each completed write or read starts the next one, so that FLIGHT of them are always in flight.
 
 use raftcore_host::{Answer, ApplyError, At, Group, Host, Options, StateMachine};
 use std::io::{self, BufRead, Read, Write};
@@ -33,7 +33,7 @@ impl StateMachine for Counter {
     }
 }
 
-/// The state that all calls of one measurement share.
+/// The state shared by all writes or reads of one measurement.
 struct Load {
     group: Group,
     /// The length of a command; `None` for reads.

@@ -75,8 +75,8 @@ def service(host: aio.Host, group: aio.Group[Locks]) -> FastAPI:
 
     @app.get("/locks/{name}")
     async def watch(name: str, after: Index = None) -> dict[str, int | Lease | None]:
-        """Show a lock. If `after` is the index from an earlier response, first wait until a later
-        command is applied."""
+        """Return a lock's state. If `after` is the command index from an earlier response, first
+        wait until a later command is applied."""
         if after is not None:
             with suppress(raftcore.NotAccepted):
                 await group.wait_for_newer(after, timeout=30)

@@ -1,4 +1,4 @@
-//! A store that splits its keys over 16 groups, whose leaders spread over three processes.
+//! A store that splits its keys over 16 Raft groups. The leaders are spread over three processes.
 //!
 //! Run `shards 1`, `shards 2` and `shards 3` in the same directory to form the cluster. Each
 //! process takes commands from standard input: `put KEY VALUE`, `get KEY`, `count`, and `leaders`,

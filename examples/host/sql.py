@@ -59,7 +59,7 @@ def connect(path: Path) -> sqlite3.Connection:
 
 
 class Database(raftcore.StateMachine):
-    """Commands accumulate in one transaction, which only `persist` commits."""
+    """A SQLite state machine. It applies commands in an open transaction that `persist` commits."""
 
     def __init__(self, path: Path) -> None:
         self.path, self.time = path, 0.0
@@ -145,7 +145,7 @@ class Database(raftcore.StateMachine):
     def restore_from(self, file: BinaryIO) -> None:
         # The table raft_mark records how far this member has applied. Snapshots leave that table
         # empty, so `persisted` returns None until the next `persist`. A crash in between is
-        # harmless: the host finds no mark and restores the snapshot again.
+        # harmless: the host finds no applied position and restores the snapshot again.
         with tempfile.TemporaryDirectory() as folder:
             with (path := Path(folder, "copy")).open("wb") as pages:
                 shutil.copyfileobj(file, pages)

@@ -2,9 +2,9 @@
 """Tests a key-value cluster under faults: no acknowledged write may be lost.
 
     demo.py --binary kv-c --binary kv-go --binary "python main.py"
-                                       the demo: each leads and is killed, one is frozen, one joins
+                                       kill each node as leader, suspend one node, and add one
     demo.py --binary kv-c --keep       the same with one service; the cluster stays up at the end
-    demo.py --binary kv-c --kills 50   the soak: kill -9 of random nodes, at random moments
+    demo.py --binary kv-c --kills 50   soak test: kill -9 random nodes at random moments
 
 The demo prints a timeline of events, and also draws it if --plot is given. The last line of output
 reports success or failure, and the exit code is 0 or 1 accordingly. Only the standard library is

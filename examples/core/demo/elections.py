@@ -29,7 +29,8 @@ class Elections(threading.Thread):
                 )
 
     def leaderships(self, timeline):
-        """Lists (start, end, node) for each leader's tenure, in order, in timeline seconds."""
+        """Lists (start, end, node) for each leader's tenure, in order, in seconds since the demo
+        started."""
         self.stopping.set()
         self.join()
         self.look()

@@ -119,7 +119,7 @@ class Load:
     def __init__(self, nodes, name, writers=12, writes=None, seed=1, pause=0.0, patience=8.0):
         self.name = name  # part of every key, so that two Loads never write the same key
         self.targets = list(nodes)  # nodes to send requests to; may be replaced at any time
-        self.pause = pause  # minimum seconds between two keys of one writer
+        self.pause = pause  # minimum seconds between a writer's consecutive key writes
         self.patience = patience  # a client's request timeout, in seconds
         self.avoided = {}  # unresponsive node -> time until which it gets no requests
         self.seed = seed

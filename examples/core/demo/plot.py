@@ -54,7 +54,7 @@ class Plot:
         return round(LEFT + (WIDTH - LEFT - RIGHT) * seconds / self.end, 1)
 
     def rates(self):
-        """Acknowledged writes a second, at the middle of each bin, smoothed over three bins."""
+        """Acknowledged writes per second at the middle of each time bin, smoothed over 3 bins."""
         counts = [0] * (int(self.end / BIN) + 1)
         for at in self.times:
             if at <= self.end:

@@ -10,7 +10,7 @@ from timeline import Timeline
 from elections import Elections
 
 WRITERS = 12
-PAUSE = 0.05  # seconds between two keys of one writer, for a moderate load
+PAUSE = 0.05  # seconds between a writer's consecutive key writes, for a moderate load
 PATIENCE = 2.5  # a writer's request timeout in seconds; longer than an election
 LED = 1.5  # seconds that each node leads before it is killed
 FROZEN = 2.5

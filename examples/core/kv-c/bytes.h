@@ -1,4 +1,4 @@
-/* bytes.h: views, growing buffers, and readers that cannot run over the end. All integers are
+/* bytes.h: byte views, growable buffers, and bounds-checked readers. All integers are
  * big-endian. */
 #ifndef BYTES_H
 #define BYTES_H

@@ -1,4 +1,4 @@
-/* The clients' API. There is a handler for each row of the table in PROTOCOL.md. */
+/* The clients' API. There is a handler for each HTTP endpoint that PROTOCOL.md lists. */
 #include <event2/keyvalq_struct.h>
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* codec.h: the bytes in log entries, membership contexts and snapshots, as in PROTOCOL.md. */
+/* codec.h: the encoding of log entries, membership change contexts and snapshots (PROTOCOL.md). */
 #ifndef CODEC_H
 #define CODEC_H
 

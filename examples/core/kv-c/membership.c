@@ -186,9 +186,10 @@ static bool apply_change(struct node *n, const raftcore_entry *entry)
 		 * every node. */
 		status = raftcore_node_apply_conf_change_entry(n->raft, entry, &now, NULL);
 	} else {
-		/* A removed member's id must not be reused. Cancel each step that would add such an id, by
-		 * setting the step's node id to 0. All nodes cancel the same steps, because they have the
-		 * same member table when they apply this entry. */
+		/* A removed member's id must not be reused. A membership change is a list of steps. Cancel
+		 * each step that would add a removed id, by setting the step's node id to 0. All nodes
+		 * cancel the same steps, because they have the same member table when they apply this
+		 * entry. */
 		raftcore_conf_change_step *steps = xmalloc(change->step_count * sizeof *steps);
 		for (size_t i = 0; i < change->step_count; i++) {
 			steps[i] = change->steps[i];

@@ -249,7 +249,7 @@ void node_free(struct node *n)
 	free(n);
 }
 
-/* ---- what is asked of it */
+/* ---- requests from clients and peers */
 
 const char *node_unavailable(const struct node *n)
 {

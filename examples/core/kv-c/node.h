@@ -95,7 +95,7 @@ void node_report_snapshot(struct node *n, uint64_t peer, bool arrived);
 /* Handles this node's removal from the cluster: the node stops after its last messages are sent. */
 void node_leave(struct node *n, const char *source);
 
-/* ---- between node.c, ready.c and membership.c */
+/* ---- internal declarations, shared by node.c, ready.c and membership.c */
 
 #define NODE_RETRY_MS_FIRST 100
 
@@ -112,7 +112,8 @@ bool node_propose_step(struct node *n, uint64_t id, raftcore_conf_change_kind ki
 	uint64_t serial, raftcore_proposed *proposed);
 /* Does the next step of creating a snapshot or of compacting the log. */
 void node_on_snapshot(evutil_socket_t fd, short what, void *node);
-/* Checks a change against this node's member table. Returns 0, or the HTTP status of the error. */
+/* Checks a membership change against this node's member table. Returns 0, or the HTTP status of the
+ * error. */
 int node_check_change(const struct node *n, uint64_t id, const char *url, char *why,
 	size_t why_size);
 /* Applies the current Ready's membership changes to the library and to the member table. */

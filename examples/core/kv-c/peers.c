@@ -52,8 +52,8 @@ struct peer {
 struct peers {
 	struct kv *kv;
 	TAILQ_HEAD(, peer) list;
-	/* The number of non-members added as peers because they sent messages. It is limited, since any
-	 * process can send messages. */
+	/* How many non-members became peers by sending messages to this node. The count is capped,
+	 * since any process can send messages. */
 	unsigned unknown_senders;
 	uint64_t snapshots_sent;
 };
@@ -69,7 +69,8 @@ static void channel_open(struct channel *c, struct peer *peer, const char *host,
 	c->peer = peer;
 	c->carries_snapshots = carries_snapshots;
 	TAILQ_INIT(&c->queue);
-	/* Without a DNS base, looking up a name blocks: use addresses, or names from /etc/hosts. */
+	/* libevent gets no asynchronous resolver here, so a host name lookup blocks. Peer URLs should
+	 * use IP addresses, or names from /etc/hosts. */
 	c->connection = evhttp_connection_base_new(kv->base, NULL, host, port);
 	if (!c->connection)
 		return;

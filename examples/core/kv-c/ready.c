@@ -10,8 +10,8 @@
 
 #define RETRY_MS_MOST 5000
 /* Large snapshots are expensive, so they are made less often. A periodic snapshot needs a minimum
- * number of newly applied entries. Their bytes must also add up to the size of the last snapshot,
- * less this allowance. For example, after a 10 MiB snapshot, the next one waits for 6 MiB of
+ * number of newly applied entries. Their total size must also reach the last snapshot's size minus
+ * SMALL_SNAPSHOT_BYTES. For example, after a 10 MiB snapshot, the next one waits for 6 MiB of
  * entries. */
 #define SMALL_SNAPSHOT_BYTES (4 << 20)
 #define DUMP_BYTES (1 << 20)           /* snapshot bytes produced per step */
@@ -156,7 +156,7 @@ static void stop_broken(struct node *n)
 	kv_stop(n->kv, EXIT_BROKEN);
 }
 
-/* ---- snapshots, for members that are too far behind for the log, and cutting the log
+/* ---- creating snapshots for members that are far behind, and compacting the log
  *
  * Reading a large store and compacting a large log both take a long time. So the node does them in
  * small steps, and serves clients and peers between the steps. */
@@ -274,8 +274,8 @@ void node_on_snapshot(evutil_socket_t fd, short what, void *arg)
 {
 	struct node *n = arg;
 	(void)fd, (void)what;
-	/* Skip this snapshot step while a Ready is pending, because the Ready may refer to the
-	 * in-memory log. finish_ready resumes the steps later. */
+	/* Pause snapshot creation and log compaction while a Ready is pending, because the Ready may
+	 * refer to the in-memory log. finish_ready resumes that work later. */
 	if (!n->ready && !n->kv->stopping)
 		snapshot_step(n);
 }

@@ -32,7 +32,7 @@ enum store_found state_get(struct store *s, struct view key, struct buffer *valu
 
 uint64_t state_count(const struct store *s) { return s->keys; }
 
-/* ---- the whole of it */
+/* ---- dumping the whole state for a snapshot */
 
 struct dump {
 	struct store *reader;
@@ -73,8 +73,8 @@ static void add_to_crc(struct dump *d)
 	d->summed = d->data.len;
 }
 
-/* Starts dumping the state for a snapshot. The members and the request ids are few, so they are
- * read at once, not in steps. */
+/* Starts dumping the state for a snapshot. The members and the request ids are few, so they are all
+ * read here. dump_step then reads the keys in batches. */
 struct dump *dump_new(struct store *s)
 {
 	struct store *reader = store_open_reader(s);

@@ -344,8 +344,8 @@ enum store_open_result store_open(struct store **out, const char *dir,
 			return STORE_REFUSED;
 		}
 	}
-	/* Turn off the CRC constraints: only the integrity check at startup needs them. New rows are
-	 * written with a correct CRC. */
+	/* Turn off the SQL CHECK constraints that verify each row's CRC: only the integrity check at
+	 * startup needs them. New rows are written with a correct CRC. */
 	if (!pragma(s, "PRAGMA ignore_check_constraints = ON", NULL))
 		return open_failed(s, why, why_size);
 	if (!prepare(s, BEGIN, STATEMENTS))

@@ -23,7 +23,7 @@ enum store_open_result store_open(struct store **out, const char *dir,
 	const struct store_identity *who, char *why, size_t why_size);
 void store_close(struct store *s);
 
-/* ---- what stands in the file */
+/* ---- reading the database */
 
 struct stored_state {
 	uint64_t term, vote, commit;              /* Raft's hard state */
@@ -50,8 +50,8 @@ enum store_found { STORE_FOUND, STORE_ABSENT, STORE_UNREADABLE };
 enum store_found state_get(struct store *s, struct view key, struct buffer *value);
 uint64_t state_count(const struct store *s);
 
-/* A point-in-time dump of the key-value state, in the format of a snapshot's data. It is read in
- * steps, and does not include changes made between the steps. */
+/* A point-in-time dump of the key-value state, in the format of a snapshot's data. Each dump_step
+ * call adds a part. Changes made after dump_new are not included. */
 struct dump;
 enum dump_result { DUMP_MORE, DUMP_DONE, DUMP_FAILED };
 /* returns NULL on failure; store_error() has the reason */
@@ -61,7 +61,7 @@ struct view dump_data(const struct dump *d);
 const char *dump_error(const struct dump *d);
 void dump_free(struct dump *d);
 
-/* ---- changing it
+/* ---- writing to the database
  *
  * Everything between store_begin and store_commit is one transaction. After an operation fails,
  * later operations do nothing and store_commit rolls the transaction back. Callers therefore check

@@ -123,9 +123,8 @@ static size_t whole_frames(const struct stream_reader *s, bool *too_long)
 	return end;
 }
 
-/* Logs the reason when a peer starts refusing this node's stream requests with status 403. Refused
- * POST requests log the same reason, but that is not enough, because this node may never send a
- * POST to that peer. */
+/* Logs the reason when a peer starts refusing this node's stream requests with status 403. A
+ * refused POST would log the same reason, but this node may never send a POST to that peer. */
 static void note_forbidden(struct stream_reader *s, struct evhttp_request *answer)
 {
 	bool forbidden = evhttp_request_get_response_code(answer) == 403;

@@ -14,7 +14,7 @@ typedef void (*stream_broken_fn)(void *arg);
 struct stream_writer *stream_writer_new(struct evhttp_request *http, stream_broken_fn on_broken,
 	void *arg);
 void stream_writer_free(struct stream_writer *s);
-/* removes the bytes from `frames` */
+/* Sends the bytes in `frames` and leaves that buffer empty. */
 void stream_writer_send(struct stream_writer *s, struct evbuffer *frames);
 size_t stream_writer_unsent(const struct stream_writer *s); /* bytes that are not sent yet */
 

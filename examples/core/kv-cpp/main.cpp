@@ -1,4 +1,4 @@
-// A replicated map: three members of a group, in one process. Each member runs its driver loop in
+// A replicated map: three members of a group, in one process. Each member runs its Ready loop in
 // its own thread, and sends a message by calling the receiving member directly. Writes go through
 // the leader. Linearizable reads work at any member.
 #include <raftcore.hpp>

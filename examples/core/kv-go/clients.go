@@ -115,8 +115,9 @@ func (n *node) refusedForNow() *refusal {
 	return nil
 }
 
-// ask calls start in the node's goroutine and waits for the result of the client request. If the
-// node cannot accept requests at the moment, ask returns a refusal without calling start.
+// ask runs a client request: it calls the function `start` in the node's goroutine, and waits for
+// the result. If the node cannot accept requests at the moment, ask returns a refusal without
+// calling start.
 func (n *node) ask(start func(q *request) *refusal) answer {
 	q := n.requests.newRequest()
 	n.do(func() {

@@ -155,7 +155,7 @@ func (r *reader) takePair() (key string, value []byte) {
 
 // ---- bytes
 
-// reader decodes values from a byte slice. Reading past the end sets the field failed.
+// reader decodes values from a byte slice. Reading past the end sets `failed`.
 type reader struct {
 	data   []byte
 	failed bool

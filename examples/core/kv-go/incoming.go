@@ -33,8 +33,8 @@ func hasSecret(secret string, r *http.Request) bool {
 		subtle.ConstantTimeCompare([]byte(r.Header.Get("Raft-Secret")), []byte(secret)) == 1
 }
 
-// admitMember refuses a sender that was removed or is known at another URL, and sets s.isMember. It
-// must be called in the node's goroutine.
+// admitMember refuses a sender that was removed or has a different URL in the member table, and
+// sets s.isMember. It must be called in the node's goroutine.
 func (n *node) admitMember(s *sender) *refusal {
 	m, known := n.state.members[s.id]
 	s.isMember = known && !m.isRemoved
@@ -177,7 +177,7 @@ func (n *node) onMessages(w http.ResponseWriter, r *http.Request) {
 }
 
 // onFrames handles whole frames from a stream. It returns false if they are malformed or not
-// allowed. Messages that cannot be accepted now are dropped: Raft repeats them.
+// allowed. Messages that cannot be accepted now are dropped: the sender's Raft retries.
 func (n *node) onFrames(from uint64, frames []byte) bool {
 	s := sender{id: from, isMember: true}
 	messages, refused := decodeFrames(s, frames)

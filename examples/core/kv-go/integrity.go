@@ -1,8 +1,8 @@
-// Detects corrupted data on the disk. Each record of etcd's log has a checksum over itself and all
-// earlier records, so damage in the middle is detected. A power loss or a failed write may leave
-// the last record incomplete, and such a record is truncated. But a record that was synced and
-// later damaged can look the same, and must not be truncated. To distinguish the two cases, a
-// separate file (the sync mark) records what the log must contain.
+// Detects corrupted data on the disk. Each record of the write-ahead log (etcd's wal package) has a
+// checksum over itself and all earlier records, so damage in the middle is detected. A power loss
+// or a failed write may leave the last record incomplete, and such a record is truncated. But a
+// record that was synced and later damaged can look the same, and must not be truncated. To
+// distinguish the two cases, a separate file (the sync mark) records what the log must contain.
 
 package main
 
@@ -99,9 +99,9 @@ func (m *mark) set(rd *raft.Ready) {
 	}
 }
 
-// isKeptBy reports whether no synced data was lost. The mark m records the term, vote and last
-// entry as of the last log sync. The stored hard state and log must still cover them. The entries
-// in `log` follow the snapshot `from`.
+// isKeptBy reports whether the storage still holds all data that was synced. The mark m records the
+// term, vote and last entry as of the last log sync. The stored hard state and log must still cover
+// them. The entries in `log` follow the snapshot `from`.
 func (m *mark) isKeptBy(hard *raftpb.HardState, from *walpb.Snapshot, log []*raftpb.Entry) bool {
 	hasVote := hard.GetTerm() > m.term ||
 		hard.GetTerm() == m.term && (m.vote == raft.None || m.vote == hard.GetVote())

@@ -92,8 +92,8 @@ func (n *node) applyChange(e *raftpb.Entry) {
 	if change == nil {
 		return // No node can decode this change, so every node skips it.
 	}
-	// Cancel any step that adds the id of a removed member again. All nodes cancel the same steps,
-	// because they have the same member table at this entry.
+	// Cancel any part of the change that would reuse a removed member's id. All nodes cancel the
+	// same parts, because they have the same member table at this entry.
 	var ids []uint64
 	for _, step := range change.Changes {
 		ids = append(ids, step.GetNodeId())

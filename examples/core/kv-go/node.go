@@ -82,7 +82,7 @@ func refuse(status int, format string, args ...any) *refusal {
 	return &refusal{status, fmt.Sprintf(format, args...)}
 }
 
-// loadLog restores the log in memory, and the state from the snapshot.
+// loadLog loads the stored log into memory, and restores the key-value state from the snapshot.
 func (n *node) loadLog(stored *stored) error {
 	if stored.snapshot != nil {
 		if err := n.restore(stored.snapshot); err != nil {
@@ -244,7 +244,7 @@ func (n *node) close() {
 	_ = n.store.close()
 }
 
-// do runs a function in the node's goroutine later. It returns false if the node has stopped.
+// do queues f to run in the node's goroutine. It returns false if the node has stopped.
 func (n *node) do(f func()) bool {
 	select {
 	case n.calls <- f:

@@ -147,8 +147,8 @@ func cpuTime(t *testing.T) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// Ten times the work takes ten times the CPU time, or up to 30 times once it no longer fits into
-// the caches. Quadratic work would take a hundred times as much.
+// Ten times the input should take ten times the CPU time, or up to 30 times once the data no longer
+// fits into the CPU caches. A quadratic algorithm would take a hundred times as much.
 func TestCostGrowsLinearlyWithTheWork(t *testing.T) {
 	quiet(t)
 	for _, operation := range []struct {

@@ -160,7 +160,7 @@ func (p *peers) ask(to *peer, method, path string, body []byte, timeout time.Dur
 	return answer, nil
 }
 
-// canceller frees the context of a request when its response is closed.
+// canceller is a response body that cancels its request's context on Close.
 type canceller struct {
 	io.ReadCloser
 	cancel context.CancelFunc
@@ -259,7 +259,7 @@ func (p *peers) learn(id uint64, url string) {
 	log.Printf("learned of node %d at %s", id, url)
 }
 
-// follow updates the peers from the membership.
+// follow updates the peer list to match the current membership.
 func (p *peers) follow() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -294,8 +294,8 @@ func (p *peers) follow() {
 	}
 }
 
-// tick sends an empty frame on each stream. Otherwise the receiver would consider the stream
-// broken.
+// tick sends an empty frame as a keep-alive on each peer's stream. Otherwise the receiver would
+// consider the stream broken.
 func (p *peers) tick() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -92,7 +92,7 @@ func (n *node) noteRoles(soft *raft.SoftState) {
 }
 
 // Large snapshots are expensive, so they are made less often. A periodic snapshot waits until the
-// newly applied bytes add up to the last snapshot's size, less snapshotSlack. For example, after a
+// newly applied bytes reach the last snapshot's size minus snapshotSlack. For example, after a
 // 10 MiB snapshot, the next one waits for 6 MiB of entries.
 const snapshotSlack = 4 << 20
 
@@ -181,7 +181,7 @@ func (n *node) noteAppliedTerm(term uint64) {
 	}
 }
 
-// restore replaces the state and the log in memory by a snapshot.
+// restore installs a snapshot, which replaces the key-value state and the in-memory log.
 func (n *node) restore(snapshot *raftpb.Snapshot) error {
 	meta := snapshot.GetMetadata()
 	if err := n.state.restore(meta.GetIndex(), snapshot.GetData()); err != nil {

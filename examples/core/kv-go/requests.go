@@ -76,8 +76,8 @@ func (r *requests) newRequest() *request {
 // ---- writes
 
 // awaitWrite holds a request until the log entry with this serial number is applied on this node.
-// If entry is not nil, it may be proposed again. That is safe only for a write with a request id,
-// so pass nil for other writes.
+// If `entry` is not nil, it is proposed again after a leader change. That is safe only for a write
+// with a request id, so pass nil for other writes.
 func (r *requests) awaitWrite(q *request, serial uint64, entry []byte) {
 	q.term, q.entry = r.node.term, entry
 	r.writes[serial] = q
@@ -163,7 +163,7 @@ func (r *requests) readConfirmed(context []byte, index uint64) {
 	}
 }
 
-// applied answers the reads whose read index is applied.
+// applied takes the newly applied log index, and answers the reads that waited for it.
 func (r *requests) applied(index uint64) {
 	for len(r.reads) > 0 && r.reads[0].isConfirmed && r.reads[0].readIndex <= index {
 		value, isFound := r.node.state.get(r.reads[0].key)

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// state is the replicated state at an index.
+// state is the replicated state as of a log index.
 type state struct {
 	index   uint64
 	members map[uint64]member
@@ -104,7 +104,8 @@ func (s *state) get(key string) (value []byte, found bool) { return s.keys.get(k
 
 func (s *state) count() int { return s.keys.count }
 
-// frozen is the state as of the call of freeze. Any goroutine may read it until thaw is called.
+// frozen is the point-in-time view of the state that freeze returns for a snapshot. Any goroutine
+// may read it until thaw is called.
 type frozen struct {
 	members  map[uint64]member
 	requests []requestID

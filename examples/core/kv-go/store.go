@@ -35,7 +35,7 @@ type store struct {
 	snaps          *snap.Snapshotter
 	logs, snapsDir string
 	mark           *mark
-	// Whether a write failed. Then the log must be opened again.
+	// Whether a write failed. If so, the log must be reopened before the next write.
 	isBroken bool
 }
 
@@ -160,7 +160,8 @@ func (s *store) closeLog() error {
 
 // ---- reading
 
-// readSnapshot returns the snapshot to start from, or nil, and its position in the log.
+// readSnapshot returns the snapshot to start from and its position in the log. The snapshot is nil
+// if there is none.
 func (s *store) readSnapshot() (*raftpb.Snapshot, *walpb.Snapshot, error) {
 	start := &walpb.Snapshot{Index: new(uint64), Term: new(uint64)}
 	known, err := wal.ValidSnapshotEntries(silent, s.logs)

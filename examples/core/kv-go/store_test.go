@@ -98,7 +98,7 @@ func offsets(t *testing.T, path string) []int64 {
 // A flipped bit anywhere in the log is detected or harmless: synced entries are never truncated.
 func TestFlippedBitLosesNoEntry(t *testing.T) {
 	smallFiles(t, 1<<14)
-	// a payload whose sectors look as if they had never been written
+	// a payload of zeros, which on disk looks like sectors that were never written
 	zeros := string(make([]byte, 2000))
 	last := ready(1, 4, "last")
 	// This node does not know that entry 4 is committed, but must not lose it: the leader already

@@ -134,7 +134,7 @@ func (p *peers) readStream(ctx context.Context, from *peer) (refusal string) {
 	}
 }
 
-// keepReading requests a stream again whenever it is broken.
+// keepReading reads a peer's message stream, and reopens the stream whenever it breaks.
 func (p *peers) keepReading(ctx context.Context, from *peer) {
 	isForbidden := false
 	for {

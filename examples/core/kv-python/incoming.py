@@ -153,8 +153,8 @@ async def on_messages(node: Node, request: web.Request) -> web.Response:
 
 
 def on_frames(node: Node, from_: int, frames: bytes) -> None:
-    """Handle complete frames from a stream. A stream has no responses: messages that cannot be
-    accepted now are dropped, and Raft repeats them."""
+    """Handle complete frames from a stream. A stream is one-way, so messages that cannot be
+    accepted now are silently dropped. The sender's Raft retries."""
     if not is_member(node.members, from_):
         raise Refused(403, f"node {from_} is not a member")
     sender = Sender(from_, "", is_member=True)

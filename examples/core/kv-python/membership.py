@@ -69,8 +69,8 @@ def in_conf_state(conf_state: ConfState, id_: int) -> bool:
 
 
 def steps_of(entry: Entry) -> Sequence[Step]:
-    """Return the steps of a membership change. A change that cannot be decoded has no steps, so all
-    nodes treat it alike."""
+    """Return the steps (single-member changes) of a membership change. A change that cannot be
+    decoded has no steps, so all nodes treat it alike."""
     try:
         change = entry.conf_change()
     except DecodeError:

@@ -139,8 +139,8 @@ class Node:
         return raftcore.RawNode(config, self.memory)
 
     def start_task(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Run a task that the node needs. If it fails, for whatever reason, the process ends with
-        an error."""
+        """Start an asyncio task that the node cannot work without. If it fails, for whatever
+        reason, the process ends with an error."""
         task = asyncio.create_task(work)
         self.tasks.add(task)
         task.add_done_callback(self.end_task)

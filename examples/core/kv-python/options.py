@@ -189,6 +189,6 @@ def complete(options: Options, parser: argparse.ArgumentParser) -> Options:
 
 
 def parse_options() -> Options:
-    """A wrong option ends the process with exit code 2."""
+    """Parse the command line. An invalid option ends the process with exit code 2."""
     parser = make_parser()
     return complete(Options(**vars(parser.parse_args())), parser)

@@ -40,10 +40,10 @@ class Peer:
         self.some = asyncio.Event()
         self.reachable = True
         self.retire_in = 0  # ticks until this removed peer is deleted; 0 if it was not removed
-        # Messages travel in the endless response to GET /stream, so the receiver must request them.
-        # `writer` is this node's response to the peer's request. It is None while that stream is
-        # not open. `reader` makes this node's request, and repeats it when the stream breaks. It is
-        # None unless the peer is a member.
+        # Each direction has a message stream: the endless response to the receiver's GET /stream.
+        # `writer` sends to the peer, and is None while the peer has no stream open. `reader`
+        # receives from the peer, and reopens its stream when it breaks. It is None unless the peer
+        # is a member.
         self.writer: StreamWriter | None = None
         self.reader: StreamReader | None = None
         self.posting = peers.node.start_task(self.flush())
@@ -61,8 +61,8 @@ class Peer:
         return oldest
 
     def report_lost(self) -> None:
-        """Drop the queue, which would be stale when the peer is back. Raft resends what is
-        needed."""
+        """Drop the queued messages, which would be stale once the peer is reachable again. Raft
+        resends what is needed."""
         self.queue.clear()
         self.queued_bytes = 0
         self.peers.node.report_unreachable(self.id)

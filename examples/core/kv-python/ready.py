@@ -35,7 +35,7 @@ log = logging.getLogger("kv-python")
 
 RETRY_SECONDS_FIRST, RETRY_SECONDS_MOST = 0.1, 5.0
 # Snapshots of a large store are expensive, so they are taken less often. A periodic snapshot waits
-# until the newly applied bytes add up to the last snapshot's size, less SMALL_BYTES. For example,
+# until the newly applied bytes reach the last snapshot's size minus SMALL_BYTES. For example,
 # after a 100 MiB snapshot, the next one waits for 96 MiB of entries.
 SMALL_BYTES = 4 << 20
 # The number of log entries compacted per transaction. Client writes wait for each transaction.
@@ -79,7 +79,7 @@ def store_write_of(node: Node, index: int, data: bytes, answers: Answers) -> Non
 
 
 def commit_ready(node: Node, ready: Ready) -> Answers:
-    """Store and apply a Ready. Returns the results of this node's own writes."""
+    """Store and apply a Ready. Returns the results of the writes that this node proposed."""
     store, answers, applied_bytes = node.store, Answers(), 0
     # Applying entries needs no sync: they are in the synced log, and are applied again after a
     # power loss.

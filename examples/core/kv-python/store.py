@@ -117,9 +117,9 @@ class Store:
         self.belongs_to(node, cluster_id)
 
     def has_marked_state(self) -> bool:
-        """Whether the database still holds what it last synced. After each sync, the term, vote and
-        last entry are noted in a separate file, the sync mark. A database that is behind this mark
-        has lost data."""
+        """Whether the database still holds all data that was synced. After each sync, the term,
+        vote and last entry are noted in a separate file, the sync mark. A database that is behind
+        this mark has lost data."""
         hard, mark = raftcore.HardState.decode(self.get("hard_state", b"")), self.mark
         has_vote = hard.term == mark.term and mark.vote in (0, hard.vote)
         row = self.db.execute("SELECT term FROM log WHERE idx = ?", (mark.last_index,)).fetchone()

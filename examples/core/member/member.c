@@ -1,7 +1,7 @@
 /* One member of a Raft group that replicates a list of words. This program does the disk and
  * network I/O itself.
  *
- *     member ID=PORT [ID=PORT ...]     this member, then the founders; none to join
+ *     member ID=PORT [ID=PORT ...]     this member, then the initial members (omit them to join)
  *
  * Messages and commands are UDP datagrams on 127.0.0.1. docs/src/loop.md explains the program. */
 #define _POSIX_C_SOURCE 200809L
@@ -56,7 +56,7 @@ static void require(bool ok, const char *what) {
 /* All ports are in network byte order. */
 struct peer { uint64_t id; uint16_t port; };
 
-/* Returns 0 unless the text is a number from 1 to `limit`, followed by `stop`. */
+/* Parses a number from 1 to `limit` that ends at the character `stop`. Returns 0 on failure. */
 static uint64_t parse_number(const char *text, char stop, uint64_t limit) {
     char *end;
     uint64_t number = strtoull(text, &end, 10);
@@ -74,7 +74,7 @@ static struct sockaddr_in address(uint16_t port) {
         .sin_family = AF_INET, .sin_port = port, .sin_addr = {htonl(INADDR_LOOPBACK)}};
 }
 
-/* ---- The storage: a file of records, each a letter, a length of two bytes, and the data. */
+/* ---- The storage: a file of records. Each has a type letter, a two-byte length, and the data. */
 
 static char path[32], new_path[32];
 

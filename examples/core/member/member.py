@@ -1,6 +1,6 @@
-"""One member of a group that replicates a list of words, with its own file and its own network.
+"""One member of a Raft group that replicates a list of words. It does its own disk and network I/O.
 
-    member.py ID=PORT [ID=PORT ...]     this member, then the founders; none to join
+    member.py ID=PORT [ID=PORT ...]     this member, then the initial members (omit them to join)
 
 Messages and commands are UDP datagrams on 127.0.0.1. docs/src/loop.md explains the program.
 """
@@ -42,7 +42,7 @@ def parse_peer(text: bytes) -> raftcore.Peer:
     return raftcore.Peer(parse_number(id, MAX_ID), parse_number(port, 65535).to_bytes(2))
 
 
-# ---- The storage: a file of records, each a letter, a length of two bytes, and the data.
+# ---- The storage: a file of records. Each has a type letter, a two-byte length, and the data.
 
 
 # ANCHOR: storage

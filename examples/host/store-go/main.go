@@ -90,7 +90,8 @@ func route(group *host.TypedGroup[store, change, struct{}]) {
 	handle("GET /status", func(*http.Request) ([]byte, error) { return group.StatusJSON() })
 }
 
-// join asks a member to add this host, and retries until that succeeds. Retrying is harmless.
+// join asks an existing member to add this host to the group, and retries until that succeeds.
+// Retrying is harmless.
 func join(member string, form url.Values) {
 	for ; ; time.Sleep(time.Second) {
 		answer, err := http.PostForm(member+"/members", form)

@@ -1,6 +1,7 @@
-// One member of a group that replicates a list of words, with its own file and its own network.
+// One member of a Raft group that replicates a list of words. This program does the disk and
+// network I/O itself.
 //
-//	member ID=PORT [ID=PORT ...]     this member, then the founders; none to join
+//	member ID=PORT [ID=PORT ...]     this member, then the initial members (omit them to join)
 //
 // Messages and commands are UDP datagrams on 127.0.0.1. docs/src/loop.md explains the program.
 package main
@@ -67,7 +68,7 @@ func address(port uint16) *net.UDPAddr {
 	return &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: int(port)}
 }
 
-// ---- The storage: a file of records, each a letter, a length of two bytes, and the data.
+// ---- The storage: a file of records. Each has a type letter, a two-byte length, and the data.
 
 func writeRecord(file *os.File, kind byte, record proto.Message) {
 	data := must(proto.Marshal(record))

@@ -5,12 +5,12 @@
 //!
 //! | request | answer |
 //! |---|---|
-//! | `PUT /keys/KEY` | the index of the change; the header `Time-To-Live` gives the key a life in seconds |
-//! | `DELETE /keys/KEY` | the index of the change |
-//! | `GET /keys/KEY` | the value; with the header `Min-Index` from this member alone, at least that new |
+//! | `PUT /keys/KEY` | the command index of the write; the header `Time-To-Live` sets the key's lifetime in seconds |
+//! | `DELETE /keys/KEY` | the command index of the deletion |
+//! | `GET /keys/KEY` | the value; with the header `Min-Index`, read locally once that command is applied |
 //! | `GET /readyz`, `GET /metrics` | whether this member is ready; metrics for Prometheus |
 //!
-//! A change with the header `Idempotency-Key` is applied once, however often it is sent.
+//! A PUT or DELETE with the header `Idempotency-Key` is applied once, however often it is sent.
 //!
 //! For several machines, see `settings.rs`, and the files for systemd and Kubernetes in
 //! `examples/deploy`.

@@ -3,10 +3,10 @@
 //!
 //! | variable | meaning | default for member N |
 //! |---|---|---|
-//! | `STORE_MEMBERS` | the founders, as `1=db1:7100,2=db2:7100` | three on the loopback |
-//! | `STORE_LISTEN` | where it listens for members | its address among the founders |
+//! | `STORE_MEMBERS` | the initial members, as `1=db1:7100,2=db2:7100` | three local members |
+//! | `STORE_LISTEN` | where it listens for members | its address in `STORE_MEMBERS` |
 //! | `STORE_HTTP` | where it listens for clients | port 8100 + N of the loopback |
-//! | `STORE_FOLDER` | the folder of the host | `store-N` |
+//! | `STORE_FOLDER` | its data folder | `store-N` |
 //! | `STORE_TLS` | a folder with the files that `raftcore certs` makes | no TLS |
 
 use std::env;

@@ -1,4 +1,4 @@
-//! The replicated state: string values by key, which may expire.
+//! The replicated state: a map from keys to strings. Keys may expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -50,7 +50,7 @@ impl Store {
 // ANCHOR: machine
 impl StateMachine for Store {
     type Command = Command;
-    /// The log index at which the change was applied.
+    /// The index of the command that made the change.
     type Output = u64;
     type Rejection = NoSuchKey;
 
