@@ -1,5 +1,5 @@
-//! Fuzzes the C API against a Rust node with the same calls. The results must be equal, and no
-//! memory may leak.
+//! Fuzzes the C API by making the same calls through it and directly on a Rust node. The results
+//! must be equal, and no memory may leak.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

@@ -1,5 +1,5 @@
-//! Fuzzes memberships and changes: the invariants must hold, changes must survive encoding, and a
-//! group must keep working.
+//! Fuzzes membership changes. Each configuration must keep its invariants, each change must survive
+//! encoding and decoding, and a group must keep working.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {

@@ -39,7 +39,7 @@ enum Step {
     Plan(Vec<Lie>),
     Tick(u8),
     Campaign,
-    /// Steps a forged message from a peer.
+    /// Delivers a forged message from a peer to the node.
     Take(Forged),
     /// Grants the node a vote from each of its two peers, in its current term.
     Votes,

@@ -55,9 +55,9 @@ pub enum Action {
     Transfer { node: u8, to: u8 },
     /// A follower forgets its leader.
     Forget { node: u8 },
-    /// The transport reports a failure.
+    /// A node is told that `member` is unreachable.
     Unreachable { node: u8, member: u8 },
-    /// The outcome of a snapshot is reported.
+    /// A node is told whether sending a snapshot to `member` failed.
     Snapshot { node: u8, member: u8, failed: bool },
     /// A node's Ready is handled.
     Work { node: u8 },
@@ -69,7 +69,7 @@ pub enum Action {
     Restart { node: u8 },
 }
 
-/// The field of a message that is changed.
+/// Which field of a message `Action::Mutate` changes.
 #[derive(Arbitrary, Debug)]
 #[allow(missing_docs)]
 pub enum Field {
@@ -415,7 +415,7 @@ impl Member {
             config.max_inflight_bytes = 32;
         }
         config.applied = applied;
-        // The application stores its membership together with its state.
+        // The application has stored the group's membership as of the applied index.
         config.membership_index = (applied > Index::ZERO).then_some(applied);
         let node =
             Node::new(&config, storage).expect("the node should restart from its own storage");
@@ -473,8 +473,8 @@ impl Forged {
     }
 }
 
-/// Passes the bytes to every decoder. A decoded value must encode again. For messages, entries and
-/// snapshots, the result must also match that of a standard protobuf library.
+/// Passes the bytes to every decoder. Whatever decodes must also be encodable. For messages,
+/// entries and snapshots, the decoded value must also match that of a standard protobuf library.
 pub fn decode_everything(bytes: &Bytes) {
     compare::<oracle::PeerMessage, schema::Message, Message>(bytes, wire::decode(bytes.clone()));
     compare::<oracle::Entry, schema::Entry, Entry>(bytes, wire::decode_entry(bytes.clone()));

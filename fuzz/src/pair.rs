@@ -1,6 +1,6 @@
-//! Each member exists twice: as a Rust node, and as a node behind the C API. Both get the same
-//! calls, and must return the same Readies, messages, states and errors. In the end, all memory
-//! that the C API allocated must be free again.
+//! Fuzzes the C API against the Rust API. Each member exists twice: as a Rust node, and as a node
+//! behind the C API. Both get the same calls, and must return the same Readies, messages, states
+//! and errors. In the end, all memory that the C API allocated must be free again.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::ffi::{CStr, c_void};
@@ -261,7 +261,7 @@ impl Pair {
         self.check_state();
     }
 
-    /// Steps two copies of a message in one call, packed back to back in one buffer.
+    /// Delivers two copies of a message to the node in one call, packed back to back in one buffer.
     fn step_packed(&mut self, bytes: &Bytes) {
         let (packed, lengths) = ([&bytes[..], bytes].concat(), [bytes.len() as u64; 2]);
         let (mut statuses, mut error) = ([1; 2], no_error());
@@ -374,7 +374,7 @@ impl Pair {
                 }
             }
             assert_eq!(raftcore_node_persist(self.c, other, &mut error), 0);
-            self.rust.storage_mut().persist(&ready).expect("memory takes all");
+            self.rust.storage_mut().persist(&ready).expect("MemoryStorage must not fail");
             if let Some(snapshot) = &ready.snapshot {
                 self.applied = snapshot.index();
             }
@@ -505,7 +505,7 @@ fn ids(ids: &[u64]) -> raftcore_ids {
     raftcore_ids { items: ids.as_ptr(), count: ids.len() }
 }
 
-/// Builds a C configuration that borrows from `voters`.
+/// Builds the C struct for a membership, which borrows from `voters`.
 fn conf_state(voters: &[u64]) -> raftcore_conf_state {
     // SAFETY: all zeros is valid: integers and empty (NULL, 0) lists.
     let mut state: raftcore_conf_state = unsafe { zeroed() };

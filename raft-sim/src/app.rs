@@ -1,6 +1,6 @@
-//! The application's driver loop for one node: take a Ready, send, write, sync, send the messages
-//! that waited for the sync, apply, advance. A crash, a pause or another message can occur between
-//! any two of these steps.
+//! The loop in which the simulated application runs one Raft node: take a Ready, send, write, sync,
+//! send the messages that waited for the sync, apply, advance. A crash, a pause or another message
+//! can occur between any two of these steps.
 
 use raftcore::{Entries, Entry, Message, Ready, Snapshot};
 
@@ -385,7 +385,7 @@ impl World {
     }
 }
 
-/// What a node's application loop does after a step.
+/// What a node's application loop does next, after a step such as sending, writing or applying.
 enum Next {
     /// There is nothing to do.
     Rest,

@@ -367,7 +367,7 @@ impl World {
     }
 
     pub(crate) fn note(&mut self, verdict: Verdict) {
-        // If the simulation has hostile peers or unvalidated membership changes, safety is not
+        // If the simulation has forged messages or unvalidated membership changes, safety is not
         // guaranteed. Only the following robustness checks are then enforced.
         let robust = [
             "no_node_faults",
@@ -437,7 +437,8 @@ impl World {
         }
     }
 
-    /// Queues the next step of the driver loop after this delay, or after a short random one.
+    /// Queues the next step of the loop that handles the node's Readies, after this delay, or after
+    /// a short random one.
     pub(crate) fn queue_loop(&mut self, slot: usize, delay: Option<u64>) {
         let host = &mut self.hosts[slot];
         host.loop_queued = true;
@@ -456,7 +457,7 @@ impl World {
         }
     }
 
-    /// The slot of the leader of the highest term, if there is one.
+    /// The index in `hosts` of the leader with the highest term, if there is one.
     pub(crate) fn leader(&self) -> Option<usize> {
         let leaders = self.hosts.iter().filter(|host| host.leads());
         let term = |host: &Host| host.status.as_ref().map_or(Term::ZERO, |s| s.hard_state.term);

@@ -67,7 +67,8 @@ pub(crate) struct Lost {
 }
 
 /// Prints no contents. A node's `Debug` output includes its disk, and printing the whole log would
-/// be slow. Calls on the node never write to the disk, so this hides no change that they make.
+/// be slow. Omitting the disk hides no effect of a call on the node, because such calls
+/// never write to the disk.
 impl std::fmt::Debug for Disk {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Disk").finish_non_exhaustive()
@@ -123,7 +124,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Simulates a power loss. A random prefix of the unsynced batches survives.
+    /// Simulates a power loss. A random prefix of the unsynced writes survives.
     pub(crate) fn crash(&mut self, random: &mut Random) -> Result<Lost, StorageError> {
         let kept = random.below(self.unsynced.len() as u64 + 1) as usize;
         let kept = self.crash_log(kept)?;

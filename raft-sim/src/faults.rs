@@ -151,7 +151,7 @@ impl World {
         }
     }
 
-    /// The slot of the node that an action targets.
+    /// The index in `hosts` of the node that a fault or an operator request targets.
     pub(crate) fn find(&self, who: Who) -> Option<usize> {
         let number = match who {
             Who::Leader => match self.leader() {

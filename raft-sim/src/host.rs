@@ -54,12 +54,11 @@ pub(crate) struct Host {
     /// Whether the node is one of the group's initial members.
     pub(crate) founds: bool,
     pub(crate) paused_until: u64,
-    /// A removed node can be added to the group again. This is the time of the latest proposal to
-    /// do so.
+    /// The time of the latest proposal to add this node to the group again after a removal.
     pub(crate) back_since: u64,
     /// The number of ticks since the node's last start.
     pub(crate) ticks: u64,
-    /// The node's status after its last step.
+    /// The node's status after the latest call on it.
     pub(crate) status: Option<Status>,
     pub(crate) machine: Machine,
     pub(crate) applied: u64,
@@ -67,8 +66,8 @@ pub(crate) struct Host {
     pub(crate) last_snapshot: u64,
     /// Whether `conf_state` is out of date until the application restores a received snapshot. The
     /// node can receive a snapshot while an older membership change still waits to be applied.
-    /// Applying that change then returns the snapshot's membership, not the one at the change's
-    /// index. The application cannot record it, and must not save its state meanwhile.
+    /// Applying that change then returns the snapshot's membership. So the application does not
+    /// know the membership at the change's index, and must not save its state until the restore.
     pub(crate) overtaken: bool,
     pub(crate) stage: Stage,
     pub(crate) ready: Option<Ready>,

@@ -24,8 +24,8 @@ pub(crate) struct Noise {
 
 impl World {
     /// Corrupts a message and delivers it. A corrupted message that still decodes is dropped, as a
-    /// transport with checksums would drop it. Simulations with hostile peers deliver even such a
-    /// message.
+    /// transport with checksums would drop it. Simulations that allow forged messages (`hostile`)
+    /// deliver it anyway.
     pub(crate) fn deliver_corrupted(&mut self, to: usize, bytes: &Bytes, salt: u64) {
         let mut random = Random::new(salt);
         let mut changed = bytes.to_vec();
@@ -82,8 +82,8 @@ impl World {
         self.hosts[slot].node.as_ref().map(show).unwrap_or_default()
     }
 
-    /// Performs a spurious call that names a random node: a member, a non-member, or the node
-    /// itself.
+    /// Makes a needless API call, such as `report_unreachable`, about a random node: a member, a
+    /// non-member, or the node itself.
     fn call_astray(&mut self, slot: usize, random: &mut Random) {
         self.summary.count("stray_calls");
         let other = self.hosts[random.below(SLOTS as u64) as usize].id;

@@ -312,8 +312,8 @@ mod tests {
         let mut other = node(&disk);
         other.campaign().unwrap();
         // A refused malformed message must not change the node's state. To fake such a change,
-        // report the refusal from node `one`, but show the referee the node `other`, which has
-        // started a campaign. The referee must report a violation.
+        // take the error from node `one`, but pass it to the checks with the node `other`, which
+        // has started a campaign. The checks must report a violation.
         let error = one.step_encoded(&b"nonsense"[..]).unwrap_err();
         let verdict = referee.on_call(&other, &Input::Bytes(b"nonsense"), Some(&error));
         assert_objects(verdict, "refused_changes_nothing");
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn the_referee_refuses_member_ids_that_are_too_high() {
+    fn member_ids_that_are_too_high_for_the_invariant_checks_are_refused() {
         let name = "members_can_be_checked";
         assert_objects(Referee::new(&members([1, 8]), b"").map(drop), name);
         let disk = MemoryStorage::with_conf_state(members([1, 9]));

@@ -30,7 +30,7 @@ const RARE: [&str; 17] = [
 pub struct Summary {
     /// How many seeds were run.
     pub seeds: u64,
-    /// The number of calls on nodes, each of them checked.
+    /// The number of API calls on nodes. The simulator runs its checks after each call.
     pub steps: u64,
     /// The number of terms that had a leader.
     pub elections: u64,

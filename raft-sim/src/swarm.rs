@@ -3,8 +3,8 @@
 //!
 //! The simulator uses swarm testing: each seed enables a random subset of the features with random
 //! weights, so that no feature masks the effects of another. All actions (faults and operator
-//! requests) are generated before the simulation starts, so that the minimiser of failing runs can
-//! omit some of them.
+//! requests) are generated before the simulation starts, so that a failing run can be minimised by
+//! omitting some of them.
 
 use std::fmt;
 
@@ -112,9 +112,9 @@ pub(crate) enum Founding {
 pub(crate) enum Changes {
     /// The core validates membership changes.
     ByCore,
-    /// The application validates membership changes, because some nodes have the core's validation
-    /// turned off. The application proposes a change only on a leader that has applied its whole
-    /// log.
+    /// The application validates membership changes, because some nodes have raftcore's own
+    /// validation turned off. The application proposes a change only on a leader that has applied
+    /// its whole log.
     ByApplication,
     /// Membership changes are not validated. A term can then have two leaders, and most of the
     /// simulator's invariants can be violated as a result.
@@ -149,7 +149,7 @@ pub(crate) struct Plan {
     pub(crate) hostile: bool,
     pub(crate) noise: Noise,
     /// Whether Raft's invariants are checked. They cannot hold with hostile peers or unchecked
-    /// membership changes; only the node's robustness is checked then.
+    /// membership changes; only basic checks apply then, such as that every node can restart.
     pub(crate) is_checked: bool,
     pub(crate) actions: Vec<(u64, Action)>,
     pub(crate) safety_ends: u64,
@@ -174,7 +174,7 @@ pub struct Overrides {
     pub unchecked: bool,
     /// Inject invalid messages and spurious calls between the real messages.
     pub noisy: bool,
-    /// Let peers forge messages. Only the robustness of each node is checked.
+    /// Let peers forge messages. Only basic checks apply then, such as that every node can restart.
     pub hostile: bool,
     /// The bug to inject into the simulated application.
     pub sabotage: Sabotage,
@@ -297,9 +297,9 @@ impl Plan {
         }
     }
 
-    /// Sometimes switches the plan to a group that starts from a plain list of members. Each
-    /// initial member finds that list in its storage, or builds it by applying membership changes
-    /// at startup. Either way, the log does not name all initial members.
+    /// For some seeds, changes the plan so that the initial membership is a list kept outside the
+    /// log. Each initial member finds that list in its storage, or builds it by applying membership
+    /// changes at startup. Either way, the log does not name all initial members.
     fn found_from_list(&mut self, r: &mut Random) {
         use Founding::{AppliedList, StoredList, StoredListAndBootstrap, StoredListEverywhere};
         if r.chance(300) {
@@ -480,7 +480,7 @@ fn actions(r: &mut Random, plan: &Plan) -> Vec<(u64, Action)> {
         }));
     }
     let total: u64 = menu.iter().map(|(weight, _)| weight).sum();
-    // Add heal actions, so that partitions end.
+    // Add actions that heal the network, so that partitions end.
     let heals = r.between(total / 8 + 1, total / 2 + 2);
     let gap = r.pick(&[election / 4, election / 2, election, 2 * election]);
     let mut actions = Vec::new();

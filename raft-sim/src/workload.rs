@@ -287,15 +287,15 @@ impl World {
         }
     }
 
-    /// Stops a node after its current step. The node keeps its disk, so it still has its old state
-    /// if it is added to the group again.
+    /// Schedules a node to stop after a short delay. The node keeps its disk, so it still has its
+    /// old state if it is added to the group again.
     fn stop_later(&mut self, slot: usize) {
         let life = self.hosts[slot].life;
         self.push(self.plan.pause, Event::Stop { slot, life });
     }
 }
 
-/// Generates a random membership change that is often valid for this configuration.
+/// Generates a random change to the membership `now`. The change is often, but not always, valid.
 pub(crate) fn draw_change(random: &mut Random, now: &Membership) -> AnyConfChange {
     let id = |random: &mut Random| random.between(1, SLOTS as u64);
     if now.is_joint() && random.chance(700) {

@@ -43,8 +43,8 @@ fn search_that_hits_its_limit_is_reported_as_incomplete() {
     assert!(!found.is_exhausted && found.violation.is_none());
 }
 
-/// Asserts that the invariant check named `expected` detects an injected bug, and that the sequence
-/// of steps to the violation ends with `last`.
+/// Asserts that the invariant check named `expected` detects an injected bug, and that `last`
+/// occurs in the description of the last step that leads to the violation.
 fn check_finds(scope: Scope, sabotage: Sabotage, expected: &str, last: &str) {
     let found = explore(&Scope { sabotage, ..scope });
     let (violation, way) = found.violation.expect("the search should detect the injected bug");

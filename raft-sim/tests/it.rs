@@ -1,5 +1,5 @@
-//! Runs the scenarios: the project's own, and those of etcd's raft in the folder that
-//! `RAFTCORE_ETCD_SCENARIOS` names.
+//! Runs the scenario files (commands with expected outputs) of this project and of etcd's raft. The
+//! variable `RAFTCORE_ETCD_SCENARIOS` gives the folder of etcd's files.
 
 use std::io::Write as _;
 use std::path::Path;

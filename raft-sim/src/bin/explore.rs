@@ -8,8 +8,8 @@ use raft_sim::{Found, Sabotage, Scope, explore};
 const HELP: &str = "\
 explore [options]    visits every state of a small group; a violation is shown with its steps
   --terms N --proposals N --crashes N --duplicates N --beats N
-                     the scope (default: 2 terms, 1 proposal and nothing else); without
-                     --duplicates every message arrives any number of times
+                     the scope (default: 2 terms, 1 proposal and nothing else);
+                     --duplicates limits duplicate messages, which are otherwise unlimited
   --sabotage NAME    an application that breaks the contract: send-before-sync, never-sync,
                      forget-vote, hasty-votes
   --pre-vote         nodes ask for pre-votes first

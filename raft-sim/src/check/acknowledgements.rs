@@ -59,9 +59,9 @@ impl Acknowledgements {
         if leadership.term != term {
             let own = slot as u64 + 1;
             let mut told = std::mem::take(&mut leadership.told);
-            // The term has changed, so the checker stops expecting answers to this leader's reads.
-            // There is one exception: confirmed reads that the node requested itself, not for a
-            // follower. The node may still return those in a later Ready, so move them to `told`.
+            // The term has changed, so forget this leader's pending reads. Keep only the confirmed
+            // reads that were requested on this node rather than on a follower. Move those to
+            // `told`, because the node may still return them in a later Ready.
             let released = leadership.asked.drain(..);
             let released = released.filter(|read| read.is_confirmed && read.from.get() == own);
             told.extend(released.map(|read| read.context));

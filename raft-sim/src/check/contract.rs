@@ -89,7 +89,7 @@ pub(crate) fn on_invalid_message(
 ) -> Verdict {
     let is_refused = matches!(result, Err(Error::Refused(_)));
     ensure(is_refused && before == after, "invalid_messages_change_nothing", || {
-        format!("node {id}: {result:?}: {before} and then {after}")
+        format!("node {id}: invalid message gave {result:?}; state was {before}, is {after}")
     })
 }
 

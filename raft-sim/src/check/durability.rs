@@ -8,8 +8,8 @@ use super::election::has_majorities;
 use super::{Verdict, ensure};
 use crate::disk::{Disk, Durable};
 
-/// Checks that the vote that an outgoing message grants, or the entries that it acknowledges, are
-/// durable on the sender's disk.
+/// Checks that a message grants a vote or acknowledges entries only after the sender has stored
+/// them durably.
 pub(crate) fn on_release(message: &Message, disk: &Disk) -> Verdict {
     let durable = disk.durable_hard_state();
     let (id, term) = (message.from, message.term);
@@ -101,7 +101,7 @@ pub(crate) fn on_commit<'a>(
 pub(crate) fn on_apply(id: NodeId, entry: &Entry, has: Durable) -> Verdict {
     let is_there = has == Durable::Compacted || has == Durable::Entry(entry.term.0);
     ensure(is_there, "applied_is_durable", || {
-        format!("node {id} applies {}, has {has:?}", entry.position())
+        format!("node {id} applies entry {}, but its disk has {has:?}", entry.position())
     })
 }
 

@@ -26,7 +26,7 @@ fn place<T: Default + Clone>(list: &mut Vec<T>, at: u64) -> &mut T {
 }
 
 impl Election {
-    /// Checks how one step has changed a node's hard state.
+    /// Checks how one call on a node has changed its hard state.
     pub(crate) fn on_step(&self, id: NodeId, before: &HardState, after: &HardState) -> Verdict {
         if before.term == after.term && before.vote == after.vote {
             return ensure(after.commit >= before.commit, "commit_is_monotone", || {

@@ -17,9 +17,8 @@ struct Clock {
     term: u64,
     /// When this node, as leader of `term`, last received a message from each member.
     heard: [u64; SLOTS],
-    /// When this leader was elected, last changed the membership or last began a leadership
-    /// transfer. For two election timeouts afterwards, it is not required to have heard from a
-    /// quorum.
+    /// The start of a grace period of two election timeouts, in which this leader need not hear
+    /// from a quorum. An election, a membership change or a leadership transfer restarts it.
     respite: u64,
     transfer_began: Option<u64>,
 }
@@ -126,7 +125,7 @@ pub(crate) struct LeaderLook<'a> {
     pub(crate) membership: &'a Membership,
     pub(crate) checks_quorum: bool,
     pub(crate) transferring: bool,
-    /// Whether this step may have started a leadership transfer.
+    /// Whether the latest call on the node may have started a leadership transfer.
     pub(crate) transfer_asked: bool,
 }
 

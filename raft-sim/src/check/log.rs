@@ -236,7 +236,7 @@ impl Logs {
                 .and_then(|at| self.history.get(at as usize))
                 .map(|committed| committed.known);
             ensure(expected == Some(known), "committed_equals_history", || {
-                format!("node {id} at {index}: {known:?}, history: {expected:?}")
+                format!("node {id} committed {known:?} at {index}, expected {expected:?}")
             })?;
         }
         mirror.checked = mirror.checked.max(commit);

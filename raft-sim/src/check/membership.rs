@@ -13,9 +13,9 @@ pub(crate) struct Fold {
     /// The log index up to which `configurations` includes all membership changes.
     folded_to: u64,
     /// Configurations are not checked below this index. It is the index of the last bootstrap
-    /// entry; without bootstrap entries, it is the index of the initial snapshot, or 0. A check at
-    /// an earlier bootstrap entry would fail: each such entry adds only one initial member, but a
-    /// bootstrapped node knows all of them from the start.
+    /// entry; without bootstrap entries, it is the index of the initial snapshot, or 0. An earlier
+    /// check would raise a false alarm: each bootstrap entry adds only one member, but a
+    /// bootstrapped node knows all initial members from the start.
     founded_at: u64,
     /// The index of the first non-empty membership change.
     first_change: Option<u64>,

@@ -1,4 +1,4 @@
-//! Invariant checks: what must hold after every step, one topic per file.
+//! Invariant checks: what must hold after every step of the simulation, one topic per file.
 //!
 //! A check uses only the externally visible behaviour of a node: the calls on it, their results,
 //! and the content of its disk. Each check keeps its own history, so it only has to examine what a

@@ -8,7 +8,7 @@ use super::{Verdict, ensure};
 use crate::disk::{Disk, Durable};
 use crate::network::SLOTS;
 
-/// The match indexes of each leader at its last step.
+/// The match indexes that each leader had when it was last checked.
 #[derive(Debug, Default)]
 pub(crate) struct Flow {
     leaders: [(u64, [u64; SLOTS]); SLOTS],
@@ -20,8 +20,8 @@ pub(crate) struct LeaderFlow<'a> {
     pub(crate) term: u64,
     pub(crate) peers: &'a [PeerStatus],
     pub(crate) config: &'a Config,
-    /// Whether this step may have changed the membership, and so reset the leader's `Progress` for
-    /// a member.
+    /// Whether the latest call on the node may have changed the membership, and so reset the
+    /// leader's `Progress` for a member.
     pub(crate) reconfigured: bool,
 }
 
@@ -30,8 +30,8 @@ impl Flow {
         self.leaders[slot] = Default::default();
     }
 
-    /// Checks a leader after a step. `term_at` is the term of the leader's own entry at an index,
-    /// if it is known.
+    /// Checks a leader's match indexes and in-flight messages after a call on that node. `term_at`
+    /// is the term of the leader's own entry at an index, if it is known.
     pub(crate) fn on_leading<'a>(
         &mut self,
         slot: usize,

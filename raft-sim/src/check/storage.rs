@@ -24,9 +24,9 @@ pub(crate) struct HungStorage {
 }
 
 impl HungStorage {
-    /// Resets the timer for a node's stuck disk writes. The timer checks that a leader with a hung
-    /// disk steps down. So it is reset when the append thread makes progress or has nothing to
-    /// write. It is also reset for a node that need not step down: a non-leader or the only voter.
+    /// Resets the timer that measures how long a leader has waited for its disk. Called when the
+    /// append thread makes progress or has nothing to write. Also called for a node that need not
+    /// step down: a non-leader or the only voter.
     pub(crate) fn on_progress(&mut self, slot: usize) {
         self.since[slot] = None;
     }

@@ -22,7 +22,7 @@ use crate::sabotage::Sabotage;
 /// An input of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Input {
-    /// The node receives the message with this number.
+    /// The node receives a message, identified by its index in the search's table of messages.
     Take(u32),
     Campaign,
     /// The application proposes its next entry.
@@ -40,8 +40,8 @@ pub(super) enum Input {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Act {
     pub(super) input: Input,
-    /// The index of the crash point at which the node crashes while handling `input`, or `None` for
-    /// no crash.
+    /// When the node crashes while handling `input`, or `None` for no crash. The crash points are
+    /// numbered from zero, with one before and one after each Ready's disk write.
     pub(super) crash_at: Option<u8>,
 }
 

@@ -93,9 +93,9 @@ impl Default for Scope {
 /// The result of a search.
 #[derive(Clone, Debug, Default)]
 pub struct Found {
-    /// The number of distinct states of the whole group, not counting states that another state
-    /// covers. State A covers state B if both have the same node states and checker history, A has
-    /// all of B's messages in flight, and A has at least B's remaining budget (`Left`).
+    /// The number of distinct states of the whole group, not counting redundant ones. A state is
+    /// redundant if another state differs only by having more messages in flight, or more
+    /// proposals, crashes, duplicates or heartbeats left to use.
     pub states: usize,
     /// The number of transitions that were explored.
     pub steps: u64,
@@ -103,7 +103,7 @@ pub struct Found {
     pub depth: usize,
     /// The number of distinct single-node states.
     pub locals: usize,
-    /// The number of inputs that the core has handled.
+    /// The number of inputs that were run on a real Raft node, rather than answered from the cache.
     pub asked: usize,
     /// Whether the whole scope was searched.
     pub is_exhausted: bool,
@@ -164,8 +164,8 @@ struct Names<K, V> {
     values: Vec<V>,
 }
 
-/// The part of a visited state that its key in `visited` leaves out: the messages in flight, and
-/// the search's remaining budget of proposals, crashes, duplicates and heartbeats.
+/// The messages in flight in a visited search state, and how many proposals, crashes, duplicates
+/// and heartbeats it has left. The rest of that state is the key in the `visited` table.
 #[derive(Debug)]
 struct Known {
     number: u32,
@@ -178,9 +178,9 @@ struct Known {
 }
 
 impl Known {
-    /// Whether this state covers the other state, which the arguments describe. It does if it has
-    /// at least as many proposals, crashes, duplicates and heartbeats left, and has every message
-    /// of `network` in flight.
+    /// Whether this search state makes another one, which the arguments describe, redundant. It
+    /// does if it has at least as many proposals, crashes, duplicates and heartbeats left, and has
+    /// every message of `network` in flight.
     fn covers(&self, left: &Left, network: &[u32], bits: u64) -> bool {
         let own = &self.left;
         let mut rest = self.network.iter();
@@ -252,9 +252,8 @@ struct Search {
     /// Caches the results of `has_effect`. `effects[s][m]` is the result for delivering the message
     /// with id `m` to a node whose state has id `s`.
     effects: Vec<Vec<Option<bool>>>,
-    /// Caches how a step changes the `History`, the record that the invariant checks keep. The row
-    /// is chosen by the id of the old history. It maps the id of a step to the id of the new
-    /// history. The ids of histories refer to `ghosts`.
+    /// Caches how a transition changes the `History`, the record that the invariant checks keep.
+    /// Maps (old history, index in `made`) to the new history. Histories are indexes into `ghosts`.
     seen_by: Rows<u32, u32>,
     visited: Rows<[u32; MAX_NODES], Vec<Known>>,
     reached: Vec<Reached>,
@@ -501,7 +500,7 @@ impl Search {
         number
     }
 
-    /// Runs the invariant checks on the step whose id is `name`. The checks record what they
+    /// Runs the invariant checks on the transition `self.made[name]`. The checks record what they
     /// observe in a copy of the state's `History`. Returns the id of the resulting `History`.
     fn check(&mut self, state: &State, slot: usize, name: u32) -> Result<u32, Violation> {
         let step = &self.made[name as usize];

@@ -290,7 +290,7 @@ fn check_role(invariants: &mut Invariants, host: &Host, step: &Step<'_>) -> Verd
     }
 }
 
-/// Checks a step in which a node accepted a message.
+/// Checks a node after it has accepted a message.
 fn on_message(
     invariants: &mut Invariants,
     host: &Host,
@@ -398,7 +398,7 @@ fn check_bound(
     invariants.lease.on_request_while_bound(host.id, before, after)
 }
 
-/// Checks a leader after a step.
+/// Checks the invariants of a leader, after a call on that node.
 fn check_leader(invariants: &mut Invariants, hosts: &[Host], step: &Step<'_>) -> Verdict {
     let Step { slot, before, after, input, .. } = *step;
     let host = &hosts[slot];
@@ -451,10 +451,9 @@ fn check_leader(invariants: &mut Invariants, hosts: &[Host], step: &Step<'_>) ->
         reconfigured: matches!(input, Input::ApplyConfChange(_)),
     };
     let log = &invariants.log;
-    // Look up terms in the checker's copy of the leader's log. The checker builds that copy from
-    // the leader's Readies, so the newest entries may be missing. But a member can acknowledge only
-    // entries from an earlier Ready, so those are all present. The copy cannot be stale, because a
-    // leader never overwrites its log.
+    // Look up terms in the checker's copy of the leader's log. That copy lacks the entries that
+    // have not been in a Ready yet, but no member can have acknowledged those. The entries that it
+    // has are current, because a leader never overwrites its log.
     let term_at = |index| log.term_at(slot, index);
     invariants.progress.on_leading(slot, flow, disk_of, term_at)
 }

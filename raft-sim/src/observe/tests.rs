@@ -1,4 +1,4 @@
-//! Tests that each check of this module detects a step that violates it.
+//! Tests that each check of this module detects a violation of its invariant.
 
 use super::*;
 use crate::check::assert_objects;

@@ -1,6 +1,7 @@
-//! The commands that are one call on a node: `campaign`, `propose`, `propose-conf-change`,
-//! `forget-leader`, `transfer-leadership`, `report-unreachable`, `report-snapshot`, `read-index`,
-//! `tick-heartbeat`, `tick-election`, `set-randomized-election-timeout`, `send-snapshot`.
+//! The scenario commands that each make one call on a node: `campaign`, `propose`,
+//! `propose-conf-change`, `forget-leader`, `transfer-leadership`, `report-unreachable`,
+//! `report-snapshot`, `read-index`, `tick-heartbeat`, `tick-election`,
+//! `set-randomized-election-timeout`, `send-snapshot`.
 
 use std::sync::Arc;
 
@@ -93,7 +94,8 @@ impl Env {
         only_faults(self.node(on)?.up()?.report_unreachable(member(about)?))
     }
 
-    /// `report-snapshot A B finished|failed`: our extension of etcd's commands.
+    /// `report-snapshot A B finished|failed`: tells node A whether its snapshot reached node B.
+    /// etcd's scenarios do not have this command.
     pub(crate) fn report_snapshot(&mut self, directive: &Directive) -> Outcome {
         let about = member(directive.number(1)?)?;
         let status = match directive.word(2)? {

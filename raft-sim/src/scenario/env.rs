@@ -23,7 +23,7 @@ pub(crate) struct Env {
 
 /// A message in flight to a node.
 pub(crate) struct Parcel {
-    /// The message in etcd's flat form, for printing.
+    /// The message in etcd's protobuf form (one struct for all message kinds), for printing.
     pub(crate) flat: schema::Message,
     pub(crate) content: Content,
 }

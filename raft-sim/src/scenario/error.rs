@@ -4,7 +4,8 @@ use raftcore::{Error, Refusal, StorageError};
 
 use super::directive::Failure;
 
-/// The message for a node's error. Three errors use the wording of etcd's raft.
+/// Returns the text that a scenario prints for a node's error. Three errors use the wording of
+/// etcd's raft.
 pub(crate) fn text(error: &Error) -> String {
     match error {
         Error::Dropped(_) => "raft proposal dropped".to_owned(),

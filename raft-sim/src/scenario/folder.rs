@@ -7,8 +7,8 @@ use std::{fs, io};
 use super::parser::{Directive, Script};
 use super::{diff, play};
 
-/// The maximum number of differing outputs shown for one file. Later differences are usually caused
-/// by the first ones.
+/// The maximum number of output mismatches to report for one scenario file. Later differences are
+/// usually caused by the first ones.
 const SHOWN: usize = 3;
 
 /// Scenario files to run.
@@ -45,8 +45,8 @@ impl Report {
 }
 
 impl Folder {
-    /// All `.txt` files in this folder and below it, sorted by name. The path can also be a single
-    /// file.
+    /// Finds the scenario files: all `.txt` files in this folder and below it, sorted by name. The
+    /// path can also be a single file.
     ///
     /// # Errors
     /// Fails if a folder cannot be read, or if there is no scenario file.

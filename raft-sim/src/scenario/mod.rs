@@ -1,9 +1,9 @@
 //! Scenario files: commands to a cluster, and the expected outputs.
 //!
-//! A file is a list of directives ([`Script`]), each with its expected output. [`play`] runs one
-//! file, [`Folder`] all files of a folder. The format and the commands are those of the scenarios
-//! of etcd's raft, so that the same files test both libraries; `tests/scenarios/README.md`
-//! describes them.
+//! A file ([`Script`]) is a list of directives. A directive is a command with its expected output.
+//! [`play`] runs one file, [`Folder`] all files of a folder. The format and the commands are those
+//! of the scenarios of etcd's raft, so that the same files test both libraries;
+//! `tests/scenarios/README.md` describes them.
 //!
 //! `Stage::run` maps each scenario command to the function that implements it. There are three
 //! families of commands: for a cluster, for membership changes and for quorum decisions. The
@@ -54,7 +54,7 @@ pub fn play(script: &Script) -> Played {
     play_with(script, |directive| stage.run(directive))
 }
 
-/// Runs the directives until one cannot be run or panics.
+/// Runs the scenario's commands until one cannot be run or panics.
 fn play_with(script: &Script, mut run: impl FnMut(&Directive) -> Result<String, String>) -> Played {
     let mut outputs = Vec::new();
     for directive in script.directives() {
@@ -85,7 +85,7 @@ struct Stage {
 }
 
 impl Stage {
-    /// Runs a directive. Returns its output, or why it cannot be run.
+    /// Runs one scenario command. Returns its output, or why it cannot be run.
     fn run(&mut self, directive: &Directive) -> Result<String, String> {
         let result = match directive.command.as_str() {
             "committed" | "vote" => quorum::play(directive),

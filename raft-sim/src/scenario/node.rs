@@ -1,5 +1,6 @@
-//! A node of a scenario with its application: the disk, the pending work of its two storage
-//! threads, and a state machine that concatenates its entries.
+//! A Raft node in a scenario, and the simulated application around it. The application has a disk,
+//! work queues for an append thread and an apply thread, and a state machine that concatenates the
+//! applied entries.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;

@@ -51,7 +51,8 @@ impl Output {
         }
     }
 
-    /// The current end of the text, for [`indent_from`](Self::indent_from).
+    /// Returns the output's current length. Pass it to [`indent_from`](Self::indent_from) to indent
+    /// the text that is printed in between.
     pub(crate) fn mark(&self) -> usize {
         self.text.len()
     }

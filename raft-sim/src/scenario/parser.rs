@@ -1,4 +1,5 @@
-//! Parses scenario files: comments, a directive, its input, a line `----` and the expected output.
+//! Parses scenario files, which consist of comments and directives. A directive is a command line,
+//! the command's input, a line `----` and the expected output.
 //!
 //! The parser keeps the file's original lines, so that the file can be written back with new
 //! expected outputs and no other change. The parser does not interpret the commands.

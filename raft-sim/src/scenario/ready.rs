@@ -77,7 +77,7 @@ impl Env {
         Ok(())
     }
 
-    /// Sends the responses that follow a storage thread's completed write or apply.
+    /// Sends the responses that were waiting for a storage thread to finish writing or applying.
     fn respond(&mut self, responses: Vec<Parcel>) {
         self.out.line("Responses:");
         for response in &responses {

@@ -13,8 +13,9 @@ use super::{HEADER, hex, settings};
 use crate::disk::Disk;
 use crate::input::Input;
 
-/// An empty protobuf field 15. A node appends it to a membership change that it proposes, to ask
-/// the leader to record the previous membership. See `raft-core/proto/raft.proto`.
+/// The encoding of an empty protobuf field 15. A node appends these bytes when it proposes a
+/// membership change. They ask the leader to store the previous membership in the change's entry.
+/// See `raft-core/proto/raft.proto`.
 const PRIOR_MEMBERSHIP_REQUEST: [u8; 2] = [0x7a, 0x00];
 
 /// Records a schedule (all inputs of the nodes) during a simulation run.
@@ -86,7 +87,7 @@ impl Recorder {
         self.hash.result(None);
     }
 
-    /// Records a call and its result.
+    /// Records an API call on the node in `slot`, and the call's result.
     pub(crate) fn on_call(&mut self, slot: usize, input: &Input<'_>, error: Option<&Error>) {
         // After a failed `advance`, the simulator fetches the same Ready again. Do not record this
         // second fetch, because the program that replays the schedule also fetches the Ready again

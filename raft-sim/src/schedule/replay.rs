@@ -154,7 +154,8 @@ impl Replica {
         }
     }
 
-    /// Executes one line. Returns `None` if the line is invalid in the current state.
+    /// Executes one line of the schedule. Returns `None` if the line is invalid in the current
+    /// state.
     fn line(&mut self, command: &str, rest: &[&str], hash: &mut OutputHash) -> Option<()> {
         match (command, rest) {
             ("store", [what, rest @ ..]) => return self.store(what, rest),
@@ -263,7 +264,7 @@ impl Replica {
         Some(())
     }
 
-    /// Makes a call on the node.
+    /// Calls the `Node` method that a schedule line names.
     fn call(&mut self, command: &str, rest: &[&str]) -> Option<Result<(), Error>> {
         let node = self.node.as_mut()?;
         let member = |word: &str| word.parse().ok().and_then(NodeId::new);

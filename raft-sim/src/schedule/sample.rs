@@ -1,4 +1,5 @@
-//! Chooses the schedules that the tests of each language replay, and writes them to a folder.
+//! Chooses sample schedules (recorded inputs of simulation runs) and writes them to a folder. The
+//! tests of each language binding replay them.
 //!
 //! Seeds are tried in ascending order, so the set of chosen schedules depends only on the code of
 //! the core and of the simulator.
@@ -27,7 +28,7 @@ struct Part {
     wanted: &'static [&'static str],
 }
 
-/// Short schedules for slow replayers, such as those under valgrind or an emulator.
+/// Short schedules, for tests that replay slowly, such as those under valgrind or an emulator.
 const SHORT: Part = Part {
     name: "short",
     least_files: 6,
@@ -80,11 +81,11 @@ pub fn sample() -> Result<Vec<(String, String)>, String> {
     Ok([search(&[SHORT, LONG], ordinary)?, search(&[LEASE], leases)?].concat())
 }
 
-/// Simulates one seed after another, until each category in `parts` has enough sample schedules. A
-/// category wants a short enough schedule with a feature that the category still lacks. Once it has
-/// all its features, it takes any short enough schedule, up to its minimum number. Each schedule
-/// goes to the first category that wants it. Later categories only supplement the earlier ones, so
-/// they need not cover that schedule's features again.
+/// Simulates one seed after another, until each category in `parts` has enough sample schedules.
+/// Each schedule goes to the first category that accepts it. The schedule must fit the category's
+/// line limit, and cover a feature that the category still lacks. A category that lacks no feature
+/// accepts any schedule that fits, until it has its minimum number of files. The features of an
+/// accepted schedule also count as covered for all later categories.
 fn search(parts: &[Part], overrides: Overrides) -> Result<Vec<(String, String)>, String> {
     let mut searches: Vec<Search> = parts.iter().copied().map(Search::new).collect();
     let options = Options { overrides, records: true, ..Options::default() };
