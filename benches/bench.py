@@ -48,7 +48,8 @@ def call(program, workload, variant, contender, smoke):
 
 def play(workload, variant, contenders, rounds, smoke):
     """Runs one variant of a workload. In each round, every contender runs once. A contender that
-    can count allocations then runs once more to count them, except in the W9 workloads."""
+    can count allocations then runs once more to count them, except in the scaling workloads
+    (W9)."""
     seen = {contender.name: [] for contender in contenders}
     for _ in range(rounds):
         for contender in contenders:

@@ -36,8 +36,8 @@ def compile_c(path: Path, *arguments: str) -> None:
 
 @dataclass(frozen=True)
 class Build:
-    """Builds the two programs of a benchmarked library: `path` measures time, and `counted` counts
-    allocations."""
+    """Builds a library's two benchmark programs: the one at `path` measures time, and the command
+    `counted` counts allocations."""
     path: Path
     counted: list = field(hash=False)  # the command that counts allocations; empty if there is none
 

@@ -2,7 +2,7 @@
 """Measures the share of a service's CPU time that is spent in the Raft core. It profiles the writes
 of workload W7 (three-node services) with Linux's perf.
 
-    benches/core_share.py                 kv-c and kv-go, 64 clients, synced and not
+    benches/core_share.py                 kv-c and kv-go, 64 clients, with and without disk syncs
     benches/core_share.py --seconds 20    longer, on a busy machine
 
 A perf sample counts as core time if any function on its stack belongs to raftcore, so raftcore's

@@ -2,12 +2,12 @@
 """Counts the CPU instructions that the core and the host execute per unit of work, and compares the
 counts with a baseline.
 
-    benches/instructions.py            compare; fails when something got 3 % dearer
+    benches/instructions.py            compare; fails if a count rose by more than 3 %
     benches/instructions.py --write    write benches/baseline.json
 
 Instruction counts do not depend on the machine's load. For the core, each count is the difference
 between a long and a short run under callgrind, so that startup and shutdown cancel out. For the
-host, each count is the sum over three hosts that run in lockstep (c/host_calls.c).
+host, each count is the sum over three hosts that run one at a time (c/host_calls.c).
 
 Instruction counts depend on the compiler, glibc and valgrind, so the baseline records their
 versions. With the same versions the tolerance is 3 %. With other versions it is 15 %, and a notice
@@ -123,7 +123,7 @@ def compare(now, baseline):
     for name, value in now.items():
         before = baseline["instructions"].get(name)
         if before is None:
-            raise SystemExit(f"{name}: not in {BASELINE.name}: make bench-baseline")
+            raise SystemExit(f"{name}: not in {BASELINE.name}; run `make bench-baseline`")
         change = value / before - 1
         verdict = "DEARER" if change > tolerance else "cheaper" if change < -tolerance else ""
         dearer += verdict == "DEARER"

@@ -3,8 +3,8 @@
 parts) one after the other, and saves the raw results in target/bench-runs for publish.py.
 
     benches/measure.py             a new run
-    benches/measure.py --resume    the parts that the last run lacks: same commit, same machine
-    benches/measure.py --smoke     once and small, into target/bench-smoke
+    benches/measure.py --resume    finish the last run; needs the same commit and machine
+    benches/measure.py --smoke     one small run, saved in target/bench-smoke
 """
 
 import argparse

@@ -204,9 +204,9 @@ def of_workloads(method: str, results: dict) -> Iterator[str]:
 def of_contenders(
     method: str, abouts: dict[str, str], results: dict, sections: dict
 ) -> Iterator[str]:
-    """Renders a page of benchmark results. Each table has one row per contender (compared
-    implementation) in `abouts`. The tables named in `sections` are an exception: `of_sections`
-    renders them at the end of the page."""
+    """Renders a page of benchmark results. `abouts` describes the compared implementations, and
+    each of them gets one row per table. The tables named in `sections` are instead rendered by
+    `of_sections`, at the end of the page."""
     tables = {title: lines for title, lines in results["tables"].items() if title not in sections}
     names = {name for lines in tables.values() for name in lines}
     yield prose(method, **results["settings"])

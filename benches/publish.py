@@ -3,8 +3,8 @@
 plots in docs/src/plots, and the tables in README.md. This script measures nothing, so it can be
 rerun after the wording in pages.py changes. `make bench-publish` calls it.
 
-    benches/publish.py [RUN]                  the last run, or this file of target/bench-runs
-    benches/publish.py RUN --draft FOLDER     elsewhere, also a run that must not be published
+    benches/publish.py [RUN]                  RUN is a file in target/bench-runs (default: newest)
+    benches/publish.py RUN --draft FOLDER     write to FOLDER, even if RUN must not be published
 """
 
 import argparse

@@ -1,4 +1,4 @@
-"""Turns the rows of bench.py into tables and plots. Nothing is measured here."""
+"""Turns the results of bench.py into tables and plots. Nothing is measured here."""
 
 import io
 

@@ -16,8 +16,8 @@ READS = "256 reads in flight"
 OF_HOST = [
     (LARGE, "p99", "raftcore", "floor"),
     (LARGE, "rate", "raftcore", "floor"),
-    # The next row compares times: raftcore's time divided by the earlier release's time. The
-    # measurements are rates, the inverse of times, so the earlier release is the numerator.
+    # The next item gives raftcore's time per read relative to an earlier raftcore release. Rates
+    # are the inverse of times, so the earlier release's rate is the numerator.
     (READS, "rate", RELEASE, "raftcore"),
     (SMALL, "rate", "raftcore-go", "raftcore"),
     (SMALL, "rate", "raftcore-go, asynchronous", "raftcore"),

@@ -31,7 +31,7 @@ ANCHOR = re.compile(r"\bANCHOR(?:_END)?: \w+")
 
 
 class NoSuchCode(Exception):
-    """A page names a file, or a part of a file, that does not exist."""
+    """Raised if a Markdown page embeds a source file or ANCHOR section that does not exist."""
 
 
 def code_of(path: str, part: str | None) -> str:

@@ -93,7 +93,7 @@ def parse(file: Path) -> ast.Module:
 
 
 def file_of(folder: Path, module: str) -> Path:
-    """The stub of a module if it has one, or else its source."""
+    """Returns the path of a module's .pyi stub, or of its source file if it has no stub."""
     path = folder.joinpath(*module.split("."))
     files = (path / "__init__.py", path.with_suffix(".pyi"), path.with_suffix(".py"))
     return next(file for file in files if file.exists())

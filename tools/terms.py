@@ -2,7 +2,7 @@
 """Finds project jargon in the repository's text that should be replaced by a standard term.
 
     tools/terms.py              the whole repository
-    tools/terms.py raft-ffi     only what lies below these paths
+    tools/terms.py raft-ffi     only the files under these paths
 
 Files that are data (fuzz corpora, licences, released headers) are not checked.
 """

@@ -4,11 +4,11 @@
     tools/test.py                  what `make test` runs
     tools/test.py --rest           what `.ci/run` runs after that
     tools/test.py --long           what `.ci/run` leaves out
-    tools/test.py --all            all three
-    tools/test.py python host      all three of the parts in these folders; `tests/` may be left out
+    tools/test.py --all            all of the above
+    tools/test.py python host      like --all, but only these folders; `tests/` may be left out
     tools/test.py --soak 60 …      new seeds and fuzzing, for about 60 minutes
     tools/test.py --jobs 1 …       on one core
-    tools/test.py --setup …        first installs what these parts need, with tools/setup
+    tools/test.py --setup …        first runs tools/setup to install what the suites need
 
 The output of each part (test suite) goes to a file in target/test-logs. If a part fails, the end of
 its file is shown. The remaining parts still run, except those that depend on the failed part. The
@@ -63,8 +63,8 @@ class Job:
 
 @dataclass
 class Running:
-    """A running job. It has its own process group, so that no process that it starts outlives
-    it."""
+    """A running test suite. It has its own process group, so that all of its child processes can be
+    stopped with it."""
 
     job: Job
     process: subprocess.Popen[bytes]
@@ -110,8 +110,8 @@ def start(job: Job) -> Running:
 
 
 def wait_for_one(running: list[Running]) -> tuple[Running, int, float]:
-    """Waits until a job ends, or stops one that exceeds its time limit. Returns the job, its exit
-    code and its CPU time."""
+    """Waits until a test suite ends, or stops one that exceeds its time limit. Returns that suite,
+    its exit code and its CPU time."""
     while True:
         for one in running:
             pid, status, usage = os.wait4(one.process.pid, os.WNOHANG)
@@ -140,16 +140,16 @@ def report(one: Running, code: int, cpu_seconds: float) -> None:
 
 
 def has_room(job: Job, running: list[Running], cores: int) -> bool:
-    """Whether there is enough free CPU to start the job. A CPU-bound job counts as one core, and a
-    job that mostly waits as half a core. The total is rounded down, so one waiting job fits even if
-    all cores are taken."""
+    """Whether there is enough free CPU to start `job`, a test suite. A CPU-bound job counts as one
+    core, and a job that mostly waits as half a core. The total is rounded down, so one waiting job
+    fits even if all cores are taken."""
     waits = [job.part.waits, *(one.job.part.waits for one in running)]
     return waits.count(False) + waits.count(True) // 2 <= cores
 
 
 def run(jobs: list[Job], cores: int) -> Iterator[tuple[Job, bool]]:
-    """Runs the jobs, each after the jobs that it depends on. Yields each job and whether it
-    passed."""
+    """Runs the jobs (test suites), each after the jobs that it depends on. Yields each job and
+    whether it passed."""
     # Sort the CPU-bound jobs first, so that they get free cores before the jobs that mostly wait.
     queued = sorted(jobs, key=lambda job: job.part.waits)
     running, failed = list[Running](), set[str]()
@@ -207,7 +207,7 @@ def select(folders: list[str], levels: set[Level]) -> list[Job]:
 
 
 def prerequisites(jobs: list[Job]) -> list[Job]:
-    """Returns the jobs that `jobs` depend on and do not already include."""
+    """Returns the test suites that `jobs` depend on, except those already in `jobs`."""
     missing = {name for job in jobs for name in job.part.after} - {job.part.name for job in jobs}
     return [Job(part, part.commands({Level.QUICK})) for part in PARTS if part.name in missing]
 
@@ -223,7 +223,7 @@ def with_new_seed(jobs: list[Job], minutes: float, cores: int) -> list[Job]:
 
 
 def setup_purpose(jobs: list[Job]) -> str:
-    """The smallest target of tools/setup that installs what these jobs need."""
+    """Returns the argument for tools/setup that installs just enough for these test suites."""
     if any(job.part.name == "tests/services/page" for job in jobs):
         return "test-all"
     is_quick = all(job.commands == job.part.commands({Level.QUICK}) for job in jobs)

@@ -104,7 +104,7 @@ def without_code(text):
         fenced ^= mark
 
 
-# ---- the shape of files
+# ---- file formatting
 
 def check_columns(name, text):
     suffix = Path(name).suffix
@@ -140,7 +140,7 @@ def check_unfinished(name, text):
     for number, line in enumerate(text.splitlines(), 1):
         found = UNFINISHED.search(line)
         if found:
-            yield f"{name}:{number}: {found[0]}: finish it or open an issue"
+            yield f"{name}:{number}: {found[0]}: finish this work or open an issue"
 
 
 def check_machine_paths(name, text):
@@ -266,7 +266,8 @@ class Known:
 
 
 def check_book(files):
-    """Checks that every page of the guide is listed, and that its code matches the tested files."""
+    """Checks that every page of the guide is listed in SUMMARY.md, and that its code matches the
+    tested files."""
     summary = read("docs/src/SUMMARY.md")
     listed = set(re.findall(r"\]\(([^)]+\.md)\)", summary))
     pages = {name.removeprefix("docs/src/") for name in files
@@ -306,7 +307,7 @@ def check_versions(changelog, manifest, header):
     parts = [re.search(rf"RAFTCORE_VERSION_{part} (\d+)", header)
              for part in ("MAJOR", "MINOR", "PATCH")]
     if header and ".".join(part[1] if part else "?" for part in parts) != version:
-        yield f"include/raftcore.h: its version is not {version}"
+        yield f"include/raftcore.h: its version is not {version}, the version in Cargo.toml"
 
 
 def check_go_version(name, text, manifest):

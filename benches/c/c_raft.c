@@ -1,11 +1,12 @@
 /* The benchmark program for the C Raft library of Canonical and cowsql (Debian's libraft-dev).
  *
  * libraft has no Ready: it calls an I/O interface, which reports completions by callback. In this
- * benchmark, sends and appends complete immediately, and the driver loop runs their callbacks.
- * libraft's log cache serves as the in-memory storage, so append stores nothing. Messages own their
- * entries, so send copies the entries into one batch. Followers learn the commit index only with
- * the next append, which halves the number of messages. With flush=1 the leader sends a heartbeat
- * after each batch, so that all members apply every batch, as they do with the other libraries. */
+ * benchmark, sends and appends complete immediately, and the benchmark's main loop runs their
+ * callbacks. libraft's log cache serves as the in-memory storage, so append stores nothing.
+ * Messages own their entries, so send copies the entries into one batch. Followers learn the commit
+ * index only with the next append, which halves the number of messages. With flush=1 the leader
+ * sends a heartbeat after each batch, so that all members apply every batch, as they do with the
+ * other libraries. */
 #include "bench.h"
 
 #include <raft.h>

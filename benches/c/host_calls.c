@@ -1,11 +1,11 @@
-/* The program that instructions.py runs to count the host's instructions per write or read:
+/* The program that instructions.py runs to count the hosts' CPU instructions per write or read:
  *
  *     host-calls FOLDER PORT write|read GROUPS FLIGHT CALLS
  *
- * Three hosts run in lockstep, each with a counter as its state machine. Host N listens on port
- * PORT + N. FLIGHT is the number of calls that are in flight at a time, all made on group leaders.
- * When a call completes, its callback starts a new call in the next group. Each write has 16
- * bytes. */
+ * Three hosts run one at a time in virtual time, each with a counter as its state machine. Host N
+ * listens on port PORT + N. FLIGHT is the number of calls that are in flight at a time, all made on
+ * group leaders. When a call completes, its callback starts a new call in the next group. Each
+ * write has 16 bytes. */
 #define _GNU_SOURCE
 #include <pthread.h>
 #include <raftcore_host.h>
@@ -149,7 +149,7 @@ int main(int argc, char **argv) {
     is_reading = strcmp(argv[3], "read") == 0;
     group_count = strtoul(argv[4], NULL, 10);
     size_t flight = strtoul(argv[5], NULL, 10), calls = strtoul(argv[6], NULL, 10);
-    check(group_count > 0 && group_count <= MAX_GROUPS, "GROUPS is from 1 to 1000");
+    check(group_count > 0 && group_count <= MAX_GROUPS, "GROUPS must be between 1 and 1000");
     check(flight > 0 && flight <= calls / 2, "FLIGHT must be between 1 and CALLS / 2");
 
     pthread_t opener;

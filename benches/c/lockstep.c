@@ -18,7 +18,7 @@ enum { MAX_ENGINES = 3 };
 /* The virtual time, which starts far ahead of the real clocks. The host computes absolute deadlines
  * from the virtual time, but the kernel compares them with a real clock. So the host's timed waits
  * never expire. In particular, the host never detects a slow task, which would make it move its
- * engine to another thread. */
+ * event loop to another thread. */
 static _Atomic int64_t now_ms = INT64_C(4000000000000);
 
 static struct engine {

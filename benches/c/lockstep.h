@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-/* The number of hosts that run in lockstep. A host is counted once its event loop has started. Wait
- * until a host is counted before opening the next one. */
+/* Returns the number of hosts whose event loop has started. After opening a host, wait for this
+ * number to increase before opening the next host. */
 int lockstep_engines(void);
 
 /* Runs one loop iteration of each host that has input or a due timer. Returns whether any host

@@ -68,7 +68,7 @@ static void send(struct group *group, const raftcore_messages *messages) {
     }
 }
 
-/* A single call advances the previous Ready, takes the next one and delivers its messages. */
+/* One call marks the previous Ready as handled, takes the next one and delivers its messages. */
 static int handle_ready(struct group *group, struct member *m) {
     CHECK(raftcore_node_next_among(m->node, m->ready, group->nodes, encodes ? 0 : voters,
                                    &m->ready, NULL) == RAFTCORE_OK);

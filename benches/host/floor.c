@@ -64,7 +64,7 @@ static size_t part(uint64_t from, uint64_t to)
 }
 
 static uint64_t hash(const struct batch *b)
-{ // checksum that detects torn writes; computed in four lanes, for speed
+{ // checksum that detects torn writes; uses four independent accumulators, for speed
     uint64_t h[4] = {b->before, 1, 2, 3};
     const uint64_t *w = (void *)(b + 1), *to = (void *)((char *)b + b->size);
     for (; w < to; w += 4)
@@ -132,7 +132,7 @@ static int put(int fd, const void *p, size_t n)
     return send(fd, p, n, MSG_NOSIGNAL) == (ssize_t)n;
 }
 
-// ---- a follower: one thread for the log, one that answers read rounds
+// ---- a follower: one thread for the log, one that confirms the leader's reads
 
 static void *answer(void *fd)
 {
@@ -327,7 +327,7 @@ static void lead(struct sockaddr_in to)
     ship();
 }
 
-// ---- the load: callbacks that start the next call; orders come from drive.py
+// ---- the load generator: each completed call starts the next; commands come from stdin
 
 #define SAY(...) (printf("@" __VA_ARGS__), puts(""), fflush(stdout))
 static uint32_t took[1 << 22]; // histogram: the number of calls for each latency in microseconds

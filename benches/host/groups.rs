@@ -7,13 +7,13 @@
 //! | command | what it does |
 //! |---|---|
 //! | `open COUNT` | opens the groups 1 to COUNT |
-//! | `leaders DEAD` | waits until every group has a leader but DEAD; says how many it leads |
-//! | `rest SECONDS` | waits so long at most until every group rests; says how many are awake |
+//! | `leaders DEAD` | waits for leaders other than host DEAD; prints how many groups it leads |
+//! | `rest SECONDS` | waits up to SECONDS for all groups to go idle; prints how many are awake |
 //! | `leader` | says whether it leads group 1 |
 //! | `write FLIGHT BYTES SECONDS` | writes to group 1 |
 //! | `spread FLIGHT BYTES SECONDS` | writes to the groups that it leads, each in turn |
 //! | `read FLIGHT SECONDS`, `local FLIGHT SECONDS` | reads group 1, with or without a quorum |
-//! | `beside KIND SECONDS` | writes to group 1 while group 2 is in `apply`, `read` or `callback` |
+//! | `beside KIND SECONDS` | writes to group 1; stalls group 2 in `apply`, `read` or `callback` |
 //! | `syncs` | says how often the log was synced |
 
 use std::error::Error;

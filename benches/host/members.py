@@ -24,7 +24,7 @@ results."""
 
 
 class MemberError(Exception):
-    """A member has exited, or has not responded in time."""
+    """Raised when a member's process has exited or has not responded in time."""
 
 
 def kernel_workers() -> dict[str, float]:

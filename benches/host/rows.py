@@ -110,8 +110,8 @@ class Run:
         )
 
     def steps(self, has_dragonboat: bool) -> list[Callable[[], None]]:
-        """Returns the measurement functions that the selected rows need. Each function starts and
-        stops its own clusters."""
+        """Returns the measurement functions that the selected result rows need. Each function
+        starts and stops its own clusters."""
         of_groups = set(ROWS) - {"local", "large"}
         steps = [
             (self.few_groups, of_groups - {"writer"}),
@@ -208,8 +208,9 @@ class Run:
                 self.results.add("writer", cluster.label, found[""])
             if "slow" in self.rows:
                 self.slow(cluster, ["apply", "read"])
-            # Run the "spread" workload even if only the "kill" row is selected: its writes wake the
-            # idle groups before a member is killed. Each write takes hundreds of milliseconds.
+            # The "kill" measurement also needs the "spread" workload, which writes to all groups:
+            # it wakes the idle groups before a member is killed. Each write takes hundreds of
+            # milliseconds.
             if {"spread", "kill"} & self.rows:
                 found = take_turns({"": cluster.spread}, rounds=3, seconds=2)
                 self.results.add("spread", cluster.label, found[""])

@@ -46,7 +46,7 @@ class Figures(unittest.TestCase):
         results.finish(None)
         self.assertIn("| dragonboat | 4 |", table(results.tables["reads"]))
 
-    def test_baseline_is_reported_as_a_ratio_and_failure_count_not_as_its_own_row(self) -> None:
+    def test_many_group_row_includes_ratio_to_single_group_run_and_its_failures(self) -> None:
         run = Run([], Path(), many=20, rounds=3, seconds=1)
         run.compare("spread", "rate", {"many": turn_with(), "lone": turn_with(calls=400, fails=1)})
         [(label, rounds)] = run.results.tables["spread"].items()

@@ -50,7 +50,7 @@ def write(release: Release) -> None:
         "Description": "Raft consensus, tool for operating hosts"})
     pack(release, command, {
         "Section": "database", "Multi-Arch": "foreign", "Depends": dependencies(source, command),
-        "Description": "Raft consensus, command for stored logs"})
+        "Description": "Raft consensus, command-line tool for on-disk logs"})
     pack(release, development, {
         "Section": "libdevel", "Multi-Arch": "same", "Depends": f"{LIBRARY} (= {VERSION}-1)",
         "Description": "Raft consensus, development files"})
@@ -88,7 +88,7 @@ def pack(release: Release, tree: Path, fields: dict[str, str],
     (documents / "copyright").write_text(release.licences.read_text().replace(
         "`LICENSE`", "/usr/share/common-licenses/Apache-2.0"))
     changes = (f"raftcore ({VERSION}-1) unstable; urgency=medium\n\n"
-               f"  * CHANGELOG.md of the sources has the changes.\n\n -- {maintainer}  {date}\n")
+               f"  * See CHANGELOG.md in the source distribution.\n\n -- {maintainer}  {date}\n")
     (documents / "changelog.Debian.gz").write_bytes(gzip.compress(changes.encode(), mtime=0))
     files = files_of(tree)
     fields = {

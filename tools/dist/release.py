@@ -39,7 +39,7 @@ class Release:
         run("tools/install", *options, folder=ROOT, DESTDIR=str(root), **variables)
 
     def archive(self, tree: Path, level: int | None = None) -> None:
-        """Packs a folder, without file owners and modification times."""
+        """Packs a folder into a tar archive, with fixed file owners and modification times."""
         def plain(member: tarfile.TarInfo) -> tarfile.TarInfo:
             member.uid = member.gid = 0
             member.uname = member.gname = "root"

@@ -16,7 +16,7 @@ STOPPED = threading.Event()
 
 
 class Failed(Exception):
-    """A command has failed. The message gives the reason or names the log."""
+    """A command has failed. The message gives the reason, or the path of its log file."""
 
 
 @contextmanager
@@ -71,7 +71,7 @@ def run(command: Sequence[str | Path], log: Path, minutes: float = 10, folder: P
         while not STOPPED.is_set() and time.monotonic() < deadline:
             with suppress(subprocess.TimeoutExpired):
                 return process.wait(1)
-        raise Failed("stopped" if STOPPED.is_set() else f"longer than {minutes:g} min: {log}")
+        raise Failed("stopped" if STOPPED.is_set() else f"timeout after {minutes:g} min: {log}")
 
 
 def check(command: Sequence[str | Path], log: Path, minutes: float = 10, folder: Path = ROOT,

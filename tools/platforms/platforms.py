@@ -19,7 +19,7 @@ class Platform:
     target: str
     """Rust's target triple."""
     tests: tuple[str, ...]
-    """The tests for this platform: names of methods of `suites.Tests`."""
+    """The kinds of test to run on this platform. Each is a method name in `suites.Tests`."""
     emulator: str = ""
     """The emulator that runs this platform's programs on Linux x86-64."""
     conda: str = ""

@@ -127,8 +127,8 @@ class Tests:
         return Result(len(sources) - len(failed), failed)
 
     def short_schedules(self) -> list[Path]:
-        """Records short simulator schedules on this machine. Replaying them on the target platform
-        must give the same hashes."""
+        """Records the inputs of short simulator runs on this machine. Replaying them on the target
+        platform must give the same output hashes."""
         folder = os.environ.get("RAFTCORE_SCHEDULES")
         if not folder:
             folder = str(ROOT / "target/schedules")

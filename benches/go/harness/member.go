@@ -22,7 +22,8 @@ type Member[M any] interface {
 	Step(message M)
 	StepEncoded(message []byte)
 	HasReady() bool
-	// HandleReady processes the pending Ready: it stores, sends, applies and advances.
+	// HandleReady processes the pending Ready: it stores new entries, sends messages, applies
+	// committed entries and calls Advance.
 	HandleReady(out *Out[M])
 	Compact(index uint64)
 	Tick()
@@ -30,8 +31,7 @@ type Member[M any] interface {
 	IsLeader() bool
 }
 
-// Library holds the functions of the Raft library under test that create a member and encode a
-// message.
+// Library adapts the Raft library under test. Its functions create members and encode messages.
 type Library[M any] struct {
 	New    func(id uint64, setup Setup) Member[M]
 	Encode func(message M) []byte

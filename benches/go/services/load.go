@@ -158,8 +158,8 @@ func (r *roaming) close() {
 	}
 }
 
-// connect connects the client with this number to one node, chosen round-robin. If there are fewer
-// clients than nodes, it connects the client to all nodes.
+// connect creates one of the benchmark's clients; number is its index. Clients are assigned to
+// nodes round-robin. If there are fewer clients than nodes, each client connects to all nodes.
 func connect(c *cluster, number, clients int) client {
 	if clients >= members {
 		return c.system.connect(c.nodes[number%members])

@@ -1,4 +1,4 @@
-//! A group of members and the loop that moves messages between them until none is left.
+//! A group of members and the loop that moves messages between them until no message is left.
 
 use std::ops::Range;
 
@@ -149,7 +149,7 @@ impl<M: Member> Network<M> {
         arrives
     }
 
-    /// Steps all messages in this member's inbox. Returns whether there were any.
+    /// Passes all messages in the member's inbox to the member. Returns whether there were any.
     fn deliver(&mut self, at: usize, member: &mut M) -> bool {
         if self.encodes {
             return self.deliver_encoded(at, member);
@@ -202,7 +202,7 @@ pub struct Out<'a, M: Member> {
 }
 
 impl<M: Member> Out<'_, M> {
-    /// Whether there are many groups, all of whose members run in this thread.
+    /// Whether the workload runs many Raft groups. All their members run in this thread.
     pub fn has_many_groups(&self) -> bool {
         self.network.many_groups
     }
@@ -287,7 +287,8 @@ impl<M: Member> Group<M> {
         }
     }
 
-    /// Checks that all members have applied the same entries, and that their number is `entries`.
+    /// Checks that all members have applied the same entries, and that each applied exactly
+    /// `entries` of them.
     pub(crate) fn check(&self, entries: u64) -> u64 {
         let first = self.places[0].applied;
         for (at, Place { applied, .. }) in self.places.iter().enumerate() {

@@ -1,6 +1,6 @@
 //! Workload W3: many idle groups. Measures the memory per member, the cost of a tick, and the cost
-//! of a round of heartbeats. Memory that all members share, such as the `Network` buffers or a Raft
-//! library's shared state, adds almost nothing to the memory per member.
+//! of a round of heartbeats. Shared memory, such as the `Network` buffers or a Raft library's
+//! shared state, is divided among so many members that it hardly affects the result.
 
 use crate::group::{Group, Network, Setup};
 use crate::meter::{Meter, Report, Taken, resident_bytes};

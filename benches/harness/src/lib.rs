@@ -34,15 +34,16 @@ pub trait Member: Sized {
     fn propose(&mut self, payload: Vec<u8>);
     /// Proposes payloads in one call.
     fn propose_many(&mut self, payloads: impl Iterator<Item = Vec<u8>>);
-    /// Steps a message from a peer.
+    /// Processes a message from a peer.
     fn step(&mut self, message: Self::Message);
-    /// Decodes and steps a message from a peer.
+    /// Decodes and processes a message from a peer.
     fn step_encoded(&mut self, message: Self::Encoded);
     /// Encodes a message into a new buffer.
     fn encode(message: Self::Message) -> Self::Encoded;
     /// Whether the member has a Ready to handle.
     fn has_ready(&self) -> bool;
-    /// Processes the pending Ready: sends, stores, applies and advances.
+    /// Processes the pending Ready: sends messages, stores new entries, applies committed entries,
+    /// and marks the Ready as handled.
     fn handle_ready(&mut self, out: &mut Out<'_, Self>);
     /// Drops the log up to and including this index.
     fn compact(&mut self, index: u64);

@@ -32,7 +32,8 @@ type work struct {
 // Only the returned function is timed.
 type contender func(first uint64) func() error
 
-// optional holds the benchmark actions of the log implementations that a build tag can exclude.
+// optional holds the benchmark functions of optional log implementations, which a build tag can
+// exclude.
 var optional = map[string]func(work){}
 
 func check(err error) {
@@ -83,7 +84,7 @@ func main() {
 	default:
 		action, exists := optional[os.Args[1]+" "+os.Args[2]]
 		if !exists {
-			check(fmt.Errorf("no such contender or action"))
+			check(fmt.Errorf("unknown log implementation or action"))
 		}
 		action(w)
 	}

@@ -40,7 +40,7 @@ struct Work {
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let [contender, action, folder, entries, batch, bytes] = arguments.as_slice() else {
-        return Err("CONTENDER append|open|compare FOLDER ENTRIES BATCH BYTES".into());
+        return Err("usage: CONTENDER append|open|compare FOLDER ENTRIES BATCH BYTES".into());
     };
     let work = Work {
         folder: folder.into(),
@@ -55,7 +55,7 @@ fn main() -> Result<()> {
         ("raftcore-log", "compare") => compare(&work),
         ("raftcore-log", "open") => open_log(&work),
         ("sqlite", "open") => open_sqlite(&work),
-        _ => Err("no such contender or action".into()),
+        _ => Err("unknown log implementation or action".into()),
     }
 }
 
@@ -106,9 +106,9 @@ fn compare(work: &Work) -> Result<()> {
             times[0].push(time(&mut log)?);
         }
         for &first in firsts {
-            // This call only keeps the comparison fair. A disk is slower after it has been idle. In
-            // the loop above, it idles while `log.prepare` builds each batch. So build a batch here
-            // too, and the raw write (`floor`) follows an equal pause.
+            // Build an unused batch, so that the disk idles as long before this raw write (`floor`)
+            // as before each log append in the loop above. This keeps the comparison fair, because
+            // a disk is slower after it has been idle.
             log.prepare(first);
             floor.prepare(first);
             times[1].push(time(&mut floor)?);

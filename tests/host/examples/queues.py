@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Uses the programs of examples/host as a person does: with typos, slowly, and with Ctrl-C.
+"""Tests the job queue programs of examples/host with typos, late starts and Ctrl-C.
 
     tests/host/examples/queues.py           all tests
     tests/host/examples/queues.py -k first  options go to unittest
@@ -57,7 +57,7 @@ class Examples(ClusterTest):
     def test_the_c_queue_keeps_its_jobs_after_a_misspelt_command(self) -> None:
         self.check_typos(*QUEUE_C)
 
-    def test_the_rest_of_a_long_line_is_discarded_in_c(self) -> None:
+    def test_the_c_queue_discards_the_rest_of_an_overlong_input_line(self) -> None:
         member = self.cluster.start(1, *QUEUE_C, 1)
         for _ in range(2):
             # The first 4095 bytes fill the program's line buffer. The rest of the line must not be

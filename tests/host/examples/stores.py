@@ -74,8 +74,8 @@ class Axum(Store):
                 stop.set()
             for client in clients:
                 client.result()
-        # Each applied write gets the next index. If a write were applied twice, its client would
-        # see only one of the two indexes, leaving a gap.
+        # The store numbers the writes that it applies, and returns that index to the client. If a
+        # write were applied twice, its client would see only one of the two indexes, leaving a gap.
         self.assertEqual(sorted(indexes.values()), list(range(1, len(indexes) + 1)))
         for id, (key, index) in zip(itertools.cycle(MEMBERS), indexes.items()):
             self.assertEqual(ask(id, "GET", f"/keys/{key}", Min_Index=index), (200, key))

@@ -32,7 +32,7 @@ COMMANDS = {
 
 
 def build(language: str) -> list[str]:
-    """Returns the command that starts the driver."""
+    """Builds the program that runs the test scripts in `language`, and returns its command line."""
     if language == "python":
         return [str(ROOT / "target/python-env/bin/python"), str(HERE / "drivers/driver.py")]
     program = OUT / language

@@ -1,4 +1,5 @@
-"""Reads a test script, and runs it through one language's driver. README.md has the format."""
+"""Reads a test script, and sends its steps to a driver: a program that makes the API calls in one
+language. README.md has the script format."""
 
 import re
 from contextlib import suppress
@@ -53,7 +54,7 @@ def matches(expected: list[str], got: str) -> bool:
 
 
 def request(step: Step, names: dict[str, str]) -> str:
-    """Returns the line that is sent to the driver for a step."""
+    """Formats one step of a test script as an input line for the program under test."""
     call, slot, *arguments = (Template(word).substitute(names) for word in step.call)
     timeout = str(ATTEMPT_MS if step.is_repeated else CALL_MS)
     if arguments and arguments[-1].startswith("within="):

@@ -71,7 +71,7 @@ def in_rust() -> Iterator[tuple[str, str | None, str]]:
         bodies = re.findall(rf"(?ms)^{head} {owner} {{\n(.*?)^}}", source)
         found = re.findall(rf"(?m)^    pub {pattern}", "".join(bodies))
         if not found:
-            raise LookupError(f"`{head} {owner}` is not in raft-host/src any more")
+            raise LookupError(f"cannot find the declaration `{head} {owner}` in raft-host/src")
         for name in found:
             if (full := f"{owner}.{name}") not in ONLY_IN_RUST:
                 yield full, name
@@ -101,7 +101,7 @@ def in_c() -> Iterator[tuple[str, str | None, str]]:
 
 
 def unused_names(steps: list[Step]) -> Iterator[str]:
-    """Yields a line for each call, option or field of the API that these steps do not use."""
+    """Yields an error message for each API call, option or field that no test script step uses."""
     used: set[tuple[str | None, str]] = {(None, step.call[0]) for step in steps}
     for step in steps:
         pairs = (word for word in step.call + step.expected if "=" in word)

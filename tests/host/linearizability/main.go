@@ -29,7 +29,7 @@ const (
 	hosts    = 5
 	founders = 3
 	clients  = 8
-	// number of clients that also call hosts that are joining or have lost their disk
+	// number of clients that may call any host, even one that is joining or has lost its disk
 	roaming      = 2
 	keys         = 4
 	operations   = 100 // operations per key; then a new key is used, to keep each history checkable
@@ -160,7 +160,8 @@ func (c *cluster) fault(random *rand.Rand) {
 	}
 }
 
-// start gives each host a small disk and a proxy, and starts the initial members.
+// start gives each host a small file system and a network proxy for injecting faults, and starts
+// the initial members.
 func (c *cluster) start(binary, directory string, flags []string) error {
 	var own [hosts]string
 	for place := range hosts {

@@ -76,8 +76,8 @@ func (m *member) listen(output *os.File, waiting map[int]chan string) {
 	}
 }
 
-// ask sends a call and returns the response, or an empty string if none comes. It returns
-// "refused" if the process is not running.
+// ask sends a request line to the member's process and returns the response, or an empty string if
+// none comes. It returns "refused" if the process is not running.
 func (m *member) ask(call string) string {
 	caller := make(chan string, 1)
 	m.mu.Lock()

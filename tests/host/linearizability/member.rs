@@ -4,9 +4,10 @@
 //! Usage: `member ID FOLDER LISTEN ADDRESS FOUNDER FOUNDER FOUNDER [stale]`
 //!
 //! `ADDRESS` is this host's address, and the `FOUNDER`s are the addresses of hosts 1 to 3, all as
-//! other hosts reach them. Each input line has a number and a call. The program responds in any
-//! order with `NUMBER ok VALUE`, `NUMBER refused` or `NUMBER unknown`. With `stale` it serves reads
-//! from its local state at once: an injected bug that the test must detect.
+//! other hosts reach them. Each input line has a request number and one of the calls in the table
+//! below. The program responds in any order with `NUMBER ok VALUE`, `NUMBER refused` or `NUMBER
+//! unknown`. With `stale` it serves reads from its local state at once: an injected bug that the
+//! test must detect.
 //!
 //! | call | value |
 //! |---|---|
@@ -57,7 +58,7 @@ fn answer(number: &str, answer: Answer) {
             format!("{number} {}\n", if is_refused { "refused" } else { "unknown" })
         }
     };
-    // Ignore errors: the driver may have exited.
+    // Ignore errors: the test process that reads this output may have exited.
     let _ = io::stdout().write_all(text.as_bytes());
 }
 

@@ -170,9 +170,9 @@ func (o *operator) retire(m *member) {
 	m.switchOff()
 }
 
-// repeat retries call, an operator command that concerns the host joiner, on any voter until it
-// succeeds. Before each attempt, repeat restarts joiner if that host has stopped on learning that
-// it was removed earlier.
+// repeat sends the operator command `call` to voters until it succeeds. joiner is the host that is
+// being added. That host stops if it learns of an earlier removal from the group, so repeat
+// restarts it if necessary before each attempt.
 func (o *operator) repeat(call string, joiner *member) error {
 	return o.await(call, func() bool {
 		restartIfRemoved(joiner)
@@ -191,9 +191,9 @@ func restartIfRemoved(m *member) {
 	}
 }
 
-// verify waits until every voter, and joiner if it is not nil, reports the expected membership:
-// exactly these hosts, all as voters. joiner must have a new member number (Raft node id). verify
-// does not change the membership.
+// verify waits until all expected voters report a membership that consists of exactly those voters.
+// They are the current voters, plus joiner if it is not nil. joiner must have a new member number
+// (Raft node id). verify does not change the membership.
 func (o *operator) verify(joiner *member) error {
 	voters := o.currentVoters()
 	if joiner != nil {

@@ -1,4 +1,4 @@
-"""A TLS cluster of the test service `ledger.rs`, its clients, and checks for lost writes."""
+"""Runs a TLS cluster of the test service `ledger.rs` with clients, and checks for lost writes."""
 
 import itertools
 import shutil
@@ -66,7 +66,7 @@ class Ledger(Case):
         return self.folder / f"data-{host}"
 
     def plan(self, *hosts: int, network: str = "127.0.1") -> None:
-        """Makes these hosts the initial members, with addresses and certificates."""
+        """Chooses these hosts as the initial members, and gives them addresses and certificates."""
         self.founders = hosts
         self.addresses |= {host: f"{network}.{host}:7100" for host in hosts}
         verb = "add" if self.certificates.exists() else "init"

@@ -118,7 +118,8 @@ class Kubernetes(Case):
         return f"store-{host}.{self.set['serviceName']}"
 
     def in_pod(self, host: int, text: str) -> str:
-        """Expands a manifest value as the pod sees it, with the test's folders as the volumes."""
+        """Expands the variables in a Kubernetes manifest value for one pod, and replaces volume
+        paths with the test's folders."""
         volumes = {"data": self.folder / f"data-{host}", "tls": self.folder / "tls"}
         for mount in self.container["volumeMounts"]:
             if Path(text).is_relative_to(mount["mountPath"]):

@@ -16,7 +16,7 @@ from processes import wait_until
 from support import NOT_CONFIRMED, REFUSED, ROOT
 
 PAGE = ROOT / "docs/src/troubleshooting.md"
-# For each test, the messages that the tool or a host must print.
+# For each test, the messages that the `raftcore` tool or a host must print.
 MESSAGES = {
     "test_missing_founder": ["waits for host"],
     "test_no_leader": ["no leader"],

@@ -25,7 +25,7 @@ enum Program {
     /// Supports versions 1 and 2 of the state machine. Version 2 stores keys in upper case and adds
     /// a header to snapshots.
     New,
-    /// Like `Old`, but the command `fail` succeeds.
+    /// Like `Old`, but applies the test command `fail` without returning an error.
     Tolerant,
     /// Like `Old`, but its state diverges from the other members'.
     Drifting,

@@ -84,7 +84,8 @@ def try_greeting(program: Path) -> None:
 
 
 def try_service(*command: str | Path, folder: Path) -> None:
-    """Checks that a key-value service starts in its source folder and serves its page."""
+    """Checks that an example key-value service starts in its source folder and serves its web
+    page."""
     clients, peer = free_addresses([1, 2]).values()
     with Process(*command, "--id", 1, "--cluster", f"1=http://{peer}", "--listen",
                  f"http://{clients}", "--data", "data", folder=folder):
@@ -117,7 +118,7 @@ def try_first_python_program(python: Path) -> None:
 
 
 def move_ports(source: Path) -> None:
-    """Rewrites the ports in a job queue's source, because the default ports may be in use."""
+    """Puts free ports into the source of a job queue example, as its default ports may be taken."""
     source.write_text(with_free_ports(source.read_text()))
 
 

@@ -1,17 +1,18 @@
-/* Runs the Ready loop from the overview of raftcore.h, which `run` extracts into loop.inc.
+/* Runs the Ready loop shown in the opening comment of raftcore.h. The script `run` extracts that
+ * loop into loop.inc.
  *
- * The application counts the commands that it has applied. Each start applies ten more commands,
- * compacts the log after the fifth, prints the count and exits. The next start must therefore
- * restore the stored snapshot and replay only the entries after it. */
+ * The application counts the commands that it has applied. Each run of this program applies ten
+ * more commands, compacts the log after the fifth, prints the count and exits. The next run must
+ * therefore restore the stored snapshot and replay only the entries after it. */
 #include "check.h"
 
 #define COMMANDS_PER_START 10
 #define COMMANDS_BEFORE_COMPACTION 5
 
 static const uint64_t my_id = 1;
-/* The application's state: the number of commands that it has applied over all starts. */
+/* The application's state: the number of commands that it has applied over all program runs. */
 static uint64_t applied_commands;
-/* The log index of the newest command that this start has proposed, and how many it proposed. */
+/* The log index of the newest command proposed by this process, and its number of proposals. */
 static uint64_t proposed_index, proposed_commands;
 static int is_command_pending;
 
@@ -60,7 +61,7 @@ static void propose_next(raftcore_node *node)
 static void count_command(raftcore_storage *storage, const raftcore_entry *entry)
 {
     applied_commands++;
-    if (entry->index != proposed_index) return; /* a command of an earlier start */
+    if (entry->index != proposed_index) return; /* proposed before the last restart */
     is_command_pending = 0;
     if (proposed_commands == COMMANDS_BEFORE_COMPACTION) {
         OK(raftcore_storage_create_snapshot(storage, entry->index, NULL, &applied_commands,
@@ -73,12 +74,14 @@ static void count_command(raftcore_storage *storage, const raftcore_entry *entry
     }
 }
 
-/* These macros give the functions above the `node` and `storage` variables of the loop. */
+/* The code in loop.inc calls these macros. They pass its local variables `node` and `storage` to
+ * the functions above. */
 #define a_tick_has_passed() (propose_next(node), 1)
 #define ms_to_next_tick() 0
 #define apply(entry) count_command(storage, entry)
 
-/* Creates the log with one voter. The loop's list of three voters is ignored once a log exists. */
+/* Creates the log with one voter. The code in loop.inc lists three voters, but that list is ignored
+ * if a log already exists. */
 static void create_group_of_one(void)
 {
     raftcore_conf_state founders = RAFTCORE_CONF_STATE_INIT;

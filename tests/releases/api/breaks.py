@@ -95,8 +95,8 @@ def in_go(release: str) -> list[str]:
 
 @cache
 def semver_checks() -> str:
-    """Returns cargo-semver-checks in the pinned version: from PATH if it is there, or else compiled
-    by this function."""
+    """Returns the path of the pinned version of cargo-semver-checks. Compiles that version if it is
+    not installed."""
     name, own = "cargo-semver-checks", WORK / "bin/cargo-semver-checks"
     for program in filter(None, (shutil.which(name), shutil.which(own))):
         if run(program, "--version").split() == [name, SEMVER_CHECKS_VERSION]:

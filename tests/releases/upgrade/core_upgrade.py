@@ -104,7 +104,7 @@ class Group:
     def lead(self, id: int) -> None:
         self.order(self.leader(), "transfer", id)
         if self.leaders() != [id]:
-            raise AssertionError(f"{self.leaders()} lead instead of {id}: {self.reports}")
+            raise AssertionError(f"expected leader {id}, got {self.leaders()}: {self.reports}")
 
     def write(self) -> None:
         self.written.append(str(len(self.written)))
@@ -178,8 +178,8 @@ class Upgrade(unittest.TestCase):
         group.leader()
         if way == "founders added again":
             # After the restart, the added members log an error: they do not know the members. That
-            # is expected, so ignore it. They trust their logs once they hear from a leader or
-            # candidate that a log entry adds to the group.
+            # is expected, so ignore it. They trust the membership in their logs once they hear from
+            # a leader or candidate whose own addition is in that log.
             group.errors = [it for it in group.errors if it[0] in FOUNDERS or CURE not in it[1]]
 
     def assert_works(self, group: Group, voters: list[int]) -> None:

@@ -1,6 +1,6 @@
 """Starts the key-value services on data that release 0.1.0 stored, and compares every value.
 
-    data.py together COMMAND...    starts all three nodes, with these commands in turn
+    data.py together COMMAND...    starts all three nodes, using the commands round-robin
     data.py alone NODE COMMAND     starts one node as a new cluster
 
 The stored data contains the members' addresses, so this test needs its own network namespace.

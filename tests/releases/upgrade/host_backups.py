@@ -1,7 +1,7 @@
 """Writes and checks the host's backups: later versions must restore the backups that a release
 wrote.
 
-    host_backups.py write FOLDER    makes them; a release packs them as backups-VERSION.tar.xz
+    host_backups.py write FOLDER    creates them; a release packs them as backups-VERSION.tar.xz
     host_backups.py read FOLDER     restores them, and checks every value and every request id
 
 The backups contain the three groups that host_data.py defines, each with a list of items. Each item

@@ -1,8 +1,8 @@
 """Writes and checks data folders of the host and of the durable log: later versions must read the
 folders that a release wrote.
 
-    host_data.py write FOLDER    makes them; a release packs them as host-VERSION.tar.xz
-    host_data.py read FOLDER     checks every value on every member, and writes one more
+    host_data.py write FOLDER    creates the data; each release packs it as host-VERSION.tar.xz
+    host_data.py read FOLDER     checks every value on every member, and writes a new value
 
 The data comes from four hosts that run three groups. Host 4 was added after the start, and host 3
 was removed.

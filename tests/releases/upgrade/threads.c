@@ -1,8 +1,8 @@
 /* Checks on which threads a host calls the state machine. This file compiles with the header of any
  * release that includes the host API.
  *
- *     threads FOLDER one     all functions run on one thread
- *     threads FOLDER pool    the state machines of two groups run at the same time
+ *     threads FOLDER one     expects all state machine callbacks on one thread
+ *     threads FOLDER pool    expects two groups' state machines to run concurrently
  */
 #include <raftcore_host.h>
 

@@ -100,9 +100,10 @@ func (c *clients) operate(number, operation int, chance *rand.Rand) {
 	}
 }
 
-// sending selects how a client sends a write. The mode `once` makes a single attempt. The mode
-// `untilKnown` retries with a request id until the outcome is known. The mode `onceMore` does the
-// same, and then sends the write one extra time, as if the response had been lost.
+// The type sending selects whether a client retries a write. The mode `once` makes a single
+// attempt. The mode `untilKnown` retries with a request id until the outcome is known. The mode
+// `onceMore` does the same, and then sends the write one extra time, as if the response had been
+// lost.
 type sending int
 
 const (
@@ -300,8 +301,8 @@ func (c *clients) compareReads(slot int, key string) error {
 	return nil
 }
 
-// ended returns the whole history. An operation without a response lasts until the end of the
-// history.
+// ended returns the history of all client operations. One without a response counts as lasting
+// until the end of the history.
 func (c *clients) ended() []porcupine.Operation {
 	end := c.now()
 	for i := range c.history {

@@ -44,7 +44,8 @@ type node struct {
 	diskFile string // the file that tells the preload library which disk fault to inject
 }
 
-// cluster is a fixed number of slots. Each holds one node, which can be replaced by a new one.
+// cluster holds the nodes under test in a fixed number of slots. A node that replaces another takes
+// over its slot.
 type cluster struct {
 	directory string
 	commands  [][]string

@@ -44,7 +44,7 @@ func parse() (*plan, error) {
 	flag.IntVar(&p.nodes, "size", 0, "number of nodes (default: 3 for odd seeds, 5 for even ones)")
 	flag.IntVar(&p.keys, "keys", 4, "how many keys are in use at a time")
 	flag.DurationVar(&p.length, "round", 12*time.Second, "how long each round injects faults")
-	flag.IntVar(&p.rounds, "rounds", 5, "how many rounds, each with the next seed")
+	flag.IntVar(&p.rounds, "rounds", 5, "number of test rounds; they use consecutive seeds")
 	flag.DurationVar(&p.duration, "for", 0, "start new rounds for this long; overrides -rounds")
 	flag.BoolVar(&p.isPlanted, "planted", false,
 		"the service has a deliberate bug, which the test must detect")

@@ -17,20 +17,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A fault is a line of a schedule: its start time, its kind, its target nodes, its mode, and its
-// duration. Times are in milliseconds.
+// A fault describes one failure to inject, and is one line of a schedule file. It gives the fault's
+// start time, kind, target nodes, mode and duration. Times are in milliseconds.
 //
 //	kill      the process is killed, and started again afterwards
-//	freeze    SIGSTOP, SIGCONT
-//	cut       what one node sends another, or its answers ("mute"), does not arrive
-//	split     some nodes and the others do not reach each other
-//	isolate   one node and all others do not reach each other
-//	slow      all that two nodes send each other is late
-//	tick      the node ticks at half or double speed; it is started again for it
-//	full      its disk is full
-//	fsync     its disk cannot sync
-//	transfer  it is asked to lead
-//	swap      it is removed, and a new node takes its place
+//	freeze    the process is paused with SIGSTOP, and resumed with SIGCONT
+//	cut       blocks one node's traffic to another, or only the responses (mode "mute")
+//	split     the network is partitioned into two sets of nodes
+//	isolate   one node is cut off from all others
+//	slow      all traffic between two nodes is delayed
+//	tick      the node is restarted with ticks at half or double speed
+//	full      the node's disk is full
+//	fsync     the node's disk syncs fail
+//	transfer  a leadership transfer to the node is requested
+//	swap      the node is removed, and a new node takes its place
 //
 // A fault's target is a slot (a node's position in the cluster, from 0) or the current leader. For
 // the faults cut, split and isolate, the mode says whether blocked data is delivered late ("hold")

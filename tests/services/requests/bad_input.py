@@ -63,7 +63,7 @@ class ClusterCase(ServiceTest):
 
     def tearDown(self):
         for node in self.service.nodes.values():
-            self.assertTrue(node.running, f"node {node.id} is gone")
+            self.assertTrue(node.running, f"node {node.id} is no longer running")
             self.assertIsNotNone(node.status(), f"node {node.id} does not answer")
 
     def expect(self, node, status, method, path, body=None, headers=None, reason=""):
@@ -78,12 +78,12 @@ class ClusterCase(ServiceTest):
     def expect_listed(self, answer):
         self.assertTrue(
             is_listed(answer.status, answer.reason),
-            f"PROTOCOL.md has no {answer.status} '{answer.reason}'",
+            f"PROTOCOL.md does not list the error {answer.status} '{answer.reason}'",
         )
 
 
 URL = b"http://127.0.0.1:1"
-# Invalid requests: the expected status, the request, its headers, and a part of the reason.
+# Invalid requests: expected status, method, path, body, headers, and part of the expected error.
 INVALID_REQUESTS = (
     (400, "PUT", "/", b"x", {}, "a key is needed"),
     (400, "GET", "/", None, {}, "a key is needed"),

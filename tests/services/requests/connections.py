@@ -49,7 +49,7 @@ class Connections(ServiceTest):
 
         before = memory_after(2000)
         after = memory_after(6000)
-        self.assertLess(after - before, 3000, "KiB more after 6,000 requests")
+        self.assertLess(after - before, 3000, "memory growth in KiB over 6,000 requests")
 
     def test_a_value_above_the_hard_size_limit_is_refused(self):
         """The hard limit on a value's size applies even if --max-value is higher."""

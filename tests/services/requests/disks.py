@@ -92,7 +92,7 @@ class Disks(ServiceTest):
         acknowledged["meanwhile"] = b"z"
 
         # The former leader must recover once its disk has space again. If it is still running, lift
-        # its limit. If it has exited, restart it.
+        # its file size limit. If it has exited, restart it.
         if leader.running:
             limit(leader, None)
         else:
@@ -371,7 +371,8 @@ def limit(node, room):
 
 
 def written(directory):
-    """The files below a directory, each with its length without trailing zeros."""
+    """Yields the path and length of each file over 200 bytes below a directory. Trailing zeros do
+    not count towards the length."""
     for where, _, names in os.walk(directory):
         for name in names:
             path = os.path.join(where, name)

@@ -1,5 +1,5 @@
-"""Runs the key-value services in the folder of a test `Cluster`, using the node classes of
-examples/core/demo/cluster.py."""
+"""Runs the example key-value services for tests, with their data in a `Cluster`'s temporary folder.
+Uses the node classes of examples/core/demo/cluster.py."""
 
 # The imported module examples/core/demo/cluster.py has no type annotations.
 # mypy: allow-untyped-calls
@@ -42,7 +42,7 @@ class Service(demo.Cluster):
 
         def agreed() -> Any:
             for node in self.nodes.values():
-                assert node.running, f"node {node.id} has ended"
+                assert node.running, f"node {node.id} exited unexpectedly"
             leader, *others = {(node.status() or {}).get("leader") for node in self.nodes.values()}
             return not others and self.nodes.get(leader)
 

@@ -10,7 +10,7 @@ mod layouts;
 use std::fmt::Write as _;
 use std::path::Path;
 
-/// A header of the library.
+/// Describes how to generate one of the library's C headers.
 #[derive(Clone, Copy, Debug)]
 pub struct Header {
     /// The header's file name in `include`.
@@ -27,7 +27,7 @@ pub struct Header {
     inline: &'static str,
 }
 
-/// The header of the core.
+/// The C header for the core API.
 pub const CORE: Header = Header {
     file: "raftcore.h",
     chapters: &CHAPTERS,
@@ -35,7 +35,7 @@ pub const CORE: Header = Header {
     inline: "header/inline.h",
 };
 
-/// The header of the host.
+/// The C header for the host API.
 pub const HOST: Header = Header {
     file: "raftcore_host.h",
     chapters: &[

@@ -1,4 +1,4 @@
-// Command hashicorp is a member of a replicated counter with hashicorp/raft and raft-wal.
+// Command hashicorp runs one member of a replicated counter, built on hashicorp/raft and raft-wal.
 package main
 
 import (

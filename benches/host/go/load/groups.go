@@ -68,8 +68,8 @@ func (m *manyGroups) obey(order, rest string) any {
 	}
 }
 
-// waitForLeaders waits until every group has a leader other than the member with the id given in
-// dead. It checks all groups repeatedly, until one whole pass needs no waiting.
+// waitForLeaders waits until every group has a leader whose id is not `dead`. It checks all groups
+// repeatedly, until one whole pass needs no waiting.
 func (m *manyGroups) waitForLeaders(dead uint64) {
 	for hasWaited := true; hasWaited; {
 		hasWaited = false

@@ -338,7 +338,7 @@ static raftcore_status await(raftcore_status started)
     return last_status;
 }
 
-/* These macros call the API in its blocking or its callback form, as selected by the driver's
+/* These macros call the API in its blocking or its callback form, as selected by this program's
  * command line. CALL is for functions without a result, and GET for functions with one. */
 #define CALL(function, ...) \
     (waits ? function(__VA_ARGS__, &error) \
@@ -347,7 +347,7 @@ static raftcore_status await(raftcore_status started)
     (waits ? function(__VA_ARGS__, result, &error) \
            : await(function##_async(__VA_ARGS__, callback, slot, &error)))
 
-/* Makes an API call that returns a number, and writes that number to the driver's response. */
+/* Makes an API call that returns a number, and adds that number to this program's response. */
 #define COUNT(function, ...) show_number(GET(function, &number, on_number, __VA_ARGS__))
 
 static raftcore_status show_number(raftcore_status status)

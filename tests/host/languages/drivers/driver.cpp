@@ -49,7 +49,7 @@ struct value_register : raftcore::state_machine {
     void restore(std::istream &from) override { std::getline(from, value); }
 };
 
-/// Parses HOST@ADDRESS and adds it to the members.
+/// Parses a word of the form HOST_ID@ADDRESS, and adds that host to `members`.
 static void add_to(std::map<uint64_t, std::string> &members, const std::string &word)
 {
     members[std::stoull(word)] = word.substr(word.find('@') + 1);
@@ -126,7 +126,7 @@ static void recover_survivor(const words &given)
 
 static bool waits;
 
-/// Calls an API function and returns its result. The driver's command line selects the blocking
+/// Calls an API function and returns its result. This program's command line selects the blocking
 /// form or the form that returns a future.
 #define CALL(function, ...) \
     (waits ? function(__VA_ARGS__) : function##_async(__VA_ARGS__).get()).value()

@@ -127,8 +127,8 @@ class Slot:
     groups: dict[int, Any]
     leading: object
     session: Any
-    # The number of commands sent in the client session. The driver counts them itself, because the
-    # Python API exposes a command's sequence number only after an error.
+    # The number of commands sent in the client session. This program counts them itself, because
+    # the Python API exposes a command's sequence number only after an error.
     commands = 0
 
     async def open(self, path: str, options: dict[str, Any]) -> None:
@@ -230,7 +230,7 @@ class Slot:
 
 async def main() -> None:
     slots = [Slot() for _ in range(8)]
-    # Read in a thread, so that tasks keep running while the driver waits for a line.
+    # Read in a thread, so that asyncio tasks keep running while waiting for input.
     while line := await asyncio.to_thread(sys.stdin.readline):
         call, slot, timeout, *words = line.split()
         try:

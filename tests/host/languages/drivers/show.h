@@ -1,4 +1,5 @@
-/* Formats responses for the C and C++ drivers. Each function writes to `shown`. */
+/* Formats the responses that driver.c and driver.cpp give to the lines of a test script. Each
+ * function writes to the buffer `shown`. */
 #ifndef SHOW_H
 #define SHOW_H
 

@@ -83,7 +83,7 @@ func toPackets(messages []message, but uint64) (packets []interop.Packet) {
 	return packets
 }
 
-// readyMessage wraps what a Ready must persist in a MsgStorageAppend.
+// readyMessage returns a MsgStorageAppend with the Ready's entries, snapshot and hard state.
 func readyMessage(rd raft.Ready) message {
 	return message{
 		Entries: rd.Entries, Snapshot: &rd.Snapshot,

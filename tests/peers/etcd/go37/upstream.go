@@ -86,8 +86,8 @@ func (m *member) fill(d *interop.Disk) {
 	m.storage.fill(d.HardState, d.Entries)
 }
 
-// try records the error, if any, that the node returned from the call named `call`. Errors that
-// etcd's raft reports by panicking are not recorded: a panic ends the test.
+// try records err, if it is not nil. call names the operation on the node that returned it. Errors
+// that etcd's raft reports by panicking are not recorded: a panic ends the test.
 func (m *member) try(call string, err error) error {
 	reason := interop.Broken
 	switch {
@@ -144,9 +144,9 @@ func (m *member) ReportSnapshot(id uint64, arrived bool) {
 
 func (m *member) HasReady() bool { return m.node.HasReady() }
 
-// Ready returns the node's next Ready. It marks the packets that must not be sent until the disk
-// write is done. Normally etcd's raft requires this of all packets. With asynchronous storage
-// writes, it applies only to the packets inside the MsgStorageAppend.
+// Ready returns the node's next Ready. It marks the packets that must wait for the disk write
+// before they are sent. In etcd's raft, all packets normally wait. With asynchronous storage
+// writes, only the packets inside the MsgStorageAppend do.
 func (m *member) Ready() *interop.Ready {
 	rd := m.node.Ready()
 	m.outstanding = rd

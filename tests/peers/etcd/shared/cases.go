@@ -31,7 +31,7 @@ var (
 	both  = []Lineup{"ouu", "uoo", "oou", "uuo"}
 	five  = []Lineup{"oouuu", "uuooo"}
 	// These lineups have a member ('v') that runs the previous version of etcd's raft. They are
-	// used only if a child program for that version is given.
+	// used only if the tests are given a program that runs nodes of that version.
 	mixed = []Lineup{"ouv", "vou", "uvo", "vovuo"}
 	all   = slices.Concat(both, five, mixed)
 )

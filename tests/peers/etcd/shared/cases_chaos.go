@@ -50,7 +50,7 @@ func chaotic(c *Cluster) {
 
 func (n *Node) joint() bool { return len(n.member.ConfState().VotersOutgoing) > 0 }
 
-// anything does one random operation.
+// anything performs one randomly chosen operation on the cluster.
 func (c *Cluster) anything() {
 	up := c.Nodes()
 	if len(up) == 0 {
@@ -147,6 +147,7 @@ func toldTwice(c *Cluster) {
 		traces[i] = runCase(c.T, c.upstream, ours, testCase, c.lineup, 7)
 	}
 	if traces[0] != traces[1] || traces[0] == "" {
-		c.Fatalf("one seed, two runs:\n%s\nand\n%s", traces[0], traces[1])
+		c.Fatalf("two runs of one seed gave different or empty traces:\n%s\nand\n%s",
+			traces[0], traces[1])
 	}
 }

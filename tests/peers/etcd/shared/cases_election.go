@@ -2,7 +2,8 @@ package interop
 
 import "fmt"
 
-// Test cases for elections: each candidate needs votes from nodes of the other library.
+// Test cases for elections: each candidate needs votes from the other library's nodes (raftcore
+// from etcd's raft, and vice versa).
 func elections() (cases []Case) {
 	for _, preVote := range []bool{false, true} {
 		for _, checkQuorum := range []bool{false, true} {
@@ -35,8 +36,8 @@ func electionWon(c *Cluster) {
 	for _, n := range c.Nodes() {
 		if old := c.Leader(); old != nil {
 			c.Crash(old.ID)
-			// Wait until the followers' lease on the old leader has expired. A node other than n
-			// may campaign in the meantime.
+			// Wait until the followers have timed out on the old leader, so that they grant votes.
+			// A node other than n may campaign in the meantime.
 			c.Within(30, c.nobodyFollows)
 			c.Restart(old.ID)
 		}

@@ -1,7 +1,7 @@
 package interop
 
-// Test cases for simple and joint membership changes, proposed by either library, at the leader or
-// at a follower.
+// Test cases for simple and joint membership changes, proposed at a leader or follower that runs
+// raftcore or etcd's raft.
 func membership() []Case {
 	return []Case{
 		{"learner_joins_and_is_promoted", all, 2, nil, Clean, learnerIsPromoted},
@@ -225,8 +225,8 @@ func leaderIsDemoted(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// The leader crashes just before it would leave a joint membership. The next leader, which runs the
-// other library, leaves the joint membership.
+// The leader crashes just before it would leave a joint membership. The next leader must leave it
+// instead. Each of the two leaders may run raftcore or etcd's raft.
 func autoLeaveByNextLeader(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)
@@ -253,8 +253,8 @@ func autoLeaveByNextLeader(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// Leaders of both libraries replace a membership change that is currently not allowed with an empty
-// entry.
+// If a proposed membership change is currently not allowed, the leader appends an empty entry
+// instead. This holds for both raftcore and etcd's raft.
 func refusedChanges(c *Cluster) {
 	c.Found(c.lineup)
 	for _, leader := range []uint64{1, 3} {

@@ -1,6 +1,7 @@
 package interop
 
-// Test cases for linearizable reads at the leader and at followers, with either library leading.
+// Test cases for linearizable reads at the leader and at followers, with a leader that runs
+// raftcore or etcd's raft.
 func reads() []Case {
 	lease := func(c *Config) { c.LeaseBasedReads = true }
 	verified := func(c *Config) { c.VerifiedLeases = true }

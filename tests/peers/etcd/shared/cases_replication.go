@@ -2,7 +2,8 @@ package interop
 
 import "errors"
 
-// Test cases for replication and forwarded proposals, with either library leading.
+// Test cases for replication and forwarded proposals, with a leader that runs raftcore or etcd's
+// raft.
 func replication() []Case {
 	tiny := func(c *Config) {
 		c.MaxMessageBytes, c.MaxCommittedBytes, c.MaxInflightMessages = 0, 40, 2
@@ -67,9 +68,9 @@ func replicationUnderFaults(c *Cluster) {
 	}
 }
 
-// Changing partitions leave uncommitted entries of several terms on both sides. The final leader
-// finds the last index at which each follower's log matches its own, and overwrites the later
-// entries.
+// A series of network partitions leaves uncommitted entries of several terms on both sides. The
+// final leader finds the last index at which each follower's log matches its own, and overwrites
+// the later entries.
 func conflictingTails(c *Cluster) {
 	c.Found(c.lineup)
 	c.MakeLeader(1)

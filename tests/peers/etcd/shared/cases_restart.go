@@ -99,8 +99,8 @@ func restartAtOnce(c *Cluster) {
 	c.Checker.Settle()
 }
 
-// Both libraries run with slow append threads. A message that depends on a write is sent only after
-// that write has finished.
+// Nodes of raftcore and of etcd's raft run with slow append threads. A message that depends on a
+// write is sent only after that write has finished.
 func asyncWrites(c *Cluster) {
 	c.Found(c.lineup)
 	for _, leader := range []uint64{1, 3} {

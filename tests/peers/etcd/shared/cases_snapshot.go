@@ -1,7 +1,7 @@
 package interop
 
-// Test cases for snapshots, sent by either library. A member that needs entries that the leader has
-// compacted is restored from the leader's snapshot.
+// Test cases for snapshots, sent by raftcore or by etcd's raft. A member that needs entries that
+// the leader has compacted is restored from the leader's snapshot.
 func snapshots() []Case {
 	return []Case{
 		{"lagging_follower_gets_a_snapshot", all, 3, nil, Clean, laggingFollower},

@@ -1,7 +1,7 @@
 package interop
 
-// Test cases for a rolling upgrade and its rollback. One by one, members switch to the other
-// library, and keep their disk and id.
+// Test cases for a rolling upgrade and its rollback. One by one, members switch from etcd's raft to
+// raftcore or back, and keep their disk and id.
 func upgrades() []Case {
 	same := []Lineup{"uuu", "ooo", "uuuuu", "uou", "vvv", "vvuoo"}
 	lease := func(c *Config) { c.LeaseBasedReads = true }
@@ -14,8 +14,9 @@ func upgrades() []Case {
 	}
 }
 
-// swap replaces a node with a node of the other library. The new node starts in one of three ways:
-// from the log alone, from a snapshot and part of the log, or with the application's stored state.
+// swap restarts a node with a different library: raftcore or a version of etcd's raft. The new node
+// starts in one of three ways: from the log alone, from a snapshot and part of the log, or with the
+// application's stored state.
 func (c *Cluster) swap(id uint64) {
 	n := c.Node(id)
 	if n.Up() {

@@ -2,8 +2,8 @@ package interop
 
 import "bytes"
 
-// Test cases for encodings: each library can decode the bytes that the other library writes, and
-// encode them again.
+// Test cases for encodings: raftcore and etcd's raft can each decode and re-encode the bytes that
+// the other writes.
 func wire() []Case {
 	return []Case{
 		{"bytes_mean_the_same", both, 1, nil, Mild, bytesMeanTheSame},

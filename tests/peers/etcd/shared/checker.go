@@ -106,8 +106,8 @@ func (j *Checker) apply(n *Node, e Entry) {
 	}
 }
 
-// canonical returns an entry as text. Membership changes are decoded, because 3.6, 3.7 and raftcore
-// encode the same change differently.
+// canonical returns an entry as text. Membership changes are decoded, because raftcore and the two
+// versions of etcd's raft each encode the same change differently.
 func (j *Checker) canonical(e Entry) string {
 	if e.Type == EntryNormal {
 		return fmt.Sprintf("%d/%d %q", e.Term, e.Index, e.Data)

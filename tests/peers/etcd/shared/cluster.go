@@ -10,8 +10,8 @@ import (
 // phasesPerTick is the number of rounds of packet delivery between two ticks.
 const phasesPerTick = 3
 
-// Cluster runs nodes of both libraries on a simulated network, in virtual time, in one thread. The
-// seed determines everything.
+// Cluster runs nodes of raftcore and of etcd's raft on a simulated network, in virtual time, in one
+// thread. The seed determines everything.
 type Cluster struct {
 	*testing.T
 	Net     *Network
@@ -28,7 +28,7 @@ type Cluster struct {
 	// Slow is the probability that a node does not handle its Ready in a round of message delivery.
 	Slow  float64
 	trace trace
-	// If silent is set, delivered snapshots are not reported to their sender.
+	// If silent is set, ReportSnapshot is not called on a node whose snapshot was delivered.
 	silent bool
 	// spySender is called for each packet that is sent, with its sender.
 	spySender func(*Node, Packet)
@@ -65,7 +65,7 @@ func NewCluster(
 
 const oursLabel = "ours"
 
-// DefaultConfig is the configuration of a case without a Config function.
+// DefaultConfig returns the node configuration that a test uses unless it sets Case.Config.
 func DefaultConfig() Config {
 	return Config{
 		PreVote: true, CheckQuorum: true, StepDownOnRemoval: true,
@@ -102,14 +102,15 @@ func (c *Cluster) Join(id uint64, kind rune) *Node {
 	return c.add(id, c.kinds[kind], &Disk{}, nil)
 }
 
-// kindOf returns the letter of a node's implementation.
+// kindOf returns which library a node runs: 'o' for raftcore, 'u' for etcd's raft, or 'v' for the
+// previous version of etcd's raft.
 func (c *Cluster) kindOf(id uint64) rune {
 	for letter, kind := range c.kinds {
 		if kind.Name() == c.Node(id).Kind.Name() {
 			return letter
 		}
 	}
-	panic("unknown kind of node")
+	panic("the node runs an unknown Raft library")
 }
 
 func (c *Cluster) add(id uint64, kind Kind, d *Disk, peers []uint64) *Node {
@@ -358,7 +359,7 @@ func (c *Cluster) Crash(id uint64) {
 	n.crash()
 }
 
-// CrashSoon stops a node while it handles its next Ready, at a step that the seed determines.
+// CrashSoon makes a node crash while it handles its next Ready. The seed picks the point.
 func (c *Cluster) CrashSoon(id uint64) {
 	c.Node(id).crashAt = 1 + c.rng.IntN(crashBeforeAdvance)
 }

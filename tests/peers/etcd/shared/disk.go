@@ -45,7 +45,7 @@ func (d *Disk) Compact(s *Snapshot, kept uint64) {
 	}
 }
 
-// last returns the term and index of the last entry, or of the snapshot.
+// last returns the term and index of the last entry, or of the snapshot if the log is empty.
 func (d *Disk) last() (term, index uint64) {
 	if count := len(d.Entries); count > 0 {
 		return d.Entries[count-1].Term, d.Entries[count-1].Index

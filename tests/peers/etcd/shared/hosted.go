@@ -112,7 +112,7 @@ type hosted struct {
 	memberErrors []*MemberError
 }
 
-// later sends a command without waiting for its answer.
+// later sends a command to the member's child process, and does not wait for the answer.
 func (m *hosted) later(op byte, call string, args []byte) {
 	m.host.queue(op, m.handle, args, func(a answer) {
 		m.hasReady = a.hasReady

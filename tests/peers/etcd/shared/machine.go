@@ -27,7 +27,7 @@ func (m *Machine) Apply(e Entry) {
 	m.Chain = h.Sum64()
 }
 
-// Encode returns the content of a snapshot.
+// Encode serialises the state machine for use as snapshot data.
 func (m Machine) Encode() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, m.Index)
 	b = binary.LittleEndian.AppendUint64(b, m.Count)

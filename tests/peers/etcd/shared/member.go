@@ -105,7 +105,7 @@ const (
 	AddLearner = 3
 )
 
-// Change is one step of a [ConfChange].
+// Change is the part of a [ConfChange] that affects one member.
 type Change struct {
 	Type int
 	Node uint64
@@ -163,7 +163,7 @@ type Write struct {
 	After []Packet
 }
 
-// Ready is the work that a member returns.
+// Ready is a library-independent form of a node's Ready: what to persist, send and apply.
 type Ready struct {
 	Number uint64
 	State  State
@@ -201,8 +201,9 @@ type MemberError struct {
 
 func (o *MemberError) Error() string { return o.Call + ": " + o.Text }
 
-// Member is a node of raftcore or of etcd's raft. Methods that return no result may be deferred
-// until the next method that returns one. Errors returns the errors of those deferred calls.
+// Member is a node of raftcore or of etcd's raft. A call without a return value may be queued, and
+// run only at the next call that has a return value. Errors returns the errors of those deferred
+// calls.
 type Member interface {
 	Tick()
 	Step(p Packet)
@@ -254,7 +255,8 @@ type Upstream interface {
 	Reencode(form Form, encoded []byte) ([]byte, error)
 }
 
-// Form is the type of an encoded value, numbered as in the protocol of the child process.
+// Form says what encoded bytes contain, such as a message or an entry. The numbers match those in
+// ../host/src/reencode.rs.
 type Form byte
 
 // The types of encoded value.

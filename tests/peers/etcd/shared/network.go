@@ -27,7 +27,7 @@ type Network struct {
 	rng   *rand.Rand
 	queue []flight
 	sent  uint64
-	// The side of a partition on which each member is; 0 without a partition.
+	// Maps each member to its side of the network partition. The default side is 0.
 	side map[uint64]int
 	// The links that are cut in one direction.
 	cut map[[2]uint64]bool

@@ -1,7 +1,7 @@
 package interop
 
-// A Node is a disk, a state machine and, while it is up, a Raft node of either library that uses
-// them.
+// A Node is a simulated server with a disk and a state machine. While it is up, it also runs a Raft
+// node of raftcore or of etcd's raft.
 type Node struct {
 	ID     uint64
 	Kind   Kind
@@ -20,7 +20,7 @@ type Node struct {
 	lives   uint64
 }
 
-// The steps of a Ready at which a node can crash.
+// The points at which a node can crash while it handles a Ready.
 const (
 	crashBeforeWrite = iota + 1
 	crashAfterWrite
@@ -57,7 +57,7 @@ func (n *Node) crash() {
 	n.state = State{}
 }
 
-// crashesAt reports whether the node crashes at this step of a Ready.
+// crashesAt reports whether the node should crash at this point in handling the Ready r.
 func (n *Node) crashesAt(place int, r *Ready) bool {
 	return n.crashAt == place && (n.crashIf == nil || n.crashIf(r))
 }

@@ -62,7 +62,7 @@ func (c *Cluster) mostUpToDate(id uint64) *Node {
 	return best
 }
 
-// Propose proposes a new payload at a node, and returns it if it was accepted.
+// Propose proposes a new payload at a node, and returns the payload if the node accepted it.
 func (c *Cluster) Propose(id uint64) (payload string, err error) {
 	c.props++
 	payload = fmt.Sprintf("p%d", c.props)
@@ -90,7 +90,7 @@ func (c *Cluster) ProposeMany(id uint64, count int) (taken []string) {
 func (c *Cluster) Replicate(id uint64, count int) {
 	c.Helper()
 	for range count {
-		c.retry(fmt.Sprintf("node %d has its proposal applied", id), 40, 10, func() func() bool {
+		c.retry(fmt.Sprintf("node %d applies its own proposal", id), 40, 10, func() func() bool {
 			payload, _ := c.Propose(id)
 			return func() bool { return c.HasApplied(id, payload) }
 		})

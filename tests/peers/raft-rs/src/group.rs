@@ -1,4 +1,4 @@
-//! A group of nodes of one library in one thread. The same code drives raftcore and raft-rs.
+//! Simulates a Raft group in one thread. Its nodes either all run raftcore or all run raft-rs.
 //! Messages are delivered in the order in which they were sent.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -17,7 +17,7 @@ pub struct Setup {
 /// this value.
 pub const ELECTION_TICKS: u32 = 10;
 
-/// One step of a membership change.
+/// The part of a membership change that affects one node.
 #[derive(Clone, Copy, Debug)]
 pub enum Part {
     Voter(u64),
@@ -29,8 +29,8 @@ pub enum Part {
 #[derive(Clone, Debug)]
 pub struct Change {
     pub parts: Vec<Part>,
-    /// How the change uses a joint membership. 0: only if necessary. 1: always, and left
-    /// automatically. 2: always, and left by a second change.
+    /// Whether the change uses joint consensus. 0: only if necessary. 1: always; the joint phase
+    /// ends automatically. 2: always; a second change must end the joint phase.
     pub transition: u8,
 }
 
@@ -63,7 +63,7 @@ pub struct Look {
     pub log: BTreeMap<u64, Seen>,
 }
 
-/// A node with its application.
+/// A Raft node (raftcore or raft-rs), with the code that handles its Readies.
 pub trait Member {
     type Message;
 

@@ -16,7 +16,7 @@ use group::{Group, Look, Op};
 use ours::Ours;
 use theirs::Theirs;
 
-/// The number of steps that are run for each seed. Some steps have several operations.
+/// The number of steps per seed. A step runs one or more operations and compares the two libraries.
 const STEPS: usize = 60;
 /// The number of seeds to run if no command-line arguments are given.
 const SEEDS: u64 = 1000;
@@ -62,7 +62,7 @@ fn play_for(time: Duration, from: Option<u64>, count: &mut Count) -> bool {
     (first..).take_while(|_| began.elapsed() < time).all(|seed| play(seed, false, count))
 }
 
-/// Prints the seed when a library panics.
+/// A drop guard that prints the current seed if raftcore or raft-rs panics.
 struct Playing(u64);
 
 impl Drop for Playing {
@@ -73,7 +73,8 @@ impl Drop for Playing {
     }
 }
 
-/// Runs a seed. Returns whether both groups had the same state after each step.
+/// Runs a seed. Returns whether the raftcore group and the raft-rs group had the same state after
+/// each step.
 fn play(seed: u64, shows: bool, count: &mut Count) -> bool {
     count.seeds += 1;
     let _playing = Playing(seed);
@@ -139,15 +140,15 @@ fn top(looks: &BTreeMap<u64, Look>) -> (u64, u64) {
     (term, looks.values().map(|look| look.last).max().unwrap_or(0))
 }
 
-/// Describes the first difference between the states of the two groups, if any. Entries that only
-/// one library has compacted do not count as a difference.
+/// Describes the first difference between the raftcore group and the raft-rs group, if any. Entries
+/// that only one library has compacted do not count as a difference.
 fn difference(ours: &BTreeMap<u64, Look>, theirs: &BTreeMap<u64, Look>) -> Option<String> {
     for (id, mine) in ours {
         let Some(other) = theirs.get(id) else { return Some(format!("{id} is missing")) };
         for (index, entry) in &mine.log {
             match other.log.get(index) {
                 Some(their) if their != entry => {
-                    return Some(format!("node {id} at {index}: {entry:?}, theirs {their:?}"));
+                    return Some(format!("node {id} at {index}: {entry:?}, raft-rs {their:?}"));
                 }
                 _ => {}
             }
@@ -155,7 +156,7 @@ fn difference(ours: &BTreeMap<u64, Look>, theirs: &BTreeMap<u64, Look>) -> Optio
         let plain = |look: &Look| Look { log: BTreeMap::new(), ..look.clone() };
         let (mine, other) = (plain(mine), plain(other));
         if mine != other {
-            return Some(format!("node {id}\n  ours   {mine:?}\n  theirs {other:?}"));
+            return Some(format!("node {id}\n  raftcore {mine:?}\n  raft-rs  {other:?}"));
         }
     }
     None

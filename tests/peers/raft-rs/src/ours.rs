@@ -88,7 +88,7 @@ impl Member for Ours {
     fn work(&mut self, out: &mut VecDeque<(u64, Message)>) -> bool {
         let Some(mut ready) = self.node.ready().expect("a healthy node") else { return false };
         out.extend(ready.messages.drain(..).map(|message| (message.to.get(), message)));
-        self.node.storage_mut().persist(&ready).expect("memory takes all");
+        self.node.storage_mut().persist(&ready).expect("MemoryStorage must not fail");
         out.extend(ready.messages_after_sync.drain(..).map(|message| (message.to.get(), message)));
         if let Some(snapshot) = &ready.snapshot {
             self.applied = snapshot.index();

@@ -103,8 +103,8 @@ fn proposals(random: &mut Rng, all: &[u64]) -> Vec<Op> {
     ops
 }
 
-/// A change of up to three members. The leader stays a voter, because the libraries deliberately
-/// treat a demoted leader differently.
+/// Generates a membership change that affects up to three members. The leader stays a voter,
+/// because the libraries deliberately treat a demoted leader differently.
 fn change(random: &mut Rng, leader: u64, look: &Look, looks: &BTreeMap<u64, Look>) -> Vec<Op> {
     let mut ops = Vec::new();
     if !look.members.outgoing.is_empty() {

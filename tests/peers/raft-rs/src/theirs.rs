@@ -122,7 +122,7 @@ impl Member for Theirs {
         }
         // Store the entries and the hard state before applying entries, because raft-rs's storage
         // creates its snapshots at the stored commit index.
-        self.node.store().wl().append(ready.entries()).expect("memory takes all");
+        self.node.store().wl().append(ready.entries()).expect("MemStorage must not fail");
         if let Some(state) = ready.hs() {
             self.node.store().wl().set_hardstate(state.clone());
         }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use raftcore::wire::schema;
 use raftcore::{ConfState, Entry, HardState, Snapshot};
 
-/// The result of a call that needs a pending Ready or storage response and finds none.
+/// The result text for a call that needs a pending Ready or storage response when none exists.
 pub const NOTHING_TO_DO: &str = "nothing to do";
 
 /// The system under test: one node and its storage, built from one version of the library.
@@ -70,7 +70,7 @@ pub enum NodeCall {
     Later(LaterCall),
 }
 
-/// The calls that were added after release 0.1.0.
+/// The API calls that raftcore gained after release 0.1.0.
 #[derive(Clone, Debug)]
 pub enum LaterCall {
     RecoverLostQuorum,

@@ -85,7 +85,7 @@ fn compare(comparison: Comparison, seeds: Range<u64>) -> bool {
         }
     }
     if failed > 0 {
-        println!("FAILED: {failed} of {count} seeds show a difference that is not in src/known");
+        println!("FAILED: {failed} of {count} seeds show a difference not listed in src/known");
     }
     failed == 0 && is_complete
 }

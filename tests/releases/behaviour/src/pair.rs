@@ -37,8 +37,8 @@ pub struct Difference {
     pub text: String,
 }
 
-/// Occurrence counts, by name. They cover each known difference between the released and the
-/// current version, and each event passed to `Pair::count`.
+/// How often each named event occurred. The events are the known differences between the released
+/// and the current version, and those passed to `Pair::count`.
 pub type Counts = BTreeMap<&'static str, u64>;
 
 pub const CALLS: &str = "calls";

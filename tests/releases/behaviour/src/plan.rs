@@ -41,7 +41,7 @@ pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
     }
 }
 
-/// Makes arbitrary writes to a storage, and starts a node from the result.
+/// Makes arbitrary writes to a storage, and then starts a node on that storage.
 fn play_storage(world: &mut World<'_>) -> Result<(), End> {
     let members = if world.random.one_in(3) {
         ConfState::default()

@@ -1,5 +1,5 @@
-//! A simulated application around one node: it handles Readies, keeps a checkpoint, makes snapshots
-//! and restarts.
+//! A simulated application around one node: it handles Readies, saves its applied index, takes
+//! snapshots, and restarts the node.
 //!
 //! The simulated application handles each Ready in the documented order. The module `plan` decides
 //! when the application takes a step, and adds out-of-order calls.
@@ -171,7 +171,7 @@ impl Program {
         Ok(())
     }
 
-    /// Does the next step of the work on a Ready.
+    /// Runs the next `Stage` of handling a Ready, such as taking or persisting it.
     pub fn work(&mut self, world: &mut World<'_>) -> Result<(), End> {
         match self.stage {
             Stage::Take => drop(self.on_node(world, NodeCall::Ready)?),

@@ -1,4 +1,4 @@
-//! The kinds of random choice that the test plans make.
+//! Helper methods on the random number generator, for choosing test inputs.
 
 use fastrand::Rng;
 

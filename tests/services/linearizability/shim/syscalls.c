@@ -71,7 +71,7 @@ static void answer(int asks)
 		if (ioctl(asks, SECCOMP_IOCTL_NOTIF_RECV, &asked) != 0) {
 			if (errno == EINTR || errno == ENOENT)
 				continue; /* interrupted, or the thread that made the system call has exited */
-			fail("seccomp's questions");
+			fail("receiving a seccomp notification");
 		}
 		said.id = asked.id;
 		note_synced((int)asked.pid, (int)asked.data.args[0]);

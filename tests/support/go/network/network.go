@@ -18,8 +18,8 @@ const (
 	Back                   // the opposite direction on the same connection
 )
 
-// Link holds the faults on the connections from one member to another. Faults are counted, so that
-// several can overlap.
+// Link holds the faults on the connections from one member to another. It counts the active faults,
+// so that ending one does not end another that overlaps it.
 type Link struct {
 	mu      sync.Mutex
 	cuts    int

@@ -61,8 +61,9 @@ var starter = func() chan func() {
 	return calls
 }()
 
-// Start starts a command that the kernel kills when this program ends, however it ends. Standard
-// error goes to the log, and so does standard output unless the caller has set it.
+// Start runs command as a child process. The kernel kills the child if this program exits or
+// crashes. Standard error goes to the log, and so does standard output unless the caller has set
+// it.
 func (p *Process) Start(command *exec.Cmd) error {
 	log, err := os.OpenFile(p.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {

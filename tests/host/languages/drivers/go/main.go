@@ -165,7 +165,7 @@ func fields(of any) (text string) {
 	return text
 }
 
-// call calls a method by name and returns its results. The driver's command line selects the
+// call calls a method by name and returns its results. This program's command line selects the
 // blocking or the asynchronous form.
 func call(ctx context.Context, on any, name string, words []string) (results []any, err error) {
 	waits, method := os.Args[1] == "blocking", ""
@@ -263,8 +263,8 @@ func membersOf(word string) map[uint64]string {
 	return members
 }
 
-// must returns value, or ends the driver if err is set. It is used for the driver's own file
-// operations.
+// must returns value, or ends the program if err is set. It is used for file operations that are
+// not under test.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)

@@ -8,7 +8,7 @@ use raftcore::{ConfState, DecodeError, Entry, Error, Refusal, StorageError, wire
 /// Why a command failed.
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// An error of the node.
+    /// The Raft node returned an error.
     Node(Error),
     /// The command's frame ends before all of its arguments were read.
     Truncated,
@@ -134,7 +134,7 @@ impl Output {
         self.0.extend(bytes);
     }
 
-    /// Writes text that extends to the end of the response.
+    /// Writes text without a length prefix, so it must be the last field of the response.
     pub(crate) fn text(&mut self, text: &str) {
         self.0.extend(text.bytes());
     }
@@ -170,7 +170,7 @@ impl Output {
         self.u8(state.auto_leave.into());
     }
 
-    /// Writes an entry twice: field by field, and in its stored encoding.
+    /// Adds an entry to the response in two forms: as separate fields, and encoded as for storage.
     pub(crate) fn entry(&mut self, entry: &Entry) {
         self.u64(entry.term.0);
         self.u64(entry.index.0);

@@ -347,7 +347,7 @@ fn write_message(out: &mut Output, message: &Message) {
     out.bytes(&wire::encode(message));
 }
 
-/// Writes a snapshot twice: field by field, and in its stored encoding.
+/// Adds a snapshot to the response in two forms: as separate fields, and encoded as for storage.
 fn write_snapshot(out: &mut Output, snapshot: &raftcore::Snapshot) {
     out.u64(snapshot.term().0);
     out.u64(snapshot.index().0);

@@ -40,7 +40,7 @@ pub(crate) fn run(input: &mut Input, output: &mut Output) -> Result<(), Failure>
     Ok(())
 }
 
-/// A membership change from the data of an entry of this kind.
+/// Decodes a membership change from a log entry's kind and data.
 pub(crate) fn conf_change(kind: EntryKind, data: bytes::Bytes) -> Result<AnyConfChange, Failure> {
     let entry = Entry { kind, data, ..Entry::default() };
     wire::decode_conf_change(&entry)?.ok_or(Failure::Impossible("not a membership change"))

@@ -134,9 +134,9 @@ impl Case<'_> {
                 | adopt(&mut old.snapshot.conf_state, &new.snapshot.conf_state)
     }
 
-    /// Accepts everything that the current version answered to this call, by copying it over the
-    /// release's answer. Call this only after recognising an intended difference. Returns whether
-    /// the answers differed.
+    /// Overwrites the released version's result for this call with the current version's, so that
+    /// they compare equal. Call this only after recognising an intended difference. Returns whether
+    /// the results differed.
     pub(super) fn take_new_answer(&mut self) -> bool {
         adopt(&mut self.old, &self.new)
     }

@@ -16,8 +16,8 @@ const KEY_IN_SNAPSHOT: u8 = 2 << 3 | 2;
 /// leader. The empty field asks the leader to fill in the membership that precedes the change.
 pub const REQUEST: [u8; 2] = [KEY, 0];
 
-/// Returns the encoded membership change `change` with a field appended that records `prior` (the
-/// membership before the change) and the entry's `position`.
+/// Appends protobuf field 15 to an encoded membership change, and returns the result. The field
+/// holds the previous membership, `prior`, and the entry's `position`.
 pub fn added(change: &[u8], position: Position, prior: &ConfState) -> Bytes {
     let snapshot = Snapshot { position, conf_state: prior.clone(), data: Bytes::new() };
     let encoded = wire::encode_snapshot(&snapshot);

@@ -1,6 +1,6 @@
-//! In the current version, a membership change entry can record the membership before the change.
-//! The released versions never record it. This module lists the intended differences in behaviour
-//! that result, in storages, lost-quorum recoveries and restarts.
+//! In the current version, a membership change entry can also contain the previous membership. In
+//! the released versions it never does. As a result, storages, lost-quorum recoveries and restarts
+//! behave differently. This module lists those intended differences.
 
 use super::Then::{EndSeed, StopNode};
 use super::case::{Case, receiver, stepped};
@@ -39,8 +39,8 @@ pub const KNOWN: &[Known] = &[
     rare("bootstrapping keeps a term above 1 instead of resetting it", &[(later_term, StopNode)]),
 ];
 
-/// Whether any entry in `(after, last]` records the membership from before its change (the
-/// prior-membership field). Checks the log written by the current version, not the released one.
+/// Whether any entry in `(after, last]` is a membership change that also contains the previous
+/// membership. Checks the log written by the current version, not the released one.
 fn has_field(case: &Case<'_>, after: u64, last: u64) -> bool {
     case.stored.entries.iter().filter(|it| after < it.index.0 && it.index.0 <= last).any(|it| {
         field::split(it).is_some() || case.past.own_entries.contains(&(it.term.0, it.index.0))
@@ -50,8 +50,8 @@ fn has_field(case: &Case<'_>, after: u64, last: u64) -> bool {
 /// Accepts a snapshot membership that the current version derives more accurately than the release.
 /// Some change entries record the previous membership. If `create_snapshot` is given no membership,
 /// the current version starts from the last such record. The release ignores these records. The
-/// difference is not accepted if the release's snapshot is known to be right. That is so if the
-/// node has applied exactly up to the snapshot, and has the same membership.
+/// difference is not accepted if the release's snapshot is known to be right. It is known to be
+/// right if its index and membership equal the node's applied index and membership.
 fn snapshot_from_entry(case: &mut Case<'_>) -> bool {
     let Call::Storage(StorageCall::CreateSnapshot { index, .. }) = *case.call() else {
         return false;
@@ -106,9 +106,9 @@ fn recovery_of_joiner(case: &mut Case<'_>) -> bool {
     case.past.is_joiner && has_recovered_with_more_entries(case) && case.take_new_answer()
 }
 
-/// A node starts without a stored membership, and the terms in its log decrease. The current
-/// version reads more of the log at such a start, so it finds the decrease and refuses to start.
-/// Earlier releases could miss the decrease.
+/// Accepts that only the current version refuses to start on a corrupt log whose terms decrease. If
+/// no membership is stored, the current version reads more of the log at startup, and so finds the
+/// decrease. Earlier releases could miss the decrease.
 fn falling_terms(case: &mut Case<'_>) -> bool {
     let terms = case.stored.entries.iter().map(|entry| entry.term.0);
     case.is_start()

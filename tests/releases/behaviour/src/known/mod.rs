@@ -73,7 +73,7 @@ pub fn of(comparison: Comparison) -> impl Iterator<Item = &'static Known> {
     lists.iter().copied().flatten().chain(founders::KNOWN)
 }
 
-/// Adapts a call to what the release expects.
+/// Rewrites a call's arguments for an old release, to compensate for known differences.
 pub fn adapt(release: Version, call: &Call) -> Call {
     let mut call = v0_1_0::adapt(release, call);
     v0_1_2::step_down_by_default(&mut call);

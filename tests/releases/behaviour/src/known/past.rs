@@ -23,10 +23,10 @@ pub struct Past {
     /// Whether the node started without a stored membership, and has not been bootstrapped or
     /// restored from a snapshot since then.
     pub is_joiner: bool,
-    /// The term and index of each entry that has different bytes in the two versions. Only the new
-    /// version adds the previous membership to these entries. It does so in the entries of a
-    /// lost-quorum recovery. It also does so in entry 1, if the node already had a member that the
-    /// `bootstrap` call omits.
+    /// The term and index of each entry that has different bytes in the two versions. The bytes
+    /// differ because only the current version includes the previous membership. This affects the
+    /// entries of a lost-quorum recovery. It also affects entry 1, if the node already had a member
+    /// that the `bootstrap` call omits.
     pub own_entries: BTreeSet<(u64, u64)>,
     /// By member id: the number of append rejections whose rejected index equals the member's match
     /// index. The count is reset when the member accepts an append.

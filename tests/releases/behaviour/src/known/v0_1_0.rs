@@ -281,9 +281,9 @@ fn falling_terms(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// In the current version, the option `applied` may be any index in the log, even one above the
-/// stored commit index. The commit index is stored without a sync, so after a crash it may be lower
-/// than the applied index.
+/// In the current version, the applied index in a node's `Config` may be any index in the log, even
+/// one above the stored commit index. The commit index is stored without a sync, so after a crash
+/// it may be lower than the applied index.
 fn applied_is_committed(case: &mut Case<'_>) -> bool {
     let Stored { first_index, last_index, .. } = *case.stored;
     let fits = (first_index - 1..=last_index).contains(&case.applied());

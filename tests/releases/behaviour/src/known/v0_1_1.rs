@@ -1,4 +1,4 @@
-//! The intended differences between the current core and storages and those of release 0.1.1.
+//! The intended differences in behaviour since release 0.1.1, in the core and in the storages.
 
 use super::Then::{Continue, EndSeed, StopNode};
 use super::case::{Case, adopt, receiver, receivers};
@@ -59,9 +59,9 @@ pub(super) fn warning_at_start(case: &mut Case<'_>) -> bool {
 }
 
 /// Hides a warning that only the current version emits. If `create_snapshot` is given no
-/// membership, the storage must work one out. It may replay a change from the log that the
-/// application vetoed. Or it may use a membership that is newer than the snapshot. The node warns
-/// of either risk at its next tick.
+/// membership, the storage must work one out. It may replay a membership change that the
+/// application refused to apply. Or it may use a membership that is newer than the snapshot. The
+/// node warns of either risk at its next tick.
 pub(super) fn warning_of_snapshot(case: &mut Case<'_>) -> bool {
     let count = case.new.events.len();
     if matches!(case.call(), Call::Node(NodeCall::Tick)) {
@@ -71,9 +71,10 @@ pub(super) fn warning_of_snapshot(case: &mut Case<'_>) -> bool {
 }
 
 /// Accepts that the current version starts a node with a warning, where 0.1.1 refused to start. At
-/// startup, a node checks its stored membership against the changes in its log. 0.1.1 mistook two
-/// valid memberships for outdated ones. One already includes a committed change beyond the applied
-/// index. The other lacks an invalid change, which every node skipped.
+/// startup, a node checks its stored membership against the changes in its log. 0.1.1 wrongly
+/// rejected that membership as outdated in two cases. In one, the membership already includes a
+/// committed change beyond the applied index. In the other, it lacks an invalid change, which every
+/// node skipped.
 fn valid_membership(case: &mut Case<'_>) -> bool {
     case.old.result.contains("MembershipOutdated")
         && case.new.events.iter().any(|event| event.starts_with("MembershipAssumed"))
@@ -109,12 +110,12 @@ fn replaced_membership(case: &mut Case<'_>) -> bool {
         && case.take_new_answer()
 }
 
-/// Accepts that the current version leaves a vetoed change out of a snapshot's membership. If
-/// `create_snapshot` is given no membership, the storage replays the changes in the log. The log
-/// does not show vetoes, so 0.1.1 replayed vetoed changes too. In the current version, the node
-/// tells the storage how far the stored membership is valid. The storage does not replay changes up
-/// to there. The difference is accepted only if 0.1.1's snapshot disagrees with its own running
-/// node.
+/// Accepts that the current version's snapshot omits a membership change that the application
+/// vetoed (refused to apply). If `create_snapshot` is given no membership, the storage replays the
+/// changes in the log. The log does not show vetoes, so 0.1.1 replayed vetoed changes too. In the
+/// current version, the node tells the storage how far the stored membership is valid. The storage
+/// does not replay changes up to there. The difference is accepted only if 0.1.1's snapshot
+/// disagrees with its own running node.
 fn exact_membership(case: &mut Case<'_>) -> bool {
     let has_started = case.calls.iter().any(|call| matches!(call, Call::Start { .. }));
     let old = case.old.status.as_ref().zip(case.old.stored.as_ref());
@@ -185,10 +186,10 @@ fn snapshot_missing(case: &mut Case<'_>) -> bool {
     case.new.events.len() < count
 }
 
-/// A follower's response shows that the follower has ignored a snapshot. 0.1.1 resent the snapshot
-/// after each such response, so the application's Ready loop never ended. The current version does
-/// not resend that snapshot at once. It also stops waiting for the snapshot's delivery report, so
-/// it can send a newer snapshot without delay.
+/// A follower's response can show that it has ignored a snapshot. The leader in 0.1.1 resent the
+/// snapshot after each such response, so the application's Ready loop never ended. The current
+/// version does not resend that snapshot at once. It also stops waiting for the snapshot's delivery
+/// report, so it can send a newer snapshot without delay.
 fn ignored_snapshot(case: &mut Case<'_>) -> bool {
     let Some((old, new)) = case.statuses() else { return false };
     let waits = |status: &Status, to: u64| {

@@ -72,8 +72,8 @@ const STALE_REJECTION: &str = "repeated rejections of an acknowledged entry are 
 
 /// Returns an altered `call` that makes the release behave like the current core. Also returns the
 /// name of the known difference that this avoids. `today` is the current core's answer to the
-/// original call. The test then needs to edit no answer and restart no node, so the comparison
-/// stays complete.
+/// original call. With the altered call, the test can compare both results in full, and need not
+/// restart the node.
 pub fn substitute(call: &Call, past: &Past, today: &Answer) -> Option<(Call, &'static str)> {
     let with_field = with_prior_membership(call, past, today).map(|it| (it, PRIOR_MEMBERSHIP));
     with_field.or_else(|| Some((stale_rejection(call, past)?, STALE_REJECTION)))
@@ -90,8 +90,8 @@ pub(super) fn step_down_by_default(call: &mut Call) {
 
 /// Keeps the logs of the current and the released version equal. The current version's leader may
 /// add the previous membership to a membership change entry, so that joining nodes can learn it. If
-/// it did so for `call`, this function returns a call that makes the released version propose the
-/// same extended entry. The followers of both versions then receive the same bytes.
+/// that happened for `call`, this function returns a call that makes the released version propose
+/// the same extended entry. The followers of both versions then receive the same bytes.
 fn with_prior_membership(call: &Call, past: &Past, today: &Answer) -> Option<Call> {
     let Call::Node(NodeCall::ProposeChange(change)) = call else { return None };
     let (before, after) = past.status.as_ref().zip(today.status.as_ref())?;
@@ -141,8 +141,8 @@ fn edit_message(encoded: &mut Encoded, is_proposal: bool, edit: &mut impl FnMut(
     }
 }
 
-/// Hides the previous membership that only the current version adds to the data of entry 1. It does
-/// so if the storage already lists a member that the `bootstrap` call omits.
+/// Hides a difference in the data of log entry 1. The current version includes the previous
+/// membership there if the storage already lists a member that the `bootstrap` call omits.
 fn field_of_bootstrap(case: &mut Case<'_>) -> bool {
     remove_own_fields(case, true)
 }
@@ -190,8 +190,8 @@ fn is_own(past: &Past, entry: &Entry) -> bool {
 
 /// Whether a size limit explains why the current version returned fewer entries (`new`) than the
 /// release (`old`). Some entries are larger in the current version, because they also record the
-/// previous membership. So `new` must be a prefix of `old`, and such an entry must have caused the
-/// cut. This function looks for one in `new` and directly after it.
+/// previous membership. So `new` must be a prefix of `old`, and one of those larger entries must be
+/// in `new` or directly after it.
 fn is_cut(past: &Past, old: &[Entry], new: &[Entry]) -> bool {
     (1..old.len()).contains(&new.len())
         && old.starts_with(new)
@@ -208,8 +208,8 @@ fn shorter_read(case: &mut Case<'_>) -> bool {
         && adopt(&mut case.old.read, &case.new.read)
 }
 
-/// In the current version, a membership change entry can also record the membership before the
-/// change. Such entries are larger, so fewer of them fit into a Ready or an append message.
+/// In the current version, a membership change entry can also contain the previous membership. Such
+/// entries are larger, so fewer of them fit into a Ready or an append message.
 fn shorter_batch(case: &mut Case<'_>) -> bool {
     let has_limit = case.start().1.iter().any(|setting| {
         use Setting::{MaxCommittedBytesPerReady, MaxMessageBytes};
@@ -233,7 +233,7 @@ fn shorter_batch(case: &mut Case<'_>) -> bool {
     has_limit && (is_shorter || ends_before_damage) && case.take_new_answer()
 }
 
-/// A membership change entry can also record the membership before the change, which makes the
+/// A membership change entry can also contain the previous membership, which makes the
 /// entry larger. A new leader with such entries in its log therefore counts more uncommitted bytes
 /// than the old release does.
 fn more_bytes(case: &mut Case<'_>) -> bool {
@@ -299,9 +299,9 @@ fn unknown_members(case: &mut Case<'_>) -> bool {
 }
 
 /// Hides a vote that only the current version stores. A joining node must not campaign if its log
-/// omits an initial member. The node can detect that: it follows a leader that no log entry adds to
-/// the group. It stores the leader's id as its vote, so that it can repeat the check after a
-/// restart.
+/// omits an initial member. The node detects the omission when its leader is not added to the group
+/// by any log entry. The node stores that leader's id as its vote, so that it can repeat the check
+/// after a restart.
 fn vote_for_leader(case: &mut Case<'_>) -> bool {
     if !lacks_founders(case) {
         return false;
@@ -358,7 +358,7 @@ fn no_verdict(case: &mut Case<'_>) -> bool {
 }
 
 /// Returns the membership before and the membership after the change in `entry`. Returns `None` if
-/// the entry has no prior-membership field.
+/// the entry does not contain the previous membership.
 fn around(entry: &Entry) -> Option<(Membership, ConfState)> {
     let prior = Membership::from_conf_state(&field::split(entry)?.1).ok()?;
     let after = prior.apply(&change_in(entry)?).unwrap_or_else(|_| prior.clone());

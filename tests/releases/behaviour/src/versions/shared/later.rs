@@ -9,7 +9,7 @@ pub fn set(config: &mut Config, setting: Setting) {
         Setting::MembershipIndex(index) => config.membership_index = Some(Index(index)),
         Setting::AnswerStaleRequests(is_on) => config.answer_stale_requests = is_on,
         Setting::SnapshotTimeoutTicks(ticks) => config.snapshot_timeout_ticks = ticks,
-        _ => unreachable!("every release has {setting:?}"),
+        _ => unreachable!("not a setting added after 0.1.0: {setting:?}"),
     }
 }
 

@@ -1,5 +1,4 @@
-//! Executes calls on a node and its storage, and collects the results. The caller chooses the
-//! calls.
+//! Executes each `Call` on a node and storage of one library version, and collects the results.
 
 use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, channel};
