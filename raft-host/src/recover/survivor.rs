@@ -151,8 +151,8 @@ impl Situation {
             let [one, other] = folders.map(|place| name(&surveys[place]));
             Error::misuse(format!(
                 "{one} and {other} have different histories of group {group}: they belong to two \
-                 clusters, or one was recovered already. Pass the same reports on every survivor. \
-                 Or add one of the two hosts later with a new folder, and keep its old folder"
+                 clusters, or one was recovered already. Use the same reports everywhere, or \
+                 join on a new folder and keep the old one"
             ))
         })?;
         let situation = Self { surveys, own: place, decisions, done };
@@ -262,12 +262,12 @@ fn own_survey(
             format!("a snapshot file was restored or removed since the report, so {INSPECT_AGAIN}")
         }
         Some(Some(copy)) => format!(
-            "this folder was already recovered with a different set of reports. To redo the \
-             recovery with the given reports, first replace the folder with its subfolder {copy}"
+            "this folder was recovered with other reports. To use these, first replace the folder \
+             with its subfolder {copy}"
         ),
-        Some(None) => "this folder was already recovered with a different set of reports, and has \
-                       lost no data. Start its host. If that recovery left out a survivor, keep \
-                       the survivor's folder: it may have newer writes"
+        Some(None) => "this folder was recovered with other reports, and has lost no data. Start \
+                       its host. If that recovery left out a survivor, keep the survivor's \
+                       folder: it may have newer writes"
             .to_owned(),
         None => format!(
             "this folder has changed since the report was made. Unless the folder was recovered, \

@@ -98,7 +98,7 @@ fn close_reports(blocker: &str, cluster: &Cluster, host: &Host, gate: &Arc<Gate>
 
 #[test]
 fn closing_reports_a_state_machine_that_hangs_applying_a_command_or_saving_a_snapshot() {
-    let cases = [(b"wait".to_vec(), "a state machine, "), (vec![b'x'; 6000], "that saves")];
+    let cases = [(b"wait".to_vec(), "a state machine, "), (vec![b'x'; 6000], "is saving")];
     thread::scope(|scope| {
         for (command, blocker) in cases {
             scope.spawn(move || {

@@ -69,7 +69,7 @@ fn survivors_recovered_separately_all_choose_the_newest_log_and_join_its_host() 
         after,
         "repeating the recovery should not change the data folder"
     );
-    cluster.assert_refuses(2, &[&two], "was already recovered with a different set of reports");
+    cluster.assert_refuses(2, &[&two], "was recovered with other reports");
     cluster.assert_refuses(1, &[&after], "one was recovered already");
 
     [2, 4].into_iter().for_each(|host| cluster.start(host));
