@@ -1,7 +1,9 @@
 """Tests of `raftcore.testing.Simulation`: the bugs that it finds in state machines, and the correct
 code that it accepts."""
 
+import ast
 import dataclasses
+import gc
 import subprocess
 import sys
 import time
@@ -135,6 +137,23 @@ def test_the_simulation_detects_a_buggy_state_machine(simulate, machine, report)
 
 def test_a_digest_function_lets_the_simulation_accept_equal_states_saved_differently(simulate):
     simulate(SavesAList, digest=vars).run(100, client)
+
+
+def test_the_simulation_works_while_other_code_parses_python(simulate):
+    # In early releases of Python 3.11, `ast.parse` raises SystemError if a second call overlaps it
+    # (CPython issue 106905). A garbage collection during the first call allows that overlap.
+    def parse(phase, info):
+        ast.parse("0")
+
+    thresholds = gc.get_threshold()
+    gc.set_threshold(50)
+    gc.callbacks.append(parse)
+    try:
+        with pytest.raises(SimulationFailure, match="two processes differ"):
+            simulate(ReadsWholeSeconds, seed=3).run(100, client)
+    finally:
+        gc.callbacks.remove(parse)
+        gc.set_threshold(*thresholds)
 
 
 def test_the_same_seed_gives_the_same_simulation(simulate):

@@ -12,6 +12,7 @@ import ast
 import contextlib
 import functools
 import importlib
+import json
 import os
 import subprocess
 import sys
@@ -75,7 +76,7 @@ def _name(value: Any) -> tuple[str, str] | None:
     return None if name[0] == "__main__" or "<" in name[1] else name
 
 
-def _run(task: tuple[Any, ...], seed: int, number: int) -> list[tuple[Any, ...]]:
+def _run(task: tuple[Any, ...], seed: int, number: int) -> list[list[Any]]:
     start = f"import sys; sys.path[:] = {sys.path!r}; from {__name__} import main; main()"
     hash_seed = str((2 * seed + number) % 2**32)
     environment = {**os.environ, _IN_REPLAY: "1", "PYTHONHASHSEED": hash_seed}
@@ -89,7 +90,9 @@ def _run(task: tuple[Any, ...], seed: int, number: int) -> list[tuple[Any, ...]]
     )
     if done.returncode != 0:
         raise NotReplayed(done.stderr.decode(errors="replace"))
-    rows: list[tuple[Any, ...]] = ast.literal_eval(done.stdout.splitlines()[-1].decode())
+    # The output is JSON because two threads run this function, and `ast.literal_eval` is not
+    # thread-safe in early releases of Python 3.11 (CPython issue 106905).
+    rows: list[list[Any]] = json.loads(done.stdout.splitlines()[-1])
     return rows
 
 
@@ -131,4 +134,4 @@ def main() -> None:
             is_compared = digest or is_saved_compared
             state = Context().run(describe_state, machine, digest) if is_compared else ""
             rows.append((index, command, result, state))
-    print("\n" + ascii(rows))
+    print("\n" + json.dumps(rows))
