@@ -138,8 +138,9 @@ func TestFlippedBitLosesNoEntry(t *testing.T) {
 		t.Errorf("only %d of %d damaged logs were refused", refused, len(bits))
 	}
 	must(t, os.WriteFile(path, whole, 0o600))
-	_, _, err = open(t, folder)
+	s, _, err := open(t, folder)
 	must(t, err)
+	must(t, s.close())
 }
 
 // A partly written record was never synced, so it is truncated and does not count as damage.
