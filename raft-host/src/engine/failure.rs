@@ -112,7 +112,7 @@ impl fmt::Display for Failure {
                 f,
                 "the state machine's database has applied entry {state}, which the log in this \
                  folder does not have (it ends at entry {log}). Use the folder that belongs to \
-                 this database. If it is lost, empty both and add the host again"
+                 this database. If that folder is lost, empty both and add the host again"
             ),
             Self::WrongHost { owner, opener } => write!(
                 f,
