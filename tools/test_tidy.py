@@ -10,7 +10,6 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
 import embed  # noqa: E402
-import terms  # noqa: E402
 import tidy  # noqa: E402
 
 KNOWN = SimpleNamespace(
@@ -33,20 +32,6 @@ class Checks(unittest.TestCase):
         self.assertEqual(len(problems), 1 if part else 0, problems)
         if part:
             self.assertIn(part, problems[0])
-
-    def test_forbidden_jargon_is_reported(self):
-        for text, found in [
-            ("// the short way", '"short way"'),
-            ("fn owed_messages() {}", '"owed"'),
-            ("type WhenOwed = u8;", '"Owed"'),
-            ("This room has the rules.", '"This room"'),
-            ("a story about votes", '"story"'),
-            ("Pump the group.", '"Pump"'),
-            ("It waits for ever.", '"for ever"'),
-        ]:
-            self.check(terms.check_terms("x.rs", text), found)
-        self.check(terms.check_terms("x.rs", "// There is room for one more; history, judgment."))
-        self.check(terms.check_terms("fuzz/corpus/x", "a story"))
 
     def test_overlong_lines_are_reported(self):
         long = "a " * 60

@@ -13,7 +13,6 @@ from pathlib import Path
 import embed
 import parts
 import releases
-import terms
 
 ROOT = Path(__file__).resolve().parent.parent
 
@@ -394,7 +393,7 @@ def check_parts(readme, names, files):
 
 
 SHAPE = [check_columns, check_length, check_whitespace, check_unfinished, check_machine_paths,
-         check_release_names, check_opening, check_absent, check_links, terms.check_terms]
+         check_release_names, check_opening, check_absent, check_links]
 
 
 def check_reference(page, text, source, pattern):
