@@ -155,11 +155,6 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_service_files(readme, texts), "no file main.py")
         self.check(tidy.check_service_files("", {}), "no table")
 
-    def test_the_kv_examples_must_all_have_the_same_web_page(self):
-        texts = {f"kv-{language}/page.html": "<p>" for language in ("c", "go", "python")}
-        self.check(tidy.check_service_pages(texts))
-        self.check(tidy.check_service_pages({**texts, "kv-go/page.html": "<i>"}), "kv-go/page.html")
-
     def test_undocumented_suites_and_files_outside_any_suite_are_reported(self):
         self.check(tidy.check_parts("`rust`", ["rust", "new"], []), "part new")
         files = ["tests/host/a/run", "tests/host/b/run"]

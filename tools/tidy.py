@@ -364,15 +364,6 @@ def check_service_files(readme, texts):
                 yield f"examples/core/{name}: examples/core/SERVICES.md does not list this file"
 
 
-def check_service_pages(texts):
-    """Checks that kv-c, kv-go and kv-python have identical copies of page.html. Each has its own
-    copy, so that its folder is self-contained."""
-    first = texts.get("kv-c/page.html")
-    for name in ("kv-go/page.html", "kv-python/page.html"):
-        if texts.get(name) != first:
-            yield f"examples/core/{name}: differs from kv-c/page.html: copy the newer one"
-
-
 def opens_with(text, sentence):
     """Whether the first comment in `text` contains `sentence`, ignoring line breaks and comment
     markers."""
@@ -455,7 +446,6 @@ def problems():
     services = {name.removeprefix("examples/core/"): read(name) for name in files
                 if name.startswith("examples/core/kv-")}
     yield from check_service_files(read("examples/core/SERVICES.md"), services)
-    yield from check_service_pages(services)
     for page, source, pattern in REFERENCES:
         yield from check_reference(page, read(page), read(source), pattern)
     results = "".join(read(name) for name in files if name.startswith("benches/RESULTS"))

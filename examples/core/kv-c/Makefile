@@ -18,10 +18,12 @@ $(BUILD)/kv-c: $(OBJECTS)
 $(BUILD)/%.o: %.c | $(BUILD)
 	$(CC) $(CPPFLAGS) -I$(BUILD) $(CFLAGS) -c -o $@ $<
 
-# Converts page.html to the bytes of a C array.
+# Converts the status page to the bytes of a C array. A copy of this folder also builds without it.
+PAGE = $(firstword $(wildcard page.html ../kv-go/page.html))
+NO_PAGE = Copy examples/core/kv-go/page.html from raftcore into the folder of kv-c, and run make.
 $(BUILD)/page.o: $(BUILD)/page.inc
-$(BUILD)/page.inc: page.html | $(BUILD)
-	od -An -v -tu1 $< | sed 's/[0-9][0-9]*/&,/g' > $@
+$(BUILD)/page.inc: $(PAGE) | $(BUILD)
+	$(if $(PAGE),cat $(PAGE),echo '$(NO_PAGE)') | od -An -v -tu1 | sed 's/[0-9][0-9]*/&,/g' > $@
 
 $(BUILD):
 	mkdir -p $@

@@ -20,7 +20,18 @@ if TYPE_CHECKING:
     from node import Node
 
 PATIENCE_SECONDS = 1.0
-PAGE = Path(__file__).with_suffix(".html").read_bytes()
+NO_PAGE = b"Copy examples/core/kv-go/page.html from raftcore beside main.py, and restart.\n"
+
+
+def read_page() -> bytes:
+    """Return the status page. A copy of this folder also runs without it."""
+    for name in ("page.html", "../kv-go/page.html"):
+        if (path := Path(__file__).parent / name).exists():
+            return path.read_bytes()
+    return NO_PAGE
+
+
+PAGE = read_page()
 
 
 def reply() -> web.Response:

@@ -15,6 +15,7 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "support/python"))
 from processes import Cluster, Process, free_addresses, request, with_free_ports
 
 ROOT = Path(__file__).resolve().parents[3]
+PAGE = ROOT / "examples/core/kv-go/page.html"
 # Test projects reuse this repository's builds of third-party crates. Our crates come from a
 # different folder each time, so cargo rebuilds them.
 CARGO = {"CARGO_TARGET_DIR": str(ROOT / "target/dist-crates"),
@@ -85,11 +86,14 @@ def try_greeting(program: Path) -> None:
 
 def try_service(*command: str | Path, folder: Path) -> None:
     """Checks that an example key-value service starts in its source folder and serves its web
-    page."""
+    page. If the folder lacks the page, the service must name the file to copy."""
+    page = folder / "page.html"
+    wanted = page.read_text() if page.exists() else f"Copy {PAGE.relative_to(ROOT).as_posix()}"
     clients, peer = free_addresses([1, 2]).values()
     with Process(*command, "--id", 1, "--cluster", f"1=http://{peer}", "--listen",
                  f"http://{clients}", "--data", "data", folder=folder):
-        expect((folder / "page.html").read_text(), request([clients], "GET", "/_/")[1])
+        expect(wanted, request([clients], "GET", "/_/")[1])
+    shutil.rmtree(folder / "data")
 
 
 def try_job_queue(program: Path) -> None:

@@ -44,7 +44,7 @@ const leads = (page, id) =>
   page.getByRole("heading", { level: 1, name: new RegExp(`^Node ${id}\\b.* leads$`) }).waitFor();
 
 async function shows(page, cluster) {
-  const file = readFileSync("examples/core/kv-c/page.html", "utf8");
+  const file = readFileSync("examples/core/kv-go/page.html", "utf8");
   for (const node of cluster.nodes) {
     const answer = await fetch(`${node.url}/_/`);
     assert.equal(answer.headers.get("content-type"), "text/html; charset=utf-8");
