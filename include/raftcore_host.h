@@ -378,8 +378,8 @@ typedef struct raftcore_host_options {
     size_t struct_size;
     /// This host's id. It must be above zero, and unique among the hosts of its groups.
     uint64_t id;
-    /// The initial members, which must be the same on all hosts. A host that is not among them
-    /// waits until a member adds it.
+    /// The initial members, each of which must have the same list. A host that is not among them
+    /// needs listen, may leave the list empty, and waits until a member adds it.
     const raftcore_address *members;
     /// The number of elements in members.
     size_t member_count;

@@ -37,10 +37,11 @@ pub enum FirstStart {
 pub struct Options {
     /// The id of this host: a number above zero that no other host of its groups has.
     pub id: u64,
-    /// The initial members and their addresses, the same on all hosts. A host that is not listed
-    /// waits until a member adds it. To reach a member, a host dials both the address given here
-    /// and the addresses that its groups have stored for that member. An address is `name:port`,
-    /// `1.2.3.4:port` or `[::1]:port`; spaces around it are ignored.
+    /// The initial members and their addresses. Each of them must have the same list. A host that
+    /// is not listed needs `listen`, may leave the list empty, and waits until a member adds it. To
+    /// reach a member, a host dials both the address given here and the addresses that its groups
+    /// have stored for that member. An address is `name:port`, `1.2.3.4:port` or `[::1]:port`;
+    /// spaces around it are ignored.
     pub members: BTreeMap<u64, String>,
     /// Whether this host creates its groups or joins existing ones. Default [`FirstStart::Auto`].
     pub first_start: FirstStart,

@@ -34,8 +34,9 @@ import (
 type Options struct {
 	// ID identifies this host. It is above zero, and unique among the hosts of its groups.
 	ID uint64
-	// Members lists the initial members and their addresses. It must be the same on all hosts. A
-	// host that is not listed waits until a member adds it.
+	// Members lists the initial members and their addresses. Each of them must have the same list.
+	// A host that is not listed needs Listen, may leave Members nil, and waits until a member adds
+	// it.
 	Members map[uint64]string
 	// Listen is the address to listen on. Default: this host's address in Members.
 	Listen string

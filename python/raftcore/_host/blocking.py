@@ -78,14 +78,14 @@ class Host:
     """One process of a replicated service. It has one data folder and one network address, and runs
     any number of groups.
 
-    `members` maps the ids of the initial members to their addresses, and is the same on all hosts.
-    A host that is not listed in `members` waits until a member adds it. `listen` is the address to
-    bind, if that differs from this host's entry in `members`. `address` is the address that other
-    hosts connect to. `timeout` is the time limit for each call (default 10 seconds). An election
-    starts after `election_timeout` seconds without a leader (default 1). Without `tls`, a host uses
-    only local connections, unless `allow_unencrypted_network` is set. One of the host's threads
-    passes each HostEvent to `on_event` and to the logger "raftcore". With `control=False`, the
-    command-line tool `raftcore` cannot connect to the host.
+    `members` maps the ids of the initial members to their addresses, and is the same on all of
+    them. A host that is not listed needs `listen`, may pass `{}`, and waits until a member adds it.
+    `listen` is the address to bind, if that differs from this host's entry in `members`. `address`
+    is the address that other hosts connect to. `timeout` is the time limit for each call (default
+    10 seconds). An election starts after `election_timeout` seconds without a leader (default 1).
+    Without `tls`, a host uses only local connections, unless `allow_unencrypted_network` is set.
+    One of the host's threads passes each HostEvent to `on_event` and to the logger "raftcore". With
+    `control=False`, the command-line tool `raftcore` cannot connect to the host.
 
     `first_start` matters when the data folder holds no earlier state for a group. The host must
     then either found (create) the group or join it. With "found", it creates the group at once.

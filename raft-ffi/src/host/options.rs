@@ -52,8 +52,8 @@ pub struct raftcore_host_options {
     pub struct_size: usize,
     /// This host's id. It must be above zero, and unique among the hosts of its groups.
     pub id: u64,
-    /// The initial members, which must be the same on all hosts. A host that is not among them
-    /// waits until a member adds it.
+    /// The initial members, each of which must have the same list. A host that is not among them
+    /// needs listen, may leave the list empty, and waits until a member adds it.
     pub members: *const raftcore_address,
     /// The number of elements in members.
     pub member_count: usize,
