@@ -9,5 +9,8 @@
 // the placeholder here.pc for this purpose. pkgconf then finds this folder's raftcore.pc, which
 // points to the checkout's library.
 //
+// `go mod vendor` copies neither symbolic links nor files outside the module, so it omits the
+// checkout's library and headers. The build's error then names the command that copies them.
+//
 // A published module has the library itself in this folder: see tools/dist/go.
 package lib
