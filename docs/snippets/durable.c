@@ -13,8 +13,7 @@ static void check(raftcore_status status) {
 }
 
 /* ANCHOR: start */
-/* Starts or restarts a node. `founders` lists the group's initial members; a member that joins an
- * existing group passes none. */
+/* Starts or restarts a node. A member that joins an existing group passes no `founders`. */
 static raftcore_node *start(const char *folder, uint64_t id, const raftcore_peer *founders,
                             size_t count) {
     raftcore_storage *storage;

@@ -187,8 +187,8 @@ pub enum Event {
     MembershipUnknown,
     /// Warns that a member may be unable to learn the membership from this leader's log. A new
     /// member learns who is in the group by replaying the log from index 1. But this log has no
-    /// entry that adds one of the founders (the initial members). So the receiver knows the
-    /// membership only if it was started with the list of founders.
+    /// entry that adds one of the founders. So the receiver knows the membership only if it was
+    /// started with the list of founders.
     #[non_exhaustive]
     LogLacksFounders {
         /// The member to which this node sends its log.

@@ -1,4 +1,4 @@
-//! How a joining node learns the group's founders (its initial members).
+//! How a joining node learns the group's founders.
 //!
 //! A bootstrap writes the founders into the log. If the founders instead take their membership from
 //! the storage, the log does not list them, and a joining member cannot tell who they are. Two
@@ -38,12 +38,11 @@ use crate::wire::prior_membership;
 /// The term of the bootstrap entries. A bootstrapped group never has a leader in this term.
 pub(crate) const BOOTSTRAP_TERM: Term = Term(1);
 
-/// Marks a heartbeat context that carries the id of a founder (an initial member): the id follows
-/// this prefix. Other Raft implementations simply echo such a context.
+/// Marks a heartbeat context that carries the id of a founder: the id follows this prefix. Other
+/// Raft implementations simply echo such a context.
 const FOUNDER_CONTEXT: &[u8] = b"founder:";
 
-/// Parses the id of a founder (an initial member) from a heartbeat context, if the context carries
-/// one.
+/// Parses the id of a founder from a heartbeat context, if the context carries one.
 pub(crate) fn founder_in(context: &[u8]) -> Option<NodeId> {
     NodeId::new(u64::from_le_bytes(context.strip_prefix(FOUNDER_CONTEXT)?.try_into().ok()?))
 }

@@ -94,16 +94,16 @@ pub(crate) enum Founding {
     Bootstrap,
     /// The initial membership comes from a snapshot at this index.
     Snapshot(u64),
-    /// Each founder (initial member) starts with the initial membership already in its storage.
+    /// Each founder starts with the initial membership already in its storage.
     StoredList,
     /// Every node starts with the initial membership in its storage, including nodes that join
     /// later.
     StoredListEverywhere,
-    /// Each founder (initial member) starts with the initial membership in its storage, and also
-    /// calls `bootstrap` with only the first founder as a peer.
+    /// Each founder starts with the initial membership in its storage, and also calls `bootstrap`
+    /// with only the first founder as a peer.
     StoredListAndBootstrap,
-    /// At startup, each founder (initial member) builds the initial membership by applying a list
-    /// of membership changes, one for each founder.
+    /// At startup, each founder builds the initial membership by applying a list of membership
+    /// changes, one for each founder.
     AppliedList,
 }
 

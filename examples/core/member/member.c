@@ -445,7 +445,7 @@ static void start(const raftcore_peer *founders, size_t count) {
     check(raftcore_node_create(&config, storage, &node, &error));
     check(raftcore_node_set_log(node, RAFTCORE_LOG_WARN, print_warning, NULL, NULL, &error));
     /* Bootstrap only while the log is empty. A member that joins an existing group is given no
-     * founders (initial members) and never bootstraps. */
+     * founders and never bootstraps. */
     check(raftcore_storage_last_index(storage, &last, &error));
     if (count > 0 && last == 0) check(raftcore_node_bootstrap(node, founders, count, &error));
 }

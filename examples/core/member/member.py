@@ -102,7 +102,7 @@ class Member:
         )
         self.node = raftcore.RawNode(config, self.storage)
         # Bootstrap only while the log is empty. A member that joins an existing group is given no
-        # founders (initial members) and never bootstraps.
+        # founders and never bootstraps.
         if founders and self.storage.last_index() == 0:
             self.node.bootstrap(founders)
         # ANCHOR_END: start

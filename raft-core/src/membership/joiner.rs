@@ -2,9 +2,9 @@
 //!
 //! Two kinds of entry tell the node its membership for certain. One is a bootstrap entry. The other
 //! is a change that also carries the membership from before it. Without these, the log may omit the
-//! founders (the initial members). Some applications add each founder through an explicit
-//! membership change, so their logs are complete. The node must support those applications, but
-//! cannot recognise their logs. So it assumes that the log lists all members, unless:
+//! founders. Some applications add each founder through an explicit membership change, so their
+//! logs are complete. The node must support those applications, but cannot recognise their logs. So
+//! it assumes that the log lists all members, unless:
 //!
 //! * the log is compacted, so that membership changes may be missing from it;
 //! * the node has followed a leader, but no log entry up to that leader's term adds that leader to
@@ -137,10 +137,10 @@ impl Joiner {
         self.missing_founder().or(is_listed.then_some(leader))
     }
 
-    /// Returns a founder (an initial member) that no log entry adds, if one is known. Only the node
-    /// in `unlisted_leader` is considered. A leader of term 5, say, is either an initial member or
-    /// was added by an entry before term 5. So it counts as an initial member once this node has
-    /// read its log up to term 5 without finding such an entry.
+    /// Returns a founder that no log entry adds, if one is known. Only the node in
+    /// `unlisted_leader` is considered. A leader of term 5, say, is either an initial member or was
+    /// added by an entry before term 5. So it counts as an initial member once this node has read
+    /// its log up to term 5 without finding such an entry.
     fn missing_founder(&self) -> Option<NodeId> {
         let (leader, term) = self.unlisted_leader?;
         (term <= self.read_term && !self.is_compacted).then_some(leader)

@@ -1,5 +1,5 @@
-//! Tests of misconfigured groups in which some initial members (founders) are bootstrapped, while
-//! others take their membership from the storage.
+//! Tests of misconfigured groups in which some founders are bootstrapped, while others take their
+//! membership from the storage.
 
 use raftcore::{Error, MemoryStorage, Peer, Refusal, RoleKind, wire};
 

@@ -1,6 +1,6 @@
-//! Tests of joining a group that was not bootstrapped: its initial members (founders) read their
-//! membership from their storage. No log entry lists the founders. A new member must therefore not
-//! campaign unless it learns the founders in another way.
+//! Tests of joining a group that was not bootstrapped: its founders read their membership from
+//! their storage. No log entry lists the founders. A new member must therefore not campaign unless
+//! it learns the founders in another way.
 
 use std::sync::mpsc::{Receiver, channel};
 

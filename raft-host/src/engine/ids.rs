@@ -55,8 +55,7 @@ impl HostId {
         self.0 > 0 && self.0 < 1 << 63
     }
 
-    /// The member number that this host has as a founder (initial member) of a group. It equals the
-    /// host id.
+    /// The member number that this host has as a founder of a group. It equals the host id.
     pub(crate) const fn as_founder(self) -> MemberId {
         MemberId(self.0)
     }

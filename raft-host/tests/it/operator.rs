@@ -27,7 +27,7 @@ impl Cluster {
         cluster
     }
 
-    /// Starts the founders (initial members), and waits until each has applied the command "a".
+    /// Starts the founders, and waits until each has applied the command "a".
     pub(crate) fn found(&mut self) {
         for host in self.members.clone() {
             self.start_with(host, &self.founder_options(host));

@@ -56,7 +56,7 @@ pub(crate) struct Cluster {
     pub(crate) addresses: BTreeMap<u64, String>,
     /// The real listen addresses of hosts that are behind a relay.
     pub(crate) hidden: BTreeMap<u64, String>,
-    /// The host ids of the founders (initial members).
+    /// The host ids of the founders.
     pub(crate) members: Vec<u64>,
     pub(crate) hosts: BTreeMap<u64, (Host, Group)>,
     pub(crate) change: fn(&mut Options),

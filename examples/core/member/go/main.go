@@ -174,7 +174,7 @@ func start(me raft.Peer, founders []raft.Peer) *member {
 		VotesWaitForSync: true, AnswerStaleRequests: true, CoalesceAppends: true,
 	}))
 	// Bootstrap only while the log is empty. A member that joins an existing group is given no
-	// founders (initial members) and never bootstraps.
+	// founders and never bootstraps.
 	if len(founders) > 0 && must(m.storage.LastIndex()) == 0 {
 		check(m.node.Bootstrap(founders))
 	}

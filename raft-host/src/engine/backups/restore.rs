@@ -150,7 +150,7 @@ impl Target<'_> {
         };
         let HostRecords { mut owner, refusal, .. } = HostRecords::read(&storage)?;
         // A data folder in the host's format version 1 has no separate record of its owner. The
-        // owner can only be found in a group's list of founders (initial members).
+        // owner can only be found in a group's list of founders.
         for group in folder.groups().into_iter().filter(|group| *group != HOST_GROUP.0) {
             let founders = GroupRecords::read(&folder.group(group)?)?.founders;
             owner = owner.or(founders.owner_of(FolderId(folder.identity())));

@@ -9,8 +9,8 @@ use crate::engine::ids::{GroupIdentity, MemberId};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Answer {
     /// Protocol version 1 sends only this field. `Some` holds the reason why the
-    /// asking host cannot be a founder (initial member) of the group. `None` means that the asking
-    /// host, with its current data folder, is accepted as a founder.
+    /// asking host cannot be a founder of the group. `None` means that the asking host, with its
+    /// current data folder, is accepted as a founder.
     pub(crate) refusal: Option<String>,
     /// The state of the group on the responding host. `None` if that host uses protocol version 1.
     pub(crate) view: Option<View>,
@@ -21,10 +21,10 @@ pub(crate) struct Answer {
 pub(crate) enum View {
     /// The application has not opened the group yet.
     NotOpen,
-    /// The responding host is not a founder (initial member), and waits to be added to the group.
+    /// The responding host is not a founder, and waits to be added to the group.
     Joining,
-    /// The responding host waits to create the group with these founders (initial members).
-    /// `is_refused` is set if a member of an existing group has objected to the creation.
+    /// The responding host waits to create the group with these founders. `is_refused` is set if a
+    /// member of an existing group has objected to the creation.
     Founding { founders: Founders, is_refused: bool },
     /// The responding host is a member of the group. `founders` lists the initial members, and is
     /// empty if this host was added later.

@@ -176,8 +176,7 @@ impl MemberIdentity {
     }
 }
 
-/// The founders (initial members) of a group, sorted. Each has the id of its data folder, once that
-/// id is known.
+/// The founders of a group, sorted. Each has the id of its data folder, once that id is known.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Founders(pub(crate) Vec<(HostId, Option<FolderId>)>);
 
@@ -194,7 +193,7 @@ impl Founders {
         self.0.iter().find(|(founder, _)| *founder == host)?.1
     }
 
-    /// Returns the founder (initial member) whose data folder has this id.
+    /// Returns the founder whose data folder has this id.
     pub(crate) fn owner_of(&self, folder: FolderId) -> Option<HostId> {
         self.0.iter().find(|(_, known)| *known == Some(folder)).map(|(host, _)| *host)
     }
@@ -205,13 +204,12 @@ impl Founders {
         }
     }
 
-    /// Whether the data folder id of every founder (initial member) is known.
+    /// Whether the data folder id of every founder is known.
     pub(crate) fn is_complete(&self) -> bool {
         self.0.iter().all(|(_, folder)| folder.is_some())
     }
 
-    /// Derives the group's unique identity from the host ids and data folder ids of its founders
-    /// (initial members).
+    /// Derives the group's unique identity from the host ids and data folder ids of its founders.
     pub(crate) fn identity(&self) -> GroupIdentity {
         let mut identity = 0u64;
         for (host, folder) in &self.0 {
@@ -255,7 +253,7 @@ pub(crate) struct StoredObjection {
 pub(crate) struct GroupRecords {
     /// This host's identity as a member of the group. `None` while this host is not a member.
     pub(crate) member_identity: Option<MemberIdentity>,
-    /// The group's founders (initial members). Empty on a host that is not one of them.
+    /// The group's founders. Empty on a host that is not one of them.
     pub(crate) founders: Founders,
     /// The member identities that this host has accepted on this data folder, by creating the group
     /// or by accepting an invitation to join it. Different clusters can use the same group id, so
@@ -302,7 +300,7 @@ impl GroupRecords {
         }
         // A data folder that has held a member must never create the group again. In format version
         // 1, a removed host and a host waiting to join have the same records. Neither has a list of
-        // founders (initial members). So assume that such a host was removed, and add a tombstone.
+        // founders. So assume that such a host was removed, and add a tombstone.
         if !is_new && records.founders.0.is_empty() && records.may_found() {
             records.tombstones.push(MemberIdentity::UNKNOWN);
         }
@@ -355,8 +353,8 @@ impl GroupRecords {
         self.claims.clear();
     }
 
-    /// Records that this host must not create the group as a founder (initial member), because the
-    /// group already exists.
+    /// Records that this host must not create the group as a founder, because the group already
+    /// exists.
     pub(crate) fn forbid_founding(storage: &GroupStorage) -> Result<(), Error> {
         let mut records = Self::read(storage)?;
         if records.may_found() {

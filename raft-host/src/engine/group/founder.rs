@@ -1,6 +1,6 @@
-//! The role of a founder (initial member) while its group is being created. The founder queries the
-//! other hosts, stores the ids of their data folders, and reports which hosts it is still waiting
-//! for. The rules are in `membership::founding`.
+//! The role of a founder while its group is being created. The founder queries the other hosts,
+//! stores the ids of their data folders, and reports which hosts it is still waiting for. The rules
+//! are in `membership::founding`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,10 +19,10 @@ use crate::event::Event;
 
 pub(super) struct Founder {
     founding: Founding,
-    /// The connected hosts that are not founders (initial members), each with a deadline for its
-    /// response. This host waits for them because they may object to the group's creation. Only
-    /// hosts of protocol version 1, which may never respond, get a finite deadline. Newer hosts are
-    /// awaited until they respond.
+    /// The connected hosts that are not founders, each with a deadline for its response. This host
+    /// waits for them because they may object to the group's creation. Only hosts of protocol
+    /// version 1, which may never respond, get a finite deadline. Newer hosts are awaited until
+    /// they respond.
     non_founders: BTreeMap<Endpoint, Duration>,
     /// A hash of the initial members and their addresses.
     members_hash: u64,
@@ -108,7 +108,7 @@ impl Founder {
             "no leader: on its first start, this host waits in case hosts of an earlier group \
              with this id connect"
         } else {
-            "the group waits for its founders (initial members)"
+            "the group waits for its founders"
         });
         let Context { peers, out, clocks, .. } = context;
         let explain = |kind| peers.timeout_error(kind, reason, self.reported_missing.clone());
@@ -116,9 +116,9 @@ impl Founder {
         self.complete(pending_member, context)
     }
 
-    /// Sends a `FoundingQuery` to each founder (initial member) that has not yet confirmed the
-    /// group's creation. Connected hosts that are not founders get the query too, until they
-    /// respond, because they may belong to an existing group.
+    /// Sends a `FoundingQuery` to each founder that has not yet confirmed the group's creation.
+    /// Connected hosts that are not founders get the query too, until they respond, because they
+    /// may belong to an existing group.
     fn ask(&mut self, pending_member: &PendingMember, context: &mut Context) {
         let (now, timeout) = (context.now(), context.election_timeout());
         let query = Frame::FoundingQuery { group: pending_member.group() };
@@ -133,10 +133,10 @@ impl Founder {
             }
         }
         if now >= self.next_query {
-            // Choose when to ask the other founders (initial members) again whether they confirm
-            // the group's creation. `has_left` means that a host is connected, so the query could
-            // be sent to it. If that holds for all unconfirmed founders, wait longer. With many
-            // groups the responses take a while, and frequent resending would only add load.
+            // Choose when to ask the other founders again whether they confirm the group's
+            // creation. `has_left` means that a host is connected, so the query could be sent to
+            // it. If that holds for all unconfirmed founders, wait longer. With many groups the
+            // responses take a while, and frequent resending would only add load.
             let has_left =
                 |host| context.peers.directory.is_connected(Route { host, folder: None });
             let is_delivered = self.founding.unconfirmed().all(has_left);
@@ -147,9 +147,8 @@ impl Founder {
         }
     }
 
-    /// Completes the group's creation once two conditions hold. All founders (initial members) have
-    /// confirmed the creation, and other hosts have had enough time to report that the group
-    /// already exists.
+    /// Completes the group's creation once two conditions hold. All founders have confirmed the
+    /// creation, and other hosts have had enough time to report that the group already exists.
     fn complete(&mut self, pending_member: &PendingMember, context: &Context) -> Option<Admission> {
         let member_identity = self
             .founding
@@ -168,8 +167,8 @@ impl Founder {
         Some(Admission { member_identity, founders: founders.clone(), is_first: true })
     }
 
-    /// Writes the data folder ids of the founders (initial members) to disk, if any of them has
-    /// changed. This host delays its responses to `FoundingQuery` frames until the write is synced.
+    /// Writes the data folder ids of the founders to disk, if any of them has changed. This host
+    /// delays its responses to `FoundingQuery` frames until the write is synced.
     fn store(
         &mut self,
         pending_member: &mut PendingMember,
@@ -213,9 +212,9 @@ impl Founder {
             self.non_founders.remove(&sender);
         } else if is_current(sender, context) {
             self.next_query = self.next_query.min(context.now() + context.tick());
-            // In protocol version 1, only founders (initial members) send a `FoundingQuery`, so the
-            // sender can be recorded as a founder now. In later versions, joining hosts send the
-            // query too. This host must then query the sender to learn whether it is a founder.
+            // In protocol version 1, only founders send a `FoundingQuery`, so the sender can be
+            // recorded as a founder now. In later versions, joining hosts send the query too. This
+            // host must then query the sender to learn whether it is a founder.
             if version < Version::TWO {
                 self.founding.meet(sender);
                 self.store(pending_member, context)?;

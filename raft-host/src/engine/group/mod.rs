@@ -55,8 +55,8 @@ pub(crate) struct Group {
 
 enum Phase {
     Opening(Box<Opening>),
-    /// This host is a founder (initial member), and waits for the other founders to create the
-    /// group. Meanwhile, the leader of an existing group can also invite it to join.
+    /// This host is a founder, and waits for the other founders to create the group. Meanwhile, the
+    /// leader of an existing group can also invite it to join.
     Founding(Box<PendingMember>, Box<Founder>),
     /// This host waits for a leader's invitation to join the group.
     Joining(Box<PendingMember>),
@@ -443,9 +443,9 @@ fn started_answer(
         founders: founders.clone(),
         membership_state,
     };
-    // In protocol version 1, the response `Member` tells the asker that it is a founder (initial
-    // member). That would be wrong for an asker that joined later. So base the version 1 response
-    // for such an asker on `NoFounder`.
+    // In protocol version 1, the response `Member` tells the asker that it is a founder. That would
+    // be wrong for an asker that joined later. So base the version 1 response for such an asker on
+    // `NoFounder`.
     let as_founder = match membership_state {
         MembershipState::Member(_) if founders.folder_of(asker.host).is_none() => {
             MembershipState::NoFounder

@@ -81,8 +81,8 @@ impl Group {
         context.out.shared_status.set_stored(self.id.0, !records.is_gone());
         if records.member_identity.is_none() {
             // A claim is a stored record that this host has agreed to become a certain member.
-            // Earlier releases wrote no claim for a founder (initial member), only the list of
-            // founders. If this host is a founder, add the missing claim.
+            // Earlier releases wrote no claim for a founder, only the list of founders. If this
+            // host is a founder, add the missing claim.
             records.claim_as_founder(context.endpoint());
         }
         let calls = std::mem::replace(&mut opening.calls, Calls::new(Origin(0)));

@@ -29,11 +29,11 @@ const REFERENCE_ELECTION_TIMEOUTS: u32 = 2;
 /// What this host needs to start its Raft node, once a group has admitted it as a member.
 pub(super) struct Admission {
     pub(super) member_identity: MemberIdentity,
-    /// The founders (initial members) that this member writes into the first entries of its log.
-    /// Empty if the member instead receives its log from the leader.
+    /// The founders that this member writes into the first entries of its log. Empty if the member
+    /// instead receives its log from the leader.
     pub(super) founders: Founders,
     /// Whether this host is the one that completed the group's creation, and so must notify the
-    /// other founders (initial members).
+    /// other founders.
     pub(super) is_first: bool,
 }
 
@@ -105,8 +105,8 @@ impl PendingMember {
     }
 
     /// Records that this host waits to be added to the group, by clearing the stored list of
-    /// founders (initial members). The list may be left over from an earlier start, when this host
-    /// was configured as a founder.
+    /// founders. The list may be left over from an earlier start, when this host was configured as
+    /// a founder.
     pub(super) fn forget_founders(&mut self) -> Result<(), Failure> {
         (self.records.founders, self.records.objection) = (Founders::default(), None);
         Ok(self.records.write(&self.storage)?)
@@ -294,9 +294,8 @@ impl PendingMember {
         (records.member_identity, records.founders, records.objection) =
             (Some(member_identity), founders, None);
         records.write(&self.storage)?;
-        // If there are other founders (initial members), they will rely on this write. Its sync
-        // must then also raise the data folder's epoch, which lets them detect an outdated copy of
-        // the folder.
+        // If there are other founders, they will rely on this write. Its sync must then also raise
+        // the data folder's epoch, which lets them detect an outdated copy of the folder.
         if records.founders.0.len() == 1 {
             context.disk.request_sync();
         } else {

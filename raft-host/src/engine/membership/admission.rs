@@ -44,9 +44,9 @@ impl GroupRecords {
         true
     }
 
-    /// Records that this host, with its current data folder, agrees to be a founder (initial
-    /// member) of the group. Does nothing until the data folder ids of all founders are known. Once
-    /// the agreement is recorded, the other founders may start the group.
+    /// Records that this host, with its current data folder, agrees to be a founder of the group.
+    /// Does nothing until the data folder ids of all founders are known. Once the agreement is
+    /// recorded, the other founders may start the group.
     pub(crate) fn claim_as_founder(&mut self, own: Endpoint) {
         if self.founders.is_complete() && self.founders.folder_of(own.host) == Some(own.folder) {
             self.claim(MemberIdentity {

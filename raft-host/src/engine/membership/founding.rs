@@ -1,9 +1,9 @@
 //! The rules for founding (creating) a group when its initial members first start.
 //!
-//! A founder (initial member) with an empty data folder cannot tell whether it is new or has lost
-//! its disk, and with it its votes. So it starts the group only when three conditions hold. All
-//! founders have stored the same list of the founders' data folder ids. No connected host knows of
-//! an earlier group with this id. No connected host is creating the group with different founders.
+//! A founder with an empty data folder cannot tell whether it is new or has lost its disk, and with
+//! it its votes. So it starts the group only when three conditions hold. All founders have stored
+//! the same list of the founders' data folder ids. No connected host knows of an earlier group with
+//! this id. No connected host is creating the group with different founders.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -28,10 +28,9 @@ pub(crate) enum Objection {
     /// `host` is a member of the group and runs on the data folder that the group has recorded for
     /// it. But that folder has lost the group's data.
     Forgotten { reporter: HostId, host: HostId },
-    /// Two hosts were configured with different founders (initial members).
+    /// Two hosts were configured with different founders.
     OtherFounders { reporter: HostId, founders: Vec<u64> },
-    /// The data folder of a founder (initial member) changed while the other founders were
-    /// starting.
+    /// The data folder of a founder changed while the other founders were starting.
     FolderChanged(HostId),
     /// The text of a refusal from a host that uses protocol version 1.
     Text(String),
@@ -60,7 +59,7 @@ impl fmt::Display for Objection {
             Self::OtherFounders { reporter, founders } if founders.is_empty() => write!(
                 f,
                 "host {reporter} waits to be added to the group instead of creating it: give all \
-                 founders (initial members) the same `members`"
+                 founders the same `members`"
             ),
             Self::OtherFounders { reporter, founders } => write!(
                 f,
@@ -70,8 +69,8 @@ impl fmt::Display for Objection {
             Self::FolderChanged(host) => write!(
                 f,
                 "host {host} {ANOTHER_FOLDER} earlier, while the group was being created. If the \
-                 group has never worked, stop all founders (initial members), empty their data \
-                 folders and start them again"
+                 group has never worked, stop all founders, empty their data folders and start \
+                 them again"
             ),
             Self::Text(text) => f.write_str(text),
         }
@@ -104,11 +103,11 @@ impl Objection {
 /// What another host's last response means for this host's attempt to found (create) the group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Reply {
-    /// The responding host has stored the same founders (initial members) as this host, with the
-    /// same data folder ids.
+    /// The responding host has stored the same founders as this host, with the same data folder
+    /// ids.
     Confirms,
     /// The responding host neither confirms nor objects yet. For example, one of the two hosts does
-    /// not yet know the data folder ids of all founders (initial members).
+    /// not yet know the data folder ids of all founders.
     Waits,
     Objects(Objection),
 }
@@ -118,14 +117,14 @@ enum Reply {
 pub(crate) struct Founding {
     own: HostId,
     founders: Founders,
-    /// The replies of the founders (initial members) that have responded, and of any other hosts
-    /// that object to creating the group.
+    /// The replies of the founders that have responded, and of any other hosts that object to
+    /// creating the group.
     replies: BTreeMap<HostId, Reply>,
 }
 
 impl Founding {
-    /// Starts creating a group with `hosts` as its founders (initial members). If this host saved
-    /// the founders' data folder ids before a restart, they are taken from `stored`.
+    /// Starts creating a group with `hosts` as its founders. If this host saved the founders' data
+    /// folder ids before a restart, they are taken from `stored`.
     pub(crate) fn new(
         own: Endpoint,
         hosts: impl Iterator<Item = HostId>,
@@ -140,8 +139,7 @@ impl Founding {
         &self.founders
     }
 
-    /// The other founders (initial members) that have not yet confirmed the list of founders and
-    /// their data folders.
+    /// The other founders that have not yet confirmed the list of founders and their data folders.
     pub(crate) fn unconfirmed(&self) -> impl Iterator<Item = HostId> + Clone + '_ {
         let confirms = |host: &HostId| self.replies.get(host) == Some(&Reply::Confirms);
         self.founders.hosts().filter(move |host| *host != self.own && !confirms(host))
@@ -154,8 +152,8 @@ impl Founding {
         self.unconfirmed().chain(others)
     }
 
-    /// The founders (initial members) to report as missing. These are the founders that have not
-    /// responded or, if all have responded, the founders that have not confirmed.
+    /// The founders to report as missing. These are the founders that have not responded or, if all
+    /// have responded, the founders that have not confirmed.
     pub(crate) fn missing(&self) -> Vec<u64> {
         let has_answered = |host: &HostId| self.replies.get(host) == Some(&Reply::Waits);
         let are_all_here = self.unconfirmed().all(|host| has_answered(&host));
@@ -170,8 +168,8 @@ impl Founding {
         })
     }
 
-    /// Records the data folder id of a founder (initial member). Returns `false` if the host is not
-    /// a founder, or if the recorded ids are final and list a different folder for that host.
+    /// Records the data folder id of a founder. Returns `false` if the host is not a founder, or if
+    /// the recorded ids are final and list a different folder for that host.
     ///
     /// The recorded folder ids become final once this host knows the folder of every founder. Until
     /// then, a founder that reconnects with a different folder replaces its earlier record.
@@ -242,7 +240,7 @@ impl Founding {
         }
     }
 
-    /// Compares the sender's list of founders (initial members) with this host's list.
+    /// Compares the sender's list of founders with this host's list.
     fn compare(&mut self, sender: Endpoint, theirs: &Founders) -> Reply {
         if !theirs.hosts().eq(self.founders.hosts()) {
             return Reply::Objects(Objection::other_founders(sender.host, theirs));
@@ -270,8 +268,8 @@ impl Founding {
         }
     }
 
-    /// This host's member identity, once all founders (initial members) have confirmed and no host
-    /// objects to creating the group.
+    /// This host's member identity, once all founders have confirmed and no host objects to
+    /// creating the group.
     pub(crate) fn member_identity(&self) -> Option<MemberIdentity> {
         let member_identity =
             || MemberIdentity { member: self.own.as_founder(), identity: self.founders.identity() };
@@ -281,7 +279,7 @@ impl Founding {
 
 /// Works out whether `asker` belongs to the group, so that this host can answer `asker`'s query for
 /// the group's state. `members` is this host's copy of the member table. That copy may be stale or
-/// still empty, so the list of initial members (`founders`) is consulted too.
+/// still empty, so the list of `founders` is consulted too.
 pub(crate) fn membership_state(
     asker: Endpoint,
     members: &Members,
@@ -305,7 +303,7 @@ pub(crate) fn membership_state(
 }
 
 /// Returns the refusal text for `host`, which uses protocol version 1 and wants to create the
-/// group. Returns `None` if `host` is a founder (initial member), because a founder is not refused.
+/// group. Returns `None` if `host` is a founder, because a founder is not refused.
 pub(crate) fn refusal_for_version_one(
     membership_state: MembershipState,
     host: HostId,
@@ -337,7 +335,7 @@ mod tests {
         Founder(own, Founding::new(own, hosts, &Founders::default()))
     }
 
-    /// Lets every founder (initial member) query every other founder, twice.
+    /// Lets every founder query every other founder, twice.
     fn talk(all: &mut [&mut Founder]) {
         let pairs = (0..all.len()).flat_map(|a| (0..all.len()).map(move |b| (a, b)));
         let pairs: Vec<_> = pairs.filter(|(a, b)| a != b).collect();

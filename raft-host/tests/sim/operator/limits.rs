@@ -8,7 +8,7 @@
 //!    follows before any host starts.
 //! 2. **A host with outdated data first reaches a *witness*: a host that knew its later state.**
 //!    Only then may it work with other hosts. This applies to a host on an old copy of its data
-//!    folder, to a clone, and to a wiped founder (initial member).
+//!    folder, to a clone, and to a wiped founder.
 //!    * A host on an old copy of its data folder at first connects only to witnesses. This lasts
 //!      until a witness refuses the copy as outdated. A group's only voter could run without
 //!      meeting any witness, so its folder is never copied.
@@ -159,10 +159,9 @@ impl Simulator {
         }
     }
 
-    /// Whether `host` may start now. If all founders (initial members) have lost their data
-    /// folders, starting one of them could create the group a second time. This method then applies
-    /// rule 2 of the module documentation: it may delay the start, or make `host` start as a
-    /// joining host.
+    /// Whether `host` may start now. If all founders have lost their data folders, starting one of
+    /// them could create the group a second time. This method then applies rule 2 of the module
+    /// documentation: it may delay the start, or make `host` start as a joining host.
     pub(crate) fn prepare_start(&mut self, host: usize) -> bool {
         let founders = self.plan.founders;
         let is_blank = |host: usize| {

@@ -71,9 +71,8 @@ impl Simulator {
         }
     }
 
-    /// Gives the last founder (initial member) a wrong `members` option: the list either has an
-    /// extra host or omits the first host. Checks that no group starts, and then corrects the
-    /// option.
+    /// Gives the last founder a wrong `members` option: the list either has an extra host or omits
+    /// the first host. Checks that no group starts, and then corrects the option.
     pub(super) fn give_founder_wrong_list(&mut self) {
         let founders = self.plan.founders;
         let omits = founders == HOSTS || founders > 2 && self.random.percent(50);

@@ -163,8 +163,8 @@ struct Timers {
     /// pause leaves time for those handshakes. It ends early once this host has connected to, or
     /// tried to dial, every other member.
     muted_until: Option<Duration>,
-    /// The number of ticks until this founder (initial member) campaigns in the first election. The
-    /// founders campaign at staggered times.
+    /// The number of ticks until this founder campaigns in the first election. The founders
+    /// campaign at staggered times.
     first_election: Option<u32>,
     /// Proposals pause until this time, because the last proposal was refused.
     propose_after: Duration,
@@ -261,8 +261,8 @@ impl Running {
     }
 
     /// Returns the host and data folder to which frames for `member` are sent. The member table may
-    /// not list the data folder of a founder (initial member) yet. The route then names the folder
-    /// that the founder had when the group was created.
+    /// not list the data folder of a founder yet. The route then names the folder that the founder
+    /// had when the group was created.
     fn route_of(&self, member: &Member) -> Route {
         let is_founder = member.id == member.host.as_founder();
         let first = || self.routes.founders.folder_of(member.host).filter(|_| is_founder);

@@ -207,8 +207,8 @@ impl Running {
 
     pub(super) fn send(&mut self, message: &Message, context: &mut Context) -> Result<(), Failure> {
         let route = self.route_to(message.to.into()).filter(|_| !self.is_muted(context));
-        // Send nothing to a learner while the id of its data folder is unknown. Only a founder
-        // (initial member) may be sent messages without a known folder id.
+        // Send nothing to a learner while the id of its data folder is unknown. Only a founder may
+        // be sent messages without a known folder id.
         let route = route.filter(|route| {
             route.folder.is_some() || !self.applied.configuration.is_learner(message.to)
         });

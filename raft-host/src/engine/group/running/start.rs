@@ -27,8 +27,7 @@ use crate::engine::snapshots::header::{Mark, Owner};
 /// timeouts. That gives the other hosts time to check that its data folder is not an outdated copy.
 const MUTED_ELECTION_TIMEOUTS: u32 = 2;
 
-/// The number of ticks between the campaigns of successive founders (initial members) in the first
-/// election.
+/// The number of ticks between the campaigns of successive founders in the first election.
 const TICKS_BETWEEN_FOUNDERS: u32 = 4;
 
 /// A durable state machine persists a `Mark` (the host's metadata) together with its state. Returns
@@ -223,7 +222,7 @@ impl Running {
         });
     }
 
-    /// Notifies the other founders (initial members) that this host has started the new group.
+    /// Notifies the other founders that this host has started the new group.
     pub(in crate::engine::group) fn announce_first_start(&self, context: &mut Context) {
         for &(host, folder) in &self.routes.founders.0 {
             let Some(founder) = folder.map(|folder| Endpoint { host, folder }) else { continue };
