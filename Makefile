@@ -2,10 +2,6 @@
 .DEFAULT_GOAL := help
 .PHONY: $(shell grep -oE '^[a-z][a-z-]*:' Makefile | tr -d :)
 
-KV_C := target/kv-c/kv-c
-KV_GO := target/kv-go/kv-go
-QUEUE_C := target/queues/queue-c
-QUEUE_GO := target/queues/queue-go
 BENCH_host := benches/host/run
 BENCH_groups := benches/host/groups
 BENCH_log := benches/log/run
@@ -25,72 +21,48 @@ help-all:
 	@printf '\nOther targets:\n'
 	@$(call list,###)
 
-# Each step of `make demo` builds only the programs that it runs. The durations that the steps print
-# are for a first build on two cores.
-STEP := @printf '\n== %s\n'
-# Runs make without rebuilding the C library, which the first step of `make demo` has already built.
-AFTER_LIB := $(MAKE) --silent --no-print-directory --old-file=lib
-
 demo: ## groups in C, Go and Python live through kills and more; KEEP=1 leaves one up
-	@tools/setup demo
-	$(STEP) "1/7 Building the C library and a job queue in C: about 2 minutes the first time"
-	@$(MAKE) --silent --no-print-directory queue-c
-	$(STEP) "2/7 Running three members in C, and killing them while they work: about 10 seconds"
-	python3 examples/host/kills.py --rounds 3 $(QUEUE_C)
-	$(STEP) "3/7 Building the job queue in Go: about half a minute the first time"
-	@$(AFTER_LIB) queue-go
-	$(STEP) "4/7 Building the Python package and its tools: about 3 minutes the first time"
-	@tools/python-env
-	$(STEP) "5/7 Running one group with members in C, Go and Python: about 10 seconds"
-	python3 examples/host/kills.py --rounds 3 $(QUEUE_C) -- $(QUEUE_GO) \
-		-- target/python-env/bin/python examples/host/job_queue.py
-	$(STEP) "6/7 Building the key-value services in C and Go: about a minute the first time"
-	@$(AFTER_LIB) kv-c kv-go
-	$(STEP) "7/7 Running the key-value services under faults: about half a minute"
-	python3 examples/core/demo/demo.py --plot target/demo/demo.svg --binary $(KV_C) \
-		--binary $(KV_GO) --binary "target/python-env/bin/python examples/core/kv-python/main.py" \
-		$(if $(KEEP),--keep)
+	@tools/demo $(if $(KEEP),--keep)
+
+# The examples link the library of the cargo profile RAFTCORE_PROFILE: see tools/build.
+LINK := target/$(if $(filter dev,$(RAFTCORE_PROFILE)),debug,release)/libraftcore.a -lpthread -ldl -lm
+# Builds the Go program in a folder. Go does not notice a new library, so the old program goes first.
+go_build = rm -f $(2) && eval "$$(bindings/go/run env)" && \
+	go -C $(1) build -tags raftcore_static -o $(CURDIR)/$(2) .
+
+lib-for-c:
+	cargo build --profile $(or $(RAFTCORE_PROFILE),release) --locked -p raftcore-ffi
+
+lib-for-go:
+	bindings/go/run install
 
 queues: queue-c queue-go ### build the job queues on the host in C and Go, as target/queues/queue-*
 
-queue-c: lib ### build the job queue in C
+queue-c: lib-for-c ### build the job queue in C
 	@mkdir -p target/queues
-	cc -O2 -Iinclude examples/host/queue.c target/release/libraftcore.a -lpthread -ldl -lm \
-		-o $(QUEUE_C)
+	cc -O2 -Iinclude examples/host/queue.c $(LINK) -o target/queues/queue-c
 
-queue-cpp: lib ### build the job queue in C++
+queue-cpp: lib-for-c ### build the job queue in C++
 	@mkdir -p target/queues
-	c++ -std=c++17 -Iinclude examples/host/queue.cpp target/release/libraftcore.a -lpthread -ldl \
-		-lm -o target/queues/queue-cpp
+	c++ -std=c++17 -Iinclude examples/host/queue.cpp $(LINK) -o target/queues/queue-cpp
 
-queue-go: lib ### build the job queue in Go
-	PREFIX=$(CURDIR)/target/go/prefix tools/install
-	@rm -f $(QUEUE_GO) # the library may be new, which Go does not notice
-	eval "$$(bindings/go/run env)" && cd examples/host/queue-go && \
-		go build -tags raftcore_static -o $(CURDIR)/$(QUEUE_GO) .
+queue-go: lib-for-go ### build the job queue in Go
+	$(call go_build,examples/host/queue-go,target/queues/queue-go)
 
-kv-c: ### build the key-value service in C, as target/kv-c/kv-c
+kv-c: lib-for-c ### build the key-value service in C, as target/kv-c/kv-c
 	tools/setup demo
-	cargo build --release --locked -p raftcore-ffi
-	@rm -f $(KV_C) # the library may be new: link again
+	@rm -f target/kv-c/kv-c # the library may be new: link again
 	$(MAKE) --silent -C examples/core/kv-c BUILD=../../../target/kv-c \
-		RAFTCORE_CFLAGS=-I../../../include \
-		RAFTCORE_LIBS="../../../target/release/libraftcore.a -lpthread -ldl -lm"
+		RAFTCORE_CFLAGS=-I../../../include RAFTCORE_LIBS="../../../$(LINK)"
 
-kv-go: lib ### build the key-value service in Go, as target/kv-go/kv-go
-	PREFIX=$(CURDIR)/target/go/prefix tools/install
-	@rm -f $(KV_GO) # as above
-	eval "$$(bindings/go/run env)" && cd examples/core/kv-go && go vet ./... && \
-		go build -tags raftcore_static -o $(CURDIR)/$(KV_GO) .
+kv-go: lib-for-go ### build the key-value service in Go, as target/kv-go/kv-go
+	$(call go_build,examples/core/kv-go,target/kv-go/kv-go)
 
-member: lib ### build the guide's member on the core in C and Go, as target/member/member-*
+member: lib-for-c lib-for-go ### build the guide's member on the core in C and Go, in target/member
 	@mkdir -p target/member
 	cc -std=c99 -O2 -Wall -Wextra -Wpedantic -Werror -Iinclude examples/core/member/member.c \
-		target/release/libraftcore.a -lpthread -ldl -lm -o target/member/member-c
-	PREFIX=$(CURDIR)/target/go/prefix tools/install
-	@rm -f target/member/member-go # as above
-	eval "$$(bindings/go/run env)" && cd examples/core/member/go && \
-		go build -tags raftcore_static -o $(CURDIR)/target/member/member-go .
+		$(LINK) -o target/member/member-c
+	$(call go_build,examples/core/member/go,target/member/member-go)
 
 lib: ## build the C library, shared and static, and the tool raftcore
 	tools/build
@@ -127,7 +99,7 @@ test-dist: ### install and use what make dist has written, also under emulators
 	tests/packages/dist/c dist
 	tools/platforms/run --packages
 
-check: ## format, lints and tidy: under a minute
+check: ## format, lints and tidy: two minutes the first time
 	cargo fmt --all --check
 	cargo fmt --all --check --manifest-path benches/Cargo.toml
 	cargo clippy --workspace --all-targets --locked --quiet -- -D warnings

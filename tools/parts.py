@@ -69,20 +69,30 @@ RUST_EXAMPLES = "\n".join(
     for folder in ("raft-core", "raft-log")
     for path in sorted((ROOT / folder / "examples").glob("*.rs")))
 
+# `make test` skips the Rust tests whose names contain one of these texts, and the rest of .ci/run
+# runs exactly those.
+SLOW_TESTS = ["interruptions::", "soak::", "space::a_disk_of_the_documented",
+              "the_same_seed_reproduces_the_same_simulation_run"]
+RUST_TESTS = "cargo test --workspace --exclude raft-sim --locked --no-fail-fast"
+
 # The longest test suites come first, so that no long suite runs alone at the end.
 PARTS = [
     Part("build", quick=f"""
-        make --silent lib queues kv-c kv-go member
+        make --silent queues kv-c kv-go member
         tools/python-env
         {PYTHON} -m compileall -q examples/core/kv-python"""),
-    Part("rust", quick="cargo test --workspace --locked --no-fail-fast", ci=RUST_EXAMPLES,
+    Part("rust", quick=f"{RUST_TESTS} -- --skip {' --skip '.join(SLOW_TESTS)}",
+         ci=f"""
+        {RUST_TESTS} --tests -- {' '.join(SLOW_TESTS)}
+        cargo test --locked --no-fail-fast -p raft-sim
+        {RUST_EXAMPLES}""",
          soak=f"env SEED=$SEED SECONDS=$DURATION {LOG_SOAK}"),
     Part("tests/sanitize", ci="tests/sanitize/run c", long="tests/sanitize/run rust threads"),
-    Part("python", quick="python/check pytest", ci="python/check types", after=BUILD),
-    Part("check", quick="make --silent check"),
+    Part("python", quick="python/check quick", ci="python/check", after=BUILD),
+    Part("check", quick="tools/tidy.py", ci="make --silent check"),
     Part("raft-sim", quick=f"""
-        {SIM} --seeds 1..3001 --jobs 1 --summary
-        make --silent conformance""", long=f"""
+        {SIM_DEBUG} --seeds 1..101 --jobs 1 --summary
+        make --silent conformance""", ci=f"{SIM} --seeds 1..3001 --jobs 1 --summary", long=f"""
         {SIM_DEBUG} {HASHES} > target/sim-debug.txt
         {SIM} {HASHES} > target/sim-release.txt
         test -s target/sim-debug.txt
@@ -92,16 +102,18 @@ PARTS = [
         {EXPLORE} --proposals 1
         {EXPLORE} --proposals 0 --crashes 1""",
          soak=f"{SIM} --from $SEED --seconds $DURATION --jobs 0 --keep-going --summary"),
-    Part("bindings/go", quick="bindings/go/run quick", ci="bindings/go/run race",
-         long="bindings/go/run sanitizers", after=BUILD),
+    Part("bindings/go", quick="bindings/go/run quick", ci="""
+        bindings/go/run rest
+        bindings/go/run race""", long="bindings/go/run sanitizers", after=BUILD),
     Part("tests/peers/replace", ci="tests/peers/replace/run", after=BUILD),
     Part("raft-host/tests/sim", ci=f"HOST_SIM_EVENTS=31000000 {HOST_SIM}",
          soak=f"HOST_SIM_FIRST=$SEED HOST_SIM_SECONDS=$DURATION {HOST_SIM}"),
     Part("fuzz", ci="fuzz/run corpus", soak="SEED=$SEED fuzz/run $((DURATION / 7 + 1))"),
     Part("raft-ffi/tests/c", quick=f"""
         {DEBUG_LIBRARY}
-        NO_VALGRIND=1 raft-ffi/tests/c/run""", ci=f"""
+        NO_VALGRIND=1 KINDS=shared raft-ffi/tests/c/run""", ci=f"""
         {DEBUG_LIBRARY}
+        NO_VALGRIND=1 raft-ffi/tests/c/run
         ONLY_VALGRIND=1 raft-ffi/tests/c/run""", waits=True),
     Part("raft-ffi/tests/cpp", ci=f"""
         {DEBUG_LIBRARY}
@@ -126,8 +138,9 @@ PARTS = [
     Part("tests/peers/ported", long="tests/peers/ported/run", after=BUILD),
     Part("tests/packages/install", ci="tests/packages/install/run", after=BUILD),
     Part("tests/packages/dist", long="tests/packages/dist/run", after=BUILD),
-    Part("tests/guide", quick="tests/guide/run", ci="tests/guide/tutorial.py",
-         after=("build", "rust")),
+    Part("tests/guide", ci="""
+        tests/guide/run
+        tests/guide/tutorial.py""", after=BUILD),
     Part("tests/mutants", quick="tests/mutants/run --check"),
 
     Part("tests/host/examples", ci="tests/host/examples/run", after=BUILD, waits=True),

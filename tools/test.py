@@ -10,6 +10,9 @@
     tools/test.py --jobs 1 …       on one core
     tools/test.py --setup …        first runs tools/setup to install what the suites need
 
+Without a level or a folder, the tests use the unoptimised build of `make demo`. All other runs test
+the optimised library and Python package that users install.
+
 The output of each part (test suite) goes to a file in target/test-logs. If a part fails, the end of
 its file is shown. The remaining parts still run, except those that depend on the failed part. The
 report ends with the skipped checks, the failed parts, and `N passed, N failed`.
@@ -37,7 +40,8 @@ GRACE_SECONDS = 5
 NAME_WIDTH = max(len(part.name) for part in PARTS)
 QUICK_BUILDS = {"CARGO_INCREMENTAL": "0", "CARGO_PROFILE_DEV_DEBUG": "none"}
 """Turning off incremental compilation and debug information saves a third of the build time.
-Neither is needed: each crate is compiled only once, and a panic reports its line anyway."""
+Neither is needed: each crate is compiled only once, and a panic reports its line anyway. tools/demo
+sets the same variables, so that the tests reuse its build."""
 REASON = re.compile(r"FAILED|panicked|^error|Error:|^FAIL|(?<!\b0 )\bfailed\b")
 """Matches the line with the reason for a failure, in the output of most tools."""
 SKIPPED = re.compile(r"\bskipped: .*")
@@ -270,6 +274,7 @@ def main() -> int:
     if options.soak is not None:
         jobs = with_new_seed(jobs, options.soak, cores)
     jobs = prerequisites(jobs) + jobs
+    os.environ["RAFTCORE_PROFILE"] = "dev" if levels == {Level.QUICK} else "release"
     if options.setup and subprocess.call([ROOT / "tools/setup", setup_purpose(jobs)]):
         return 1
     LOGS.mkdir(parents=True, exist_ok=True)

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -55,8 +56,9 @@ func schedulesFolder(t *testing.T) string {
 	if _, err := exec.LookPath("cargo"); err != nil {
 		skipVisibly(t, "the simulator needs cargo")
 	}
-	command := exec.Command("cargo", "run", "--release", "--locked", "--quiet", "-p", "raft-sim",
-		"--bin", "sim", "--", "--schedules", folder)
+	profile := cmp.Or(os.Getenv("RAFTCORE_PROFILE"), "release")
+	command := exec.Command("cargo", "run", "--profile", profile, "--locked", "--quiet",
+		"-p", "raft-sim", "--bin", "sim", "--", "--schedules", folder)
 	command.Dir = root
 	if output, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, output)
