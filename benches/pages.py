@@ -2,7 +2,7 @@
 result or setting of the benchmark run."""
 
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import report
 from contenders import CONTENDERS
@@ -131,29 +131,37 @@ LOG_SECTIONS = {
     ),
 }
 
-README_CORE = """**The core**, three members in one process without disk and network, with entries
-of 128 bytes ([all figures](benches/RESULTS.md)). The peers are {peers}:"""
-README_HOST = """**The host**, three processes on one machine, with synced writes of 16 bytes
-([one group](benches/RESULTS-host.md), [many](benches/RESULTS-groups.md)):"""
-# The rows of the core's benchmark table in README.md. Each row is (title, workload, variant).
-SHORT_CORE = [
-    ("commit an entry, 1 at a time", "W1", "batch=1"),
-    ("16 in one call", "W1", "batch=16"),
-    ("16 in 16 calls", "W1", "batch=16 mode=each"),
-    ("one member alone", "W4", "batch=1"),
-    ("a linearizable read, 16 at a time", "W8", "batch=16"),
+README_CORE = """**The core**: CPU ns for an entry of 128 bytes on three members, without disk and
+network (PySyncObj uses sockets). Each peer runs its best variant; the better figure is bold."""
+README_HOST = """**The host**: three processes on one machine, with synced writes of 16 bytes. The
+host in C, openraft and NuRaft are not measured. [All figures](docs/src/performance.md)."""
+# The rows of README's tables. Each is (title, raftcore in one language, the variants of its peer).
+CORE_PAIRS = [
+    ("Rust / raft-rs 0.7", "raftcore", ["raft-rs", "raft-rs-best"]),
+    ("C / libraft 0.15", "raftcore-c", ["c-raft", "c-raft-late"]),
+    ("Go / etcd's raft 3.6", "raftcore-go", ["etcd-raft-3.6"]),
+    ("Go / etcd's raft 3.7", "raftcore-go", ["etcd-raft"]),
+    ("Python / PySyncObj 0.3", "raftcore-python", ["pysyncobj"]),
 ]
-SHORT_CORE_NAMES = ["raftcore", "c-raft", "raft-rs", "etcd-raft"]
-# The rows of the host's benchmark table in README.md. Each row is (title, benchmark suite, result
-# table, metric).
-SHORT_HOST = [
-    ("one writer: median latency, ms", "host", "one writer, 16 bytes", "p50"),
-    ("256 reads in flight: reads/s", "host", "256 reads in flight", "rate"),
-    ("256 writes in flight: writes/s", "host", "256 writes in flight, 16 bytes", "rate"),
-    ("the same over {few} groups", "groups", "spread", "rate"),
-    ("{few} groups at rest: % of a core", "groups", "groups", "rest cpu"),
+HOST_PAIRS = [
+    ("Rust / libraft, in C", "raftcore", ["libraft"]),
+    ("Go / dragonboat v4", "raftcore-go", ["dragonboat"]),
+    ("Go / hashicorp/raft 1.7", "raftcore-go", ["hashicorp"]),
+    ("Python", "raftcore-python", []),
 ]
-SHORT_HOST_NAMES = ["raftcore", "libraft", "dragonboat", "hashicorp"]
+# The columns of the core's table. Each is (title, workload, variant).
+CORE_COLUMNS = [
+    ("1 at a time", "W1", "batch=1"),
+    ("16 at a time", "W1", "batch=16"),
+    ("1, messages encoded", "W2", "batch=1"),
+    ("16, encoded", "W2", "batch=16"),
+]
+# The columns of the host's table. Each is (title, result table, metric, how to choose the best).
+HOST_COLUMNS = [
+    ("one writer: median ms", "one writer, 16 bytes", "p50", min),
+    ("256 callers: writes/s", "256 writes in flight, 16 bytes", "rate", max),
+    ("reads/s", "256 reads in flight", "rate", max),
+]
 MISSING = "\N{EN DASH}"
 
 
@@ -263,49 +271,49 @@ def every(run: Run) -> Iterator[tuple[str, str]]:
         yield name, "\n\n".join([*head, *body]) + "\n"
 
 
+def pair(figures: dict[str, float], ours: str, peers: list[str], best: Callable) -> str:
+    """Returns a cell with raftcore's figure and the peer's best one, the better of them in bold."""
+    if ours not in figures:
+        return MISSING
+    if not (theirs := [figures[name] for name in peers if name in figures]):
+        return f"{number(figures[ours])} / {MISSING}" if peers else number(figures[ours])
+    both = (figures[ours], best(theirs))
+    return " / ".join(f"**{number(one)}**" if one == best(both) else number(one) for one in both)
+
+
+def pair_table(pairs: list[tuple], columns: dict[str, tuple[dict[str, float], Callable]]) -> str:
+    """`columns` has, by title, each contender's figure and the function that chooses the best."""
+    lines = [
+        [title, *(pair(figures, ours, peers, best) for figures, best in columns.values())]
+        for title, ours, peers in pairs
+    ]
+    return grid(["raftcore in / peer", *columns], lines)
+
+
 def short_core(rows: list[dict]) -> str:
-    metrics, lines = {workload.name: workload.metric for workload in WORKLOADS}, []
-    for title, workload, variant in SHORT_CORE:
+    metrics = {workload.name: workload.metric for workload in WORKLOADS}
+    columns = {}
+    for title, workload, variant in CORE_COLUMNS:
         found = report.pick(rows, workload, variant, metrics[workload])
-        lines.append(
-            [
-                title,
-                *(
-                    report.number(found[name]["median"]) if name in found else MISSING
-                    for name in SHORT_CORE_NAMES
-                ),
-            ]
-        )
-    return grid(["CPU ns", *SHORT_CORE_NAMES], lines)
+        columns[title] = ({name: row["median"] for name, row in found.items()}, min)
+    return pair_table(CORE_PAIRS, columns)
 
 
-def short_host(run: Run) -> str:
-    few = f"{run['parts']['groups']['results']['settings']['groups'] // 10:,}"
-    names, lines = [name for name in SHORT_HOST_NAMES if name != run["without"]], []
-    for title, part, section, figure in SHORT_HOST:
-        found = run["parts"][part]["results"]["tables"][section]
-        labels = [f"{name}, {few} groups" if part == "groups" else name for name in names]
-        lines.append(
-            [
-                title.format(few=few),
-                *(
-                    number(medians(found[label])[figure]) if label in found else MISSING
-                    for label in labels
-                ),
-            ]
-        )
-    return grid(["", *names], lines)
+def short_host(tables: dict) -> str:
+    columns = {}
+    for title, section, metric, best in HOST_COLUMNS:
+        found = tables[section]
+        columns[title] = ({name: medians(rounds)[metric] for name, rounds in found.items()}, best)
+    return pair_table(HOST_PAIRS, columns)
 
 
 def readme(run: Run) -> str:
     """The text between the benchmark markers in README.md."""
-    abouts = {one.name: one.about.partition(",")[0] for one in CONTENDERS}
-    peers = ", ".join(f"{name} ({abouts[name]})" for name in SHORT_CORE_NAMES[1:])
     parts = [
-        prose(README_CORE, peers=peers),
+        prose(README_CORE),
         short_core(run["parts"]["core"]["results"]["rows"]),
         prose(README_HOST),
-        short_host(run),
-        prose("{origin} [Performance](docs/src/performance.md) says more.", origin=origin(run)),
+        short_host(run["parts"]["host"]["results"]["tables"]),
+        prose("{origin}", origin=origin(run)),
     ]
     return "\n\n".join(parts) + "\n"

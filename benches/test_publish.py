@@ -46,7 +46,14 @@ SETTINGS = dict.fromkeys(
 
 
 def of_workloads(names: list[str]) -> dict:
-    times = {"raftcore": 50.0, "raftcore-go": 300.0, "etcd-raft-3.6": 400.0}
+    times = {
+        "raftcore": 50.0,
+        "raft-rs": 90.0,
+        "raft-rs-best": 70.0,
+        "raftcore-go": 300.0,
+        "etcd-raft-3.6": 400.0,
+        "etcd-raft": 200.0,
+    }
     rows = [
         {
             "workload": one.name,
@@ -73,12 +80,13 @@ def whole_run() -> record.Run:
         RELEASE: 5000,
         "raftcore-go": 1000,
         "raftcore-go, asynchronous": 2000,
+        "hashicorp": 3000,
     }
     host = {name: [{"rate": rate, "p50": 1, "p99": 2}] for name, rate in rates.items()}
     group = [{"rate": 777, "rate of lone": 0.2, "rest cpu": 0.5, "rested": 7, "awake": 0}]
     groups = {"raftcore, 1,000 groups": group, "raftcore, 100,000 groups": group}
     tables = {
-        "host": {title: host for _, part, title, _ in pages.SHORT_HOST if part == "host"}
+        "host": {title: host for _, title, _, _ in pages.HOST_COLUMNS}
         | {summary.LARGE: host},
         "groups": dict.fromkeys(pages.GROUPS_SECTIONS, groups),
         "log": dict.fromkeys(["Batches of 1", *pages.LOG_SECTIONS], {"floor": [{"p50_us": 9}]}),
@@ -174,11 +182,17 @@ class Pages(unittest.TestCase):
 
     def test_the_readme_names_the_other_libraries_and_matches_the_result_pages(self) -> None:
         texts = publish.texts(whole_run())
-        readme = " ".join(texts["README.md"].split())
-        peers = "c-raft (libraft 0.15), raft-rs (raft 0.7.0), etcd-raft (go.etcd.io/raft/v3 3.7.0)"
-        self.assertIn(peers, readme)
-        self.assertIn("| 256 writes in flight: writes/s | 4,000 |", readme)
+        self.assertIn("| Rust / libraft, in C | 1 / \N{EN DASH} | 4,000 / ", texts["README.md"])
         self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
+
+    def test_the_readme_shows_the_best_variant_of_a_peer(self) -> None:
+        self.assertIn("| Rust / raft-rs 0.7 | **50** / 70 |", pages.readme(whole_run()))
+
+    def test_the_readme_marks_a_peer_that_is_ahead(self) -> None:
+        readme = pages.readme(whole_run())
+        self.assertIn("| Go / etcd's raft 3.6 | **300** / 400 |", readme)
+        self.assertIn("| Go / etcd's raft 3.7 | 300 / **200** |", readme)
+        self.assertRegex(readme, r"Go / hashicorp.* \| 1,000 / \*\*3,000\*\* \|")
 
     def test_result_pages_name_rerun_benchmarks_and_omitted_libraries(self) -> None:
         text = pages.circumstances(whole_run() | {"failures": ["log"], "without": "dragonboat"})

@@ -94,6 +94,9 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_headline(readme, "| ours | 1,200 |"))
         self.check(tidy.check_headline(readme, "| ours | 1,300 |"), "1,200 is not in")
         self.check(tidy.check_headline("", ""), "no figures")
+        pair = readme.replace("1,200", "**1,200** / 3,400")
+        self.check(tidy.check_headline(pair, "| ours | 1200 | 3400 |"))
+        self.check(tidy.check_headline(pair, "| ours | 1200 | 3500 |"), "3,400 is not in")
 
     def test_unknown_names_in_backticks_are_reported(self):
         def names(text):

@@ -404,11 +404,12 @@ def check_headline(readme, results):
     """Checks that the performance figures in README.md also appear in the benchmark's result
     pages."""
     tables = readme.partition("<!-- bench -->")[2].partition("<!-- end of bench -->")[0]
-    figures = re.findall(r"(?<=\| )[\d.,]+(?= \|)", tables)
+    # A cell has one figure, or two with a slash between them.
+    figures = re.findall(r"(?<=[|/] )[\d.,]+(?= [|/])", tables.replace("*", ""))
     if not figures:
         yield "README.md: no figures from the benchmark were found"
     for figure in figures:
-        if f"| {figure} " not in results:
+        if f"| {figure} " not in results and f"| {figure.replace(',', '')} " not in results:
             yield f"README.md: {figure} is not in the results of the benchmark"
 
 
