@@ -15,6 +15,7 @@ RELEASES = {
     "0.1.0": "9301902c98be1cd2a1c523644a4c95d4feceeef0",
     "0.1.1": "d8f9060203db258ce666b6cb703d52d0943c325a",
     "0.1.2": "a6b41e673015e4c4e1483816c12a914b853254f0",
+    "0.1.3": "47edd2bec21f2eb83357f807534120a1456866e2",
 }
 """The version and the commit of each release. The oldest comes first."""
 FOLDER = ROOT / "target/releases"
@@ -25,6 +26,12 @@ The released commit {release} is not in this repository, and this check needs it
   In GitHub Actions, give actions/checkout the option: fetch-depth: 0
   An unpacked archive has no history: use git clone.
 git said: {said}"""
+
+
+def since(first: str) -> list[str]:
+    """Returns `first` and all later releases, oldest first."""
+    names = list(RELEASES)
+    return names[names.index(first) :]
 
 
 def sources(release: str) -> Path:

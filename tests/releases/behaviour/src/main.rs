@@ -18,15 +18,8 @@ use std::ops::Range;
 use std::process::ExitCode;
 
 use crate::pair::{CALLS, Comparison, Counts, Difference, End, Pair};
-use crate::versions::{StorageKind, Version};
+use crate::versions::Version;
 
-const COMPARISONS: [Comparison; 5] = [
-    Comparison { old: Version::V0_1_0, new: Version::Today, storage: StorageKind::Memory },
-    Comparison { old: Version::V0_1_1, new: Version::Today, storage: StorageKind::Memory },
-    Comparison { old: Version::V0_1_1, new: Version::Today, storage: StorageKind::Durable },
-    Comparison { old: Version::V0_1_2, new: Version::Today, storage: StorageKind::Memory },
-    Comparison { old: Version::V0_1_2, new: Version::Today, storage: StorageKind::Durable },
-];
 /// The default number of seeds. With at least this many seeds, each known difference between the
 /// versions must occur, unless it is marked as rare.
 const SEEDS: u64 = 400;
@@ -48,9 +41,16 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
-    let failed = COMPARISONS.iter().filter(|each| !compare(**each, seeds.clone())).count();
-    println!("{} passed, {failed} failed", COMPARISONS.len() - failed);
+    let failed = comparisons().filter(|each| !compare(*each, seeds.clone())).count();
+    println!("{} passed, {failed} failed", comparisons().count() - failed);
     ExitCode::from(u8::from(failed > 0))
+}
+
+/// Each release against the current version, on each kind of storage that the release has.
+fn comparisons() -> impl Iterator<Item = Comparison> {
+    Version::RELEASES.iter().flat_map(|&old| {
+        old.storages().iter().map(move |&storage| Comparison { old, new: Version::Today, storage })
+    })
 }
 
 /// Runs the comparison for each seed, and prints one example of each kind of unexpected difference.

@@ -102,7 +102,7 @@ impl<'a> Pair<'a> {
             both.calls.clear();
         }
         let new_answer = ask(&mut *both.new, &call);
-        let old_call = match known::substitute(&call, &both.past, &new_answer) {
+        let old_call = match known::substitute(old, &call, &both.past, &new_answer) {
             Some((other, name)) => {
                 *self.counts.entry(name).or_default() += 1;
                 other

@@ -29,10 +29,10 @@ pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
     let mut random = Rng::with_seed(seed);
     let options = arguments::options(&mut random, pair.comparison.old);
     // Both versions must write identical entries. But when the current core encodes a membership
-    // change, it may add the previous membership. The test can imitate that only for release 0.1.2.
-    // For older releases, the test encodes each change itself, so that the current core adds
-    // nothing.
-    let encodes_changes = pair.comparison.old != Version::V0_1_2 || seed.is_multiple_of(5);
+    // change, it may add the previous membership. Releases after 0.1.2 do the same, and the test
+    // can imitate it for 0.1.2. For older releases, the test encodes each change itself, so that
+    // the current core adds nothing.
+    let encodes_changes = pair.comparison.old < Version::V0_1_2 || seed.is_multiple_of(5);
     let mut world = World { pair, random, options, encodes_changes, network: VecDeque::new() };
     if seed.is_multiple_of(3) {
         play_storage(&mut world)

@@ -1,5 +1,5 @@
 //! In the current version, a membership change entry can also contain the previous membership. In
-//! the released versions it never does. As a result, storages, lost-quorum recoveries and restarts
+//! releases up to 0.1.2 it never does. As a result, storages, lost-quorum recoveries and restarts
 //! behave differently. This module lists those intended differences.
 
 use super::Then::{EndSeed, StopNode};

@@ -14,15 +14,18 @@ mod past;
 mod v0_1_0;
 mod v0_1_1;
 mod v0_1_2;
+mod v0_1_3;
 
 pub use case::Case;
 pub use past::Past;
 pub use v0_1_0::OPTIONS as OPTIONS_OF_0_1_0;
-pub use v0_1_2::substitute;
 
-use crate::call::Call;
+use std::ops::RangeInclusive;
+
+use crate::call::{Answer, Call};
 use crate::pair::Comparison;
-use crate::versions::{StorageKind, Version};
+use crate::versions::StorageKind::{self, Durable, Memory};
+use crate::versions::Version::{self, V0_1_0, V0_1_1, V0_1_2, V0_1_3};
 
 /// One intended difference in behaviour between a release and the current code.
 pub struct Known {
@@ -57,26 +60,47 @@ pub enum Then {
     EndSeed,
 }
 
+/// Each list of differences, with the releases and the storages that it applies to. The handlers
+/// run in this order.
+const LISTS: &[(RangeInclusive<Version>, &[StorageKind], &[Known])] = &[
+    (V0_1_0..=V0_1_0, &[Memory], v0_1_0::KNOWN),
+    (V0_1_1..=V0_1_2, &[Memory, Durable], v0_1_2::OF_RECOVERY),
+    (V0_1_1..=V0_1_1, &[Memory, Durable], v0_1_1::IN_CORE),
+    (V0_1_1..=V0_1_1, &[Memory], v0_1_1::IN_MEMORY),
+    (V0_1_1..=V0_1_1, &[Durable], v0_1_1::IN_LOG),
+    (V0_1_2..=V0_1_2, &[Memory, Durable], v0_1_2::OF_PROPOSALS),
+    (V0_1_0..=V0_1_2, &[Memory, Durable], v0_1_2::IN_ALL),
+    (V0_1_0..=V0_1_2, &[Memory, Durable], founders::KNOWN),
+    (V0_1_0..=V0_1_3, &[Memory, Durable], v0_1_3::IN_ALL),
+];
+
 pub fn of(comparison: Comparison) -> impl Iterator<Item = &'static Known> {
-    use v0_1_2::{IN_ALL, OF_PROPOSALS, OF_RECOVERY};
-    let lists: &[&[Known]] = match (comparison.old, comparison.storage) {
-        (Version::V0_1_0, _) => &[v0_1_0::KNOWN, IN_ALL],
-        (Version::V0_1_1, StorageKind::Memory) => {
-            &[OF_RECOVERY, v0_1_1::IN_CORE, v0_1_1::IN_MEMORY, IN_ALL]
-        }
-        (Version::V0_1_1, StorageKind::Durable) => {
-            &[OF_RECOVERY, v0_1_1::IN_CORE, v0_1_1::IN_LOG, IN_ALL]
-        }
-        (Version::V0_1_2, _) => &[OF_RECOVERY, OF_PROPOSALS, IN_ALL],
-        (Version::Today, _) => &[],
-    };
-    lists.iter().copied().flatten().chain(founders::KNOWN)
+    let Comparison { old, storage, .. } = comparison;
+    LISTS
+        .iter()
+        .filter(move |(releases, storages, _)| {
+            releases.contains(&old) && storages.contains(&storage)
+        })
+        .flat_map(|(.., list)| *list)
+}
+
+/// Returns an altered `call` that makes the release give `today`, the current core's answer to the
+/// original call. Also returns the name of the known difference that this avoids.
+pub fn substitute(
+    release: Version,
+    call: &Call,
+    past: &Past,
+    today: &Answer,
+) -> Option<(Call, &'static str)> {
+    if release <= V0_1_2 { v0_1_2::substitute(call, past, today) } else { None }
 }
 
 /// Rewrites a call's arguments for an old release, to compensate for known differences.
 pub fn adapt(release: Version, call: &Call) -> Call {
     let mut call = v0_1_0::adapt(release, call);
-    v0_1_2::step_down_by_default(&mut call);
+    if release <= V0_1_2 {
+        v0_1_2::step_down_by_default(&mut call);
+    }
     call
 }
 

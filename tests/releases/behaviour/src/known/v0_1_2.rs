@@ -74,7 +74,7 @@ const STALE_REJECTION: &str = "repeated rejections of an acknowledged entry are 
 /// name of the known difference that this avoids. `today` is the current core's answer to the
 /// original call. With the altered call, the test can compare both results in full, and need not
 /// restart the node.
-pub fn substitute(call: &Call, past: &Past, today: &Answer) -> Option<(Call, &'static str)> {
+pub(super) fn substitute(call: &Call, past: &Past, today: &Answer) -> Option<(Call, &'static str)> {
     let with_field = with_prior_membership(call, past, today).map(|it| (it, PRIOR_MEMBERSHIP));
     with_field.or_else(|| Some((stale_rejection(call, past)?, STALE_REJECTION)))
 }
