@@ -133,9 +133,10 @@ def test_members_agree_on_the_membership_after_random_changes_and_faults(seed):
     SimCluster.replay(cluster.to_json())
 
 
-def test_a_simulation_recorded_by_release_0_1_2_replays_with_the_same_trace():
-    """In the recorded simulation, a member joins through a delayed snapshot, and the leader is
-    removed."""
-    text = Path(__file__).with_name("sim_run_0.1.2.json").read_text()
+@pytest.mark.parametrize("release", ["0.1.2", "0.1.3"])
+def test_a_simulation_recorded_by_a_release_replays_with_the_same_trace(release):
+    """In each recorded simulation, a member joins through a snapshot, and the leader is removed.
+    In that of 0.1.2, the snapshot is delayed."""
+    text = Path(__file__).with_name(f"sim_run_{release}.json").read_text()
     cluster = SimCluster.replay(text)
     assert SimCluster.replay(cluster.to_json()).trace == json.loads(text)["trace"]
