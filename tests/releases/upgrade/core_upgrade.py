@@ -1,11 +1,12 @@
 """Checks that groups built on the core keep working when the current library starts on logs that a
 release wrote.
 
-usage: core_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE [OPTION OF UNITTEST...]
+usage: core_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE CLASS[.TEST] [OPTION OF UNITTEST...]
 
-The initial members take their membership from storage, and are not bootstrapped. The old release
-does not write that membership to the log. Members that join later therefore cannot learn it from
-the log. The test is deterministic: messages and ticks come in a fixed order, without a real clock.
+The initial members take their membership from storage, and are not bootstrapped. CLASS says whether
+the release writes that membership to the log, where members that join later can learn it:
+`WithFounders` or `WithoutFounders`. The test is deterministic: messages and ticks come in a fixed
+order, without a real clock.
 """
 
 import itertools
@@ -25,7 +26,6 @@ from core_members import Report
 from processes import Process
 
 FOUNDERS, JOINERS = [1, 2, 3], [4, 5, 6]
-SAFE_WAYS = ("list given", "founders added again")
 # More ticks than any election timeout.
 TIMEOUT_TICKS = 20
 CURE = "propose an update of any member"
@@ -133,6 +133,10 @@ class Group:
 
 
 class Upgrade(unittest.TestCase):
+    """The tests that apply to every release."""
+
+    safe_ways: tuple[str, ...]
+    """The ways in which a new member of the release can learn the initial members."""
     package: str
     released: Process
     today: Process
@@ -162,10 +166,9 @@ class Upgrade(unittest.TestCase):
 
     def grow_safely(self, group: Group, way: str) -> None:
         """Adds members that run the old release, and makes sure that they learn the initial
-        members. The log does not list the initial members, so a new member would otherwise miss
-        them. `way` selects one of the two remedies in `SAFE_WAYS`. The first gives each new member
-        the list directly. The second adds the initial members again, only to get them into the
-        log."""
+        members. With the `way` "list given", each new member gets the list directly. "founders
+        added again" adds the initial members again, only to get them into the log. "recorded by
+        the leader" needs no step of the program."""
         if way == "founders added again":
             for id in FOUNDERS:
                 group.change("ADD_VOTER", id)
@@ -176,11 +179,15 @@ class Upgrade(unittest.TestCase):
         """Restarts all members with the current library, and waits until they elect a leader."""
         group.restart_all(self.today)
         group.leader()
-        if way == "founders added again":
-            # After the restart, the added members log an error: they do not know the members. That
-            # is expected, so ignore it. They trust the membership in their logs once they hear from
-            # a leader or candidate whose own addition is in that log.
-            group.errors = [it for it in group.errors if it[0] in FOUNDERS or CURE not in it[1]]
+        group.errors = self.unexpected_errors(group, way)
+
+    def unexpected_errors(self, group: Group, way: str) -> list[tuple[int, str]]:
+        if way != "founders added again":
+            return group.errors
+        # After a restart, the added members log an error: they do not know the members. They trust
+        # the membership in their logs once they hear from a leader or candidate whose own addition
+        # is in that log.
+        return [it for it in group.errors if it[0] in FOUNDERS or CURE not in it[1]]
 
     def assert_works(self, group: Group, voters: list[int]) -> None:
         """Asserts that each member can lead and commit, and that every member reports `voters` and
@@ -192,8 +199,23 @@ class Upgrade(unittest.TestCase):
         states = {id: (it["voters"], it["items"]) for id, it in group.reports.items()}
         self.assertEqual(states, dict.fromkeys(voters, (voters, group.written)))
 
+    def test_members_are_replaced_one_by_one_and_each_can_lead_meanwhile(self) -> None:
+        for way, keeps_state in itertools.product(self.safe_ways, (False, True)):
+            with self.founded(way=way, keeps_state=keeps_state) as group:
+                self.grow_safely(group, way)
+                for id in FOUNDERS + JOINERS:
+                    group.lead(id)
+                    group.stop(id)
+                    group.write()
+                    # Every second member has to catch up from a snapshot.
+                    if id % 2 == 0:
+                        group.order(group.leader(), "compact")
+                    group.start(id, self.today)
+                    self.assert_works(group, FOUNDERS + JOINERS)
+                self.assertEqual(self.unexpected_errors(group, way), [])
+
     def test_added_members_can_lead_before_and_after_the_initial_members_leave(self) -> None:
-        for way, keeps_state in itertools.product(SAFE_WAYS, (False, True)):
+        for way, keeps_state in itertools.product(self.safe_ways, (False, True)):
             with self.founded(way=way, keeps_state=keeps_state) as group:
                 self.grow_safely(group, way)
                 self.upgrade(group, way)
@@ -205,7 +227,7 @@ class Upgrade(unittest.TestCase):
                 self.assertEqual(group.errors, [])
 
     def test_added_members_elect_a_leader_if_initial_members_left_before_upgrade(self) -> None:
-        for way, keeps_state in itertools.product(SAFE_WAYS, (False, True)):
+        for way, keeps_state in itertools.product(self.safe_ways, (False, True)):
             with self.founded(way=way, keeps_state=keeps_state) as group:
                 self.grow_safely(group, way)
                 group.remove_founders()
@@ -216,7 +238,7 @@ class Upgrade(unittest.TestCase):
                 self.assertEqual(group.errors, [])
 
     def test_upgraded_members_elect_a_leader_when_the_last_initial_member_dies(self) -> None:
-        for way in SAFE_WAYS:
+        for way in self.safe_ways:
             with self.founded(way=way) as group:
                 group.lead(1)
                 self.grow_safely(group, way)
@@ -233,7 +255,7 @@ class Upgrade(unittest.TestCase):
                 self.assertEqual(group.errors, [])
 
     def test_new_members_get_the_right_membership_however_the_leader_compacted(self) -> None:
-        for way in SAFE_WAYS:
+        for way in self.safe_ways:
             with self.founded(way=way) as group:
                 # Compact the logs differently: member 1 keeps its whole log, member 2 keeps all
                 # membership changes, and member 3 keeps none.
@@ -251,6 +273,52 @@ class Upgrade(unittest.TestCase):
                 group.restart_all(self.today)
                 self.assert_works(group, [*JOINERS, 7, 8, 9])
                 self.assertEqual(group.errors, [])
+
+    def test_released_members_replicate_the_prior_membership_field(self) -> None:
+        with self.founded() as group:
+            group.restart(1, self.today)
+            group.write()
+            group.lead(1)
+            group.change("ADD_VOTER", 4)
+            (change,) = group.reports[1]["changes"]
+            self.assertRegex(change, f"^{ADD_4}{FIELD_15}")
+
+            # Stop member 1, the only one that was upgraded. The new member 4 then gets its log from
+            # members that run the old release. Member 4 must still learn the initial membership,
+            # which is recorded in the entry that adds member 4.
+            group.stop(1)
+            group.start(4, self.today)
+            group.restart(2, self.released)
+            group.restart(3, self.released)
+            self.assertIn(group.leader(), (2, 3))
+            group.write()
+            for id in (2, 3, 4):
+                report = group.reports[id]
+                self.assertEqual((report["changes"], report["voters"]), ([change], [1, 2, 3, 4]))
+            group.start(1, self.today)
+            self.assert_works(group, [*FOUNDERS, 4])
+            self.assertEqual(group.errors, [])
+
+
+class WithFounders(Upgrade):
+    """For a release whose leader records the membership in the entry that adds a member."""
+
+    safe_ways = ("list given", "recorded by the leader")
+
+    def test_new_member_of_either_version_learns_the_membership_from_the_other(self) -> None:
+        with self.founded() as group:
+            group.lead(1)
+            group.add(4, self.today)
+            group.lead(4)
+            group.add(5, self.released)
+            self.assert_works(group, [*FOUNDERS, 4, 5])
+            self.assertEqual(group.errors, [])
+
+
+class WithoutFounders(Upgrade):
+    """For a release whose log never lists the initial members."""
+
+    safe_ways = ("list given", "founders added again")
 
     def test_member_added_without_a_member_list_cannot_lead_until_it_learns_one(self) -> None:
         for updated in (*FOUNDERS, 4):
@@ -295,32 +363,9 @@ class Upgrade(unittest.TestCase):
             group.change("UPDATE", 1)
             self.assert_works(group, [*FOUNDERS, 4, 5])
 
-    def test_old_releases_replicate_and_ignore_the_prior_membership_field(self) -> None:
-        with self.founded() as group:
-            group.restart(1, self.today)
-            group.write()
-            group.lead(1)
-            group.change("ADD_VOTER", 4)
-            (change,) = group.reports[1]["changes"]
-            self.assertRegex(change, f"^{ADD_4}{FIELD_15}")
-
-            # Stop member 1, the only one that was upgraded. The new member 4 then gets its log from
-            # members that run the old release. Member 4 must still learn the initial membership,
-            # which is recorded in the entry that adds member 4.
-            group.stop(1)
-            group.start(4, self.today)
-            group.restart(2, self.released)
-            group.restart(3, self.released)
-            self.assertIn(group.leader(), (2, 3))
-            group.write()
-            for id in (2, 3, 4):
-                report = group.reports[id]
-                self.assertEqual((report["changes"], report["voters"]), ([change], [1, 2, 3, 4]))
-            group.start(1, self.today)
-            self.assert_works(group, [*FOUNDERS, 4])
-            self.assertEqual(group.errors, [])
-
 
 if __name__ == "__main__":
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
     Upgrade.package = str(Path(sys.argv.pop(1)).resolve())
     unittest.main()
