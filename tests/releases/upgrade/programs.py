@@ -202,11 +202,21 @@ def play_dialogue(
     run(*OWN_NETWORK, sys.executable, HERE / "dialogue.py", str(members), line, answer, *command)
 
 
+def play_tally(release: str, path: str) -> None:
+    play_dialogue(release, path, members=1, arguments="{id}", line="POST /tea", answer='{"tea": ')
+
+
 def play_job_queue(release: str, path: str) -> None:
     """Runs the release's own test of its job queue example. That test kills members and checks that
     no job is lost."""
     kills = sources(release) / "examples/host/kills.py"
     run(*OWN_NETWORK, sys.executable, kills, "--rounds", "1", "--seed", "1", *build(release, path))
+
+
+def play_member(release: str, path: str) -> None:
+    """Runs the life cycle of a group from the release's own test of its members on the core."""
+    test = sources(release) / "tests/services/member/run"
+    run(sys.executable, HERE / "core_example.py", test, *build(release, path))
 
 
 ADDRESSES = "127.0.0.1:7101 127.0.0.1:7102 127.0.0.1:7103"
@@ -218,6 +228,9 @@ PROGRAMS: dict[str, Callable[[str, str], None]] = {
     "examples/core/c/journal.c": play_journal,
     "examples/core/kv-cpp/main.cpp": play_to_its_end,
     "examples/core/go/main.go": partial(play_dialogue, members=1, line="", answer="hello"),
+    "examples/core/member/member.c": play_member,
+    "examples/core/member/go/main.go": play_member,
+    "examples/core/member/member.py": play_member,
     "raft-core/examples/cluster.rs": play_to_its_end,
     "raft-core/examples/durable.rs": play_to_its_end,
     "raft-core/examples/membership.rs": play_to_its_end,
@@ -261,6 +274,8 @@ PROGRAMS: dict[str, Callable[[str, str], None]] = {
         line="PUT /keys/tea",
         answer="green",
     ),
+    "examples/host/tutorial/tally.py": play_tally,
+    "examples/host/tutorial/tally2.py": play_tally,
 }
 """Maps each example program to the function that runs it. The three key-value services are not
 listed: `services` builds them.
@@ -270,6 +285,9 @@ examples/core/etcd needs etcd's server, which only `make test-etcd` compiles.
 
 IN_OTHER_PARTS = {
     DEMO: "examples/core/demo",
+    "examples/core/member/go/main.go": "tests/services/member",
+    "examples/core/member/member.c": "tests/services/member",
+    "examples/core/member/member.py": "tests/services/member",
     "examples/host/first.py": "tests/host/examples",
     "examples/host/job_queue.py": "tests/host/examples",
     "examples/host/locks.py": "tests/host/examples",
@@ -280,6 +298,8 @@ IN_OTHER_PARTS = {
     "examples/host/sql.py": "tests/host/examples",
     "examples/host/store-axum/src/main.rs": "tests/host/examples",
     "examples/host/store-go/main.go": "tests/host/examples",
+    "examples/host/tutorial/tally.py": "tests/guide",
+    "examples/host/tutorial/tally2.py": "tests/guide",
 }
 """The example programs whose current code another test suite (see tools/parts.py) already builds
 and runs."""
