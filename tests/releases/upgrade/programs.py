@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import tomllib
 from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
@@ -148,6 +149,19 @@ def services(release: str) -> list[list[str]]:
     return [[str(folder / "kv-c")], *(build(release, path) for path in SERVICES[1:])]
 
 
+def cheap_profile(tree: Path) -> list[str]:
+    """Returns cargo options that compile a release's own crates without debug information and
+    without an incremental cache, which a single build never reads. The dependencies keep their
+    settings, so that cargo can reuse those in the shared build folder."""
+    packages = tomllib.loads((tree / "Cargo.lock").read_text())["package"]
+    return [
+        f"--config=profile.dev.package.{package['name']}.{setting}=false"
+        for package in packages
+        if "source" not in package
+        for setting in ("debug", "incremental")
+    ]
+
+
 def native_module(release: str) -> Path:
     """Returns the native extension module of a release's Python package, and builds it on first
     use.
@@ -164,7 +178,8 @@ def native_module(release: str) -> Path:
             linked = Path(folder, module.name)
             cargo = ["cargo", "rustc", "--locked", "--quiet", "-p", "raftcore-python", "--lib"]
             options = ["--target-dir", str(built), "--", f"--emit=link={linked}"]
-            run(*cargo, *options, folder=sources(release), **SHARED_BUILD)
+            tree = sources(release)
+            run(*cargo, *cheap_profile(tree), *options, folder=tree, **SHARED_BUILD)
             linked.rename(module)
     return module
 
